@@ -18,7 +18,7 @@ from swarm_consensus.cli._support.validation import require_valid
 from swarm_consensus.core.base.owners import hand_over
 from swarm_consensus.core.base.typed_text import plain
 from swarm_consensus.core.cli.arguments import file_name, metres, seconds
-from swarm_consensus.core.decisions.tolerance import faults_most
+from swarm_consensus.core.decisions.tolerance import tolerable_faults
 from swarm_consensus.core.graph.name_rules import NameKind, name_problem
 from swarm_consensus.core.processes.domains import DOMAIN_ID_MAX
 from swarm_consensus.core.settings.compose import compose
@@ -363,7 +363,7 @@ def _make_keys(swarm: Swarm, undo: ExitStack) -> str:
     hand_over(folder)
     _create(folder / '.gitignore', f'*{KEY_SUFFIX}\n', undo)
     names = [robot.name for robot in swarm.robots]
-    write_keys(folder, deal(swarm.name, names, faults_most(len(names), lies=True)))
+    write_keys(folder, deal(swarm.name, names, tolerable_faults(len(names), lies=True)))
     secret = secrets.token_bytes(SEED_BYTES)
     write_own_key(folder, swarm.name, OPERATOR, secret)
     return Signer(secret).public_key.hex()

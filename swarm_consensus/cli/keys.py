@@ -11,7 +11,7 @@ import sys
 from swarm_consensus.cli._support.swarm_file import run_with_file
 from swarm_consensus.core.cli.arguments import file_name, seconds
 from swarm_consensus.core.cli.asking import ask
-from swarm_consensus.core.decisions.tolerance import faults_most
+from swarm_consensus.core.decisions.tolerance import tolerable_faults
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import load_swarm
@@ -201,7 +201,7 @@ def _faults_max(swarm: Swarm) -> int:
     """Return the configured number of Byzantine robots, or else the most that is tolerable."""
     given = [robot.consensus.get('agreed_faults_max', -1) for robot in swarm.robots]
     said = max(number for number in given if isinstance(number, int))
-    return said if said >= 0 else faults_most(len(swarm.robots), lies=True)
+    return said if said >= 0 else tolerable_faults(len(swarm.robots), lies=True)
 
 
 def _coin(faults_max: int) -> str:

@@ -17,7 +17,7 @@ from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.parameter_file import read_arrays
 from swarm_consensus.inference.parameters.architecture import Vector, digest
 from swarm_consensus.inference.spec import Spec
-from swarm_consensus.inference.trial import HeldOut, Score, load_held_out, objection, score
+from swarm_consensus.inference.trial import HeldOut, Score, load_held_out, rejection_reason, score
 
 
 @value
@@ -52,10 +52,10 @@ class Adoption:
 
     def __init__(self, spec: Spec, held_out: str, margin: float) -> None:
         # The package onnx takes 12 MB, and most nodes never adopt parameters.
-        from swarm_consensus.inference.initializers import Blueprint
+        from swarm_consensus.inference.initializers import ModelTemplate
 
         self._spec = spec
-        self._blueprint = Blueprint(Path(spec.model).expanduser().absolute())
+        self._blueprint = ModelTemplate(Path(spec.model).expanduser().absolute())
         self._margin = margin
         self._held_out: HeldOut | None = None
         self._vector = self._blueprint.vector
@@ -66,7 +66,7 @@ class Adoption:
             self._held_out = load_held_out(Path(held_out).expanduser().absolute(), original)
             self._score = score(original, self._held_out)
 
-    def read(self, file: str) -> Vector:
+    def read_parameters(self, file: str) -> Vector:
         """
         Read parameters from a .npz file with one array per initializer name.
 
@@ -81,7 +81,7 @@ class Adoption:
             raise ParametersError(f'{file} cannot be read: {error}') from error
         return self._blueprint.architecture.flatten(arrays, self._vector)
 
-    def attempt(self, file: str, parameters_hash: str = '') -> AdoptionAttempt:
+    def evaluate_file(self, file: str, parameters_hash: str = '') -> AdoptionAttempt:
         """
         Evaluate the parameters in a file.
 
@@ -90,7 +90,7 @@ class Adoption:
         vector = None
         found = ''
         try:
-            vector = self.read(file)
+            vector = self.read_parameters(file)
             found = digest(vector)
             if parameters_hash and found != parameters_hash:
                 reason = f'the parameters have the hash {found}, not {parameters_hash}'
@@ -101,10 +101,10 @@ class Adoption:
             new = score(model, self._held_out)
         except (ParametersError, ModelError) as error:
             return AdoptionAttempt(None, str(error), vector, found)
-        reason = objection(new, self._score, self._margin)
+        reason = rejection_reason(new, self._score, self._margin)
         return AdoptionAttempt(None if reason else model, reason, vector, found, new, self._score)
 
-    def adopted(self, attempt: AdoptionAttempt) -> None:
+    def on_adopted(self, attempt: AdoptionAttempt) -> None:
         """Record that an attempt's model is now active."""
         assert attempt.model is not None and attempt.vector is not None
         self._vector = attempt.vector

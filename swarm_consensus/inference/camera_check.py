@@ -55,12 +55,12 @@ class CameraCheck:
     Checks the images of one camera.
 
     :param may_repeat: whether equal images are normal, as from a simulator without noise.
-    :ivar lasting: the fault to report, or None.
+    :ivar lasting_fault: the fault to report, or None.
     :ivar is_repeat: whether the last image was a copy of the one before it.
     """
 
     def __init__(self, may_repeat: bool = False) -> None:
-        self.lasting: CameraFault | None = None
+        self.lasting_fault: CameraFault | None = None
         self.is_repeat = False
         self._may_repeat = may_repeat
         self._samples = b''
@@ -76,7 +76,7 @@ class CameraCheck:
             # Depth and thermal images have no fixed range of brightness.
             if samples.dtype == np.uint8:
                 fault = _exposure_fault(samples @ _LUMA[pixels.geometry.color])
-            self.is_repeat = self._repeats(samples, now_s)
+            self.is_repeat = self._is_frozen(samples, now_s)
             if self.is_repeat and now_s - self._changed_s >= FROZEN_S and fault is None:
                 fault = CameraFault.FROZEN
         if fault is None:
@@ -84,10 +84,10 @@ class CameraCheck:
         elif self._faulty_since_s is None:
             self._faulty_since_s = self._changed_s if fault is CameraFault.FROZEN else now_s
         lasts = self._faulty_since_s is not None and now_s - self._faulty_since_s >= LASTING_S
-        self.lasting = fault if lasts else None
+        self.lasting_fault = fault if lasts else None
         return fault
 
-    def _repeats(self, samples: NDArray[Any], now_s: float) -> bool:
+    def _is_frozen(self, samples: NDArray[Any], now_s: float) -> bool:
         if (content := samples.tobytes()) != self._samples:
             self._samples = content
             self._changed_s = now_s

@@ -2,7 +2,7 @@
 Model check that needs no robot and no camera.
 
 The model is loaded as in inference_node and run on random input. This does not measure its quality,
-but it shows what kind of values it outputs. `look` describes its results for one image.
+but it shows what kind of values it outputs. `describe_results` describes its results for one image.
 """
 
 from __future__ import annotations
@@ -26,7 +26,9 @@ from swarm_consensus.inference.spec import OutputKind
 LABELS_TOLD_MAX = 3
 
 
-def look(network: Network, picture: bytes, temperature: float, thresholds: Thresholds) -> list[str]:
+def describe_results(
+    network: Network, picture: bytes, temperature: float, thresholds: Thresholds
+) -> list[str]:
     """
     Run a model on an image and return one line per result.
 
@@ -51,7 +53,7 @@ def look(network: Network, picture: bytes, temperature: float, thresholds: Thres
             f'{format_confidence(shares[number] / shares.sum())} {labels[number]}'
             for number in best
         ]
-    boxes = network.read(network.run(), thresholds)
+    boxes = network.decode_boxes(network.run(), thresholds)
     lines = [
         f'{format_confidence(score)} {labels[number]}, '
         f'pixels {left:.0f}, {top:.0f} to {right:.0f}, {bottom:.0f}'
@@ -90,11 +92,11 @@ def dry_run(model: LoadedModel) -> str:
         raise ModelError(f'model {spec.model}: {error}') from error
     except NonFiniteOutputError as error:
         return f'model {spec.model}: {error}, on noise between 0 and 1'
-    doubt = _doubt(np.stack(answers), spec.output_kind)
+    doubt = _output_kind_warning(np.stack(answers), spec.output_kind)
     return f'model {spec.model}: {doubt}' if doubt else ''
 
 
-def _doubt(answers: NDArray[Any], kind: OutputKind) -> str:
+def _output_kind_warning(answers: NDArray[Any], kind: OutputKind) -> str:
     """Return why the outputs are probably not of the declared kind, or ''."""
     if kind not in (OutputKind.LOGITS, OutputKind.SCORES):
         return ''

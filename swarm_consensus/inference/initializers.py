@@ -20,7 +20,7 @@ from swarm_consensus.inference.parameters.architecture import DTYPES, Architectu
 _TYPES = {onnx.helper.np_dtype_to_tensor_dtype(np.dtype(name)): name for name in DTYPES}
 
 
-class Blueprint:
+class ModelTemplate:
     """
     A model file split into graph and parameters; not thread-safe.
 

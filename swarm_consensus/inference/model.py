@@ -32,7 +32,7 @@ from swarm_consensus.inference.preprocess import (
     TensorPreprocessor,
 )
 from swarm_consensus.inference.session import ModelInfo, OpenedModel
-from swarm_consensus.inference.shapes import check_output, input_shape, picture_size, show
+from swarm_consensus.inference.shapes import check_output, format_shape, input_shape, picture_size
 from swarm_consensus.inference.spec import InputKind, Spec
 
 Preprocessor = ImagePreprocessor | ScanPreprocessor | TensorPreprocessor
@@ -73,7 +73,7 @@ class LoadedModel:
     @property
     def info(self) -> ModelInfo:
         """Return the model information, with the current execution providers."""
-        return self._opened.refreshed(self._info)
+        return self._opened.with_current_providers(self._info)
 
     @property
     def has_metadata(self) -> bool:
@@ -145,7 +145,7 @@ def _checked_metadata(spec: Spec, opened: OpenedModel) -> tuple[Metadata, tuple[
 
 
 def _choose_output(spec: Spec, path: Path, outputs: Sequence[Any]) -> Any:
-    listed = ', '.join(f'{one.name} {show(one.shape)} {one.type}' for one in outputs)
+    listed = ', '.join(f'{one.name} {format_shape(one.shape)} {one.type}' for one in outputs)
     if spec.output:
         chosen = [one for one in outputs if one.name == spec.output]
         if not chosen:

@@ -113,7 +113,7 @@ class ImagePreprocessor:
         scale = self.spec.scale or self._automatic_scale(dtype)
         factor, offset = affine(self.spec.mean, self.spec.std, scale)
         gray = PAD_GRAY * LARGEST_PIXEL.get(dtype.str[1:], 1.0) * factor + offset
-        whole, part = self._parts(gather, placement)
+        whole, part = self._buffer_views(gather, placement)
         if placement.to_rows < self._height or placement.to_columns < self._width:
             gray = _for_planes(gray, gather, self._width)
             padding = whole, np.rint(gray) if whole.dtype == np.uint8 else gray
@@ -123,7 +123,9 @@ class ImagePreprocessor:
         offset = _for_planes(offset, gather, placement.to_columns)
         return _Plan(gather, dtype, factor, offset, self.spec.nan_value, part, placement, padding)
 
-    def _parts(self, gather: Gather, placement: Placement) -> tuple[NDArray[Any], NDArray[Any]]:
+    def _buffer_views(
+        self, gather: Gather, placement: Placement
+    ) -> tuple[NDArray[Any], NDArray[Any]]:
         """Return the buffer and the image's region of it, in the sampler's plane layout."""
         rows = slice(placement.to_top, placement.to_top + placement.to_rows)
         left = placement.to_left
@@ -185,7 +187,7 @@ class _Plan:
         planes = self._sampler.planes(items)
         result = self._result
         if self._luma:
-            self._mix(planes)
+            self._mix_to_gray(planes)
             planes = result
         if self._is_float:
             value = self._nan_value
@@ -203,7 +205,7 @@ class _Plan:
                 np.clip(result, 0, 255, out=result)
             np.copyto(self._target, result, casting='unsafe')
 
-    def _mix(self, planes: NDArray[Any]) -> None:
+    def _mix_to_gray(self, planes: NDArray[Any]) -> None:
         # Avoid a matrix product: BLAS would wake its threads for very little work.
         result = self._result
         scratch = self._scratch

@@ -25,7 +25,7 @@ from swarm_consensus.inference.providers import (
     parse_options,
     with_engine_cache,
 )
-from swarm_consensus.inference.shapes import Axis, show
+from swarm_consensus.inference.shapes import Axis, format_shape
 from swarm_consensus.inference.spec import ModelTask, Spec
 
 try:
@@ -115,7 +115,7 @@ class OpenedModel:
             self.others = {one.name: one.shape for one in told}
             inputs = [one for one in inputs if one not in told]
         if len(inputs) != 1:
-            names = ', '.join(f'{one.name} {show(one.shape)}' for one in inputs)
+            names = ', '.join(f'{one.name} {format_shape(one.shape)}' for one in inputs)
             raise ModelError(
                 f'model {self.path} has {len(inputs)} inputs ({names}), but one sensor can fill '
                 'only one: export the model with a single input, the others made constant'
@@ -147,7 +147,7 @@ class OpenedModel:
             warnings=warnings,
         )
 
-    def refreshed(self, info: ModelInfo) -> ModelInfo:
+    def with_current_providers(self, info: ModelInfo) -> ModelInfo:
         """Return `info` with the current providers; onnxruntime drops one that fails a run."""
         running = tuple(self.session.get_providers())
         if running == info.providers:

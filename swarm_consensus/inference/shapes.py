@@ -74,11 +74,11 @@ def check_output(spec: Spec, name: str, declared: Sequence[Axis]) -> None:
     if known != [count] and not (not known and free):
         raise ModelError(
             f'labels has {count} entries, but output {name!r} of the model has shape '
-            f'{show(declared)}: {_output_advice(spec, known, count)}'
+            f'{format_shape(declared)}: {_output_advice(spec, known, count)}'
         )
 
 
-def show(declared: Sequence[Axis]) -> str:
+def format_shape(declared: Sequence[Axis]) -> str:
     """Format a shape for display."""
     return '[' + ', '.join('?' if axis is None else str(axis) for axis in declared) + ']'
 
@@ -108,7 +108,7 @@ def _output_advice(spec: Spec, known: list[int], count: int) -> str:
 
 def _picture_shape(spec: Spec, name: str, declared: Sequence[Axis]) -> tuple[int, ...]:
     channels = spec.color.channels
-    stated = f'input {name!r} of the model has shape {show(declared)}'
+    stated = f'input {name!r} of the model has shape {format_shape(declared)}'
     if spec.layout is Layout.FLAT:
         if not (spec.input_width and spec.input_height):
             raise ModelError(
@@ -174,7 +174,7 @@ def _channel_advice(spec: Spec, body: Sequence[Axis], at: int) -> str:
 
 
 def _vector_shape(spec: Spec, name: str, declared: Sequence[Axis]) -> tuple[int, ...]:
-    stated = f'input {name!r} of the model has shape {show(declared)}'
+    stated = f'input {name!r} of the model has shape {format_shape(declared)}'
     free = [i for i, axis in enumerate(declared) if not isinstance(axis, int)]
     shape: list[Axis] = list(declared)
     # A free first axis is the batch, unless it is the only axis.

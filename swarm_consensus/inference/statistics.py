@@ -49,7 +49,7 @@ class Quantiles:
     largest: float
 
 
-class Window:
+class DurationWindow:
     """
     Ring buffer of the last `size` durations. One thread writes and another reads without a lock;
     the reader may see one newer value, which is harmless for a quantile.

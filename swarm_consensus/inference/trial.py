@@ -135,7 +135,7 @@ def score(model: LoadedModel, held_out: HeldOut) -> Score:
     )
 
 
-def objection(new: Score, current: Score, margin: float) -> str:
+def rejection_reason(new: Score, current: Score, margin: float) -> str:
     """
     Return why a new model should not replace the current one, or '' if it may.
 

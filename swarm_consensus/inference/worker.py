@@ -66,7 +66,7 @@ class InferenceWorker(Generic[Frame]):
         """Start the thread unless it is already running."""
         if self._thread is None:
             self._running = True
-            self._thread = threading.Thread(target=self._work, name='inference', daemon=True)
+            self._thread = threading.Thread(target=self._run, name='inference', daemon=True)
             self._thread.start()
 
     def stop(self) -> None:
@@ -100,10 +100,10 @@ class InferenceWorker(Generic[Frame]):
             self._waiting[subject] = frame
             self._condition.notify()
 
-    def _work(self) -> None:
+    def _run(self) -> None:
         try:
             begun = -float('inf')
-            while (frame := self._take(begun)) is not None:
+            while (frame := self._wait_for_frame(begun)) is not None:
                 begun = self._busy_since = time.monotonic()
                 self._process(frame)
                 self._busy_since = None
@@ -112,7 +112,7 @@ class InferenceWorker(Generic[Frame]):
         except Exception as error:  # noqa: BLE001 -- handed on, not swallowed
             self._failed(error)
 
-    def _take(self, begun: float) -> Frame | None:
+    def _wait_for_frame(self, begun: float) -> Frame | None:
         """Wait for a frame and for the rate limit; return None when the worker stops."""
         with self._condition:
             while self._running:

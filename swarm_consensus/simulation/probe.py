@@ -121,12 +121,12 @@ class Probe:
     @property
     def agreed_held(self) -> bool:
         """Return whether the `agreed` level is blocked by a full disk."""
-        return self._agreed is not None and self._agreed.held
+        return self._agreed is not None and self._agreed.paused_by_full_disk
 
     @property
     def forgot_what_it_said(self) -> bool:
         """Return whether this robot lost its statements in agreements that may still be open."""
-        return self.agrees and self._agreement.recovering
+        return self.agrees and self._agreement.is_recovering
 
     @property
     def place(self) -> int:

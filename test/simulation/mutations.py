@@ -193,7 +193,7 @@ def a_lost_robot_votes(patch: pytest.MonkeyPatch) -> None:
 
 def agreed_words_not_durable(patch: pytest.MonkeyPatch) -> None:
     """Send agreement statements without ever persisting them."""
-    patch.setattr(Instance, '_keep', lambda instance, pending: None)
+    patch.setattr(Instance, '_persist', lambda instance, pending: None)
 
 
 def agreed_proposal_put_in_again(patch: pytest.MonkeyPatch) -> None:
@@ -207,19 +207,19 @@ def agreed_proposal_put_in_again(patch: pytest.MonkeyPatch) -> None:
         now_ns: int,
         outputs: list,
     ) -> None:
-        for old in [each for each in topic.mine if each < outcome.epoch]:
-            request_id = topic.mine.pop(old).request_id
+        for old in [each for each in topic.own_ballots if each < outcome.epoch]:
+            request_id = topic.own_ballots.pop(old).request_id
             if request_id:
                 topic.proposals[request_id].epoch = 0
         for old in [each for each in topic.opened if each <= outcome.epoch]:
             del topic.opened[old]
 
-    patch.setattr(AgreedRequests, 'epochs_missed', missed)
+    patch.setattr(AgreedRequests, 'on_epochs_missed', missed)
 
 
 def agreed_before_what_was_caught_up(patch: pytest.MonkeyPatch) -> None:
     """Evaluate a decided epoch while ignoring the catch-up that preceded it."""
-    original = AgreedSubjects.decided
+    original = AgreedSubjects.on_decided
     before: dict[AgreedSubjects, dict[str, EpochOutcome]] = {}
 
     def caught_up(agreed: AgreedSubjects, news: CaughtUp, now_ns: int, outputs: list) -> None:
@@ -233,9 +233,9 @@ def agreed_before_what_was_caught_up(patch: pytest.MonkeyPatch) -> None:
             agreed._outcomes[ended.subject] = old
         original(agreed, ended, now_ns, outputs)
 
-    catch_up = AgreedSubjects.caught_up
-    patch.setattr(AgreedSubjects, 'caught_up', caught_up)
-    patch.setattr(AgreedSubjects, 'decided', decided)
+    catch_up = AgreedSubjects.on_caught_up
+    patch.setattr(AgreedSubjects, 'on_caught_up', caught_up)
+    patch.setattr(AgreedSubjects, 'on_decided', decided)
 
 
 def first_answer_of_any_attempt(patch: pytest.MonkeyPatch) -> None:

@@ -31,15 +31,15 @@ Bug = Callable[[pytest.MonkeyPatch], None]
 
 
 def _discard_at_verdicts(patch: pytest.MonkeyPatch, *, bars_older_images: bool) -> None:
-    original = DecisionCoordinator._rest
+    original = DecisionCoordinator._put_at_rest
 
     def rest(coordinator: DecisionCoordinator, subject: str, now_ns: int) -> None:
-        has_quorum = coordinator.subjects.of_quorum(subject, now_ns) is not None
+        has_quorum = coordinator.subjects.quorum_fusion(subject, now_ns) is not None
         original(coordinator, subject, now_ns)
         if has_quorum:
             coordinator.subjects.close(subject, barred_ns=now_ns if bars_older_images else None)
 
-    patch.setattr(DecisionCoordinator, '_rest', rest)
+    patch.setattr(DecisionCoordinator, '_put_at_rest', rest)
 
 
 def slower_robot_is_never_counted(patch: pytest.MonkeyPatch) -> None:
@@ -74,12 +74,12 @@ def renewal_is_published(patch: pytest.MonkeyPatch) -> None:
 
 def support_is_too_young(patch: pytest.MonkeyPatch) -> None:
     """Understate each age by 0.2 s."""
-    original = DecisionSupport.note
+    original = DecisionSupport.record
 
     def note(supports: DecisionSupport, subject: str, support: Support) -> None:
         original(supports, subject, replace(support, born_ns=support.born_ns + 200_000_000))
 
-    patch.setattr(DecisionSupport, 'note', note)
+    patch.setattr(DecisionSupport, 'record', note)
 
 
 def _scale_keep(patch: pytest.MonkeyPatch, factor: float) -> None:
@@ -104,7 +104,7 @@ def instance_is_never_forgotten(patch: pytest.MonkeyPatch) -> None:
 
 def long_period_is_not_reported(patch: pytest.MonkeyPatch) -> None:
     """Do not measure the period of beliefs."""
-    patch.setattr(BeliefTiming, 'note', lambda *_, **__: None)
+    patch.setattr(BeliefTiming, 'record', lambda *_, **__: None)
 
 
 def correlation_is_ignored(patch: pytest.MonkeyPatch) -> None:

@@ -55,7 +55,7 @@ def score(path: Path, views: Views, ranges_m: Sequence[float]) -> Score:
     errors: list[NDArray[np.floating]] = []
     for number, picture in enumerate(views.pictures):
         detector.preprocessor.write(pixels_of(picture, Color.RGB))
-        found = detector.read(detector.run(), THRESHOLDS)
+        found = detector.decode_boxes(detector.run(), THRESHOLDS)
         labels = views.labels[number]
         overlaps = overlaps_of(views.boxes[number][labels != NOTHING], found.corners)
         invented += int((overlaps.max(axis=0, initial=0.0) < OVERLAP_MIN).sum())

@@ -20,7 +20,7 @@ from bench.rows import median_rows, percentile, row
 from bench.swarm_processes import Robots, loopback
 from swarm_consensus.core.ros.cdr import ORDERS, CdrReader
 from swarm_consensus.core.ros.participant import destroy_last_node
-from swarm_consensus.inference.node.detection_messages import Things, things_to_serialized
+from swarm_consensus.inference.node.detection_messages import DetectedObjects, objects_to_serialized
 
 ROBOTS, OBJECTS = 5, 50
 SWARMS_PER_ROUND = 3
@@ -137,7 +137,7 @@ class Camera:
         _extend(self._shown, count, now.nanoseconds / 1e9)
         self._pose.header.stamp = now.to_msg()
         self._tf.publish(self._transforms)
-        things = Things(
+        things = DetectedObjects(
             self._pose.child_frame_id,
             now.nanoseconds,
             [''] * count,
@@ -146,7 +146,7 @@ class Camera:
             [{'cup': 0.9}] * count,
             np.full((count, 3), 0.1),
         )
-        self._detections.publish(things_to_serialized(things))
+        self._detections.publish(objects_to_serialized(things))
         while (left := due - time.monotonic()) > 0.0:
             self._executor.spin_once(timeout_sec=left)
 

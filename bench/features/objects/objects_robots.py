@@ -153,7 +153,9 @@ class Robot:
             for number, body in each.pages if isinstance(each, ObjectPagesUpdate) else ():
                 self._sequence += 1
                 self.bytes += len(body)
-                self.relay.put(RelayItem(self.name, 1, self._sequence, f'objects/{number}', body))
+                self.relay.publish(
+                    RelayItem(self.name, 1, self._sequence, f'objects/{number}', body)
+                )
 
 
 @dataclass(frozen=True, slots=True)

@@ -16,7 +16,7 @@ import numpy as np
 from bench.rows import percentile, row
 from swarm_consensus.features.objects.node.convert import look_from_serialized, tracks_to_serialized
 from swarm_consensus.features.objects.perception.tracking import Tracking, TrackingSettings
-from swarm_consensus.inference.node.detection_messages import Things, things_to_serialized
+from swarm_consensus.inference.node.detection_messages import DetectedObjects, objects_to_serialized
 
 THINGS, MOVING, FALSE = 50, 10, 2
 ROOM_M = 8.0
@@ -61,8 +61,8 @@ def measure() -> tuple[list[float], list[float]]:
         seen = seen + random.normal(0.0, DEVIATION_M, seen.shape)
         false = (random.random((FALSE, 3)) - 0.5) * (ROOM_M, 2.0, ROOM_M) + (0.0, 0.0, ROOM_M)
         found = np.concatenate((seen, false))
-        data = things_to_serialized(
-            Things(
+        data = objects_to_serialized(
+            DetectedObjects(
                 'camera',
                 stamp_ns,
                 [''] * len(found),

@@ -43,7 +43,7 @@ def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> Model
         return ModelFindings([], [], [])
     try:
         from swarm_consensus.inference.detection.detector import Detector, Thresholds
-        from swarm_consensus.inference.dry_run import dry_run, look
+        from swarm_consensus.inference.dry_run import describe_results, dry_run
         from swarm_consensus.inference.errors import (
             FrameError,
             InvalidOutputError,
@@ -85,7 +85,7 @@ def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> Model
             lines.append(f'finds {abridged(network.published)}')
         if picture is not None:
             try:
-                seen = look(network, picture, temperature, thresholds)
+                seen = describe_results(network, picture, temperature, thresholds)
                 lines += [f'sees {each}' for each in seen]
             except (FrameError, InvalidOutputError, NonFiniteOutputError) as error:
                 lines.append(f'sees nothing: {error}')

@@ -31,13 +31,13 @@ class AbsentRobots:
         # For each policy and missing robot, the time at which the wait began, and its boot then.
         self._missed: dict[tuple[str, int], dict[str, tuple[int, int]]] = {}
 
-    def missed(self, policy: Policy, robots: Iterable[str], since_ns: int) -> None:
+    def on_round_missed(self, policy: Policy, robots: Iterable[str], since_ns: int) -> None:
         """Record the robots that a round has waited for since `since_ns`, without success."""
         self._missed[policy.name, policy.settle_ns] = {
             robot: (since_ns, self.incarnation(robot)) for robot in robots
         }
 
-    def contributed(self, robot: str) -> None:
+    def on_evidence(self, robot: str) -> None:
         """Record that evidence of a robot has arrived, even if it came too late."""
         for missed in self._missed.values():
             missed.pop(robot, None)

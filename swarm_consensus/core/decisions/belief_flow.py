@@ -31,7 +31,7 @@ class BeliefFlow:
 
     def __init__(self, now_ns: int) -> None:
         self.rate_hz = 0.0
-        self._seen = 0
+        self._belief_count = 0
         self._pressed = False
         self._begun_ns = now_ns
         self._below = 0
@@ -41,11 +41,11 @@ class BeliefFlow:
         """Return the time of the next poll, or None if no timer is needed."""
         return self._begun_ns + PERIOD_NS if self.rate_hz else None
 
-    def seen(self) -> None:
+    def count_belief(self) -> None:
         """Count a belief of this robot."""
-        self._seen += 1
+        self._belief_count += 1
 
-    def poll(self, now_ns: int, pressure: float) -> bool:
+    def update_rate(self, now_ns: int, pressure: float) -> bool:
         """
         Update the rate.
 
@@ -57,7 +57,7 @@ class BeliefFlow:
         if passed_ns < PERIOD_NS:
             return False
         before = self.rate_hz
-        measured_hz = self._seen * 1e9 / passed_ns
+        measured_hz = self._belief_count * 1e9 / passed_ns
         if self._pressed:
             known = measured_hz if not before else min(before, measured_hz)
             self.rate_hz = max(RATE_MIN_HZ, DECREASE * known)
@@ -69,7 +69,7 @@ class BeliefFlow:
                 self.rate_hz = 0.0
                 self._below = 0
         self._begun_ns = now_ns
-        self._seen = 0
+        self._belief_count = 0
         self._pressed = False
         # Keep publishing an active limit; otherwise producers revert to their own rate.
         return bool(before or self.rate_hz)

@@ -87,7 +87,7 @@ class Contest:
         """Return the detail that the summaries need."""
         return WIDE if self.is_wide else NARROW
 
-    def fits(self, labels: int) -> bool:
+    def is_valid_for(self, labels: int) -> bool:
         """Return whether a peer's contest is valid for a subject with so many labels."""
         count = len(self.contenders)
         return (
@@ -107,21 +107,21 @@ class Contest:
         """Return what a belief of weight 1 adds to `sums`."""
         return _scores(rule, belief, list(self.contenders), self.weight)
 
-    def shift(self, rule: str, change: Floats) -> Floats:
+    def probability_shift(self, rule: str, change: Floats) -> Floats:
         """Return how the probabilities would move if all robots changed their scores like this."""
         sums = np.array(self.sums)
         # A peer's sums may overflow. Nothing is tolerated then, because the result is NaN.
         with np.errstate(all='ignore'):
             return _shares(rule, sums + self.robots * change) - _shares(rule, sums)
 
-    def tolerates(self, rule: str, change: Floats, required: float) -> bool:
+    def is_negligible_change(self, rule: str, change: Floats, required: float) -> bool:
         """
         Return whether a robot may keep this change of its weighted scores to itself.
 
         A rise can wait, unless it may reach the `required` confidence. So the noise of an unclear
         scene is sent only when it gives a new low.
         """
-        shift = float(self.shift(rule, change)[0])
+        shift = float(self.probability_shift(rule, change)[0])
         confidence = self.confidence(rule)
         may_decide = confidence < required <= confidence + shift
         return shift >= -CONFIDENCE_TOLERANCE and not may_decide
@@ -130,7 +130,7 @@ class Contest:
         """Return what a belief adds to `backing`."""
         return _backing(self.contenders[0], [belief], np.array([weight]))
 
-    def may_turn(self, backing_change: float) -> bool:
+    def may_flip_rejection(self, backing_change: float) -> bool:
         """Return whether such a change on all robots would begin or end a rejection."""
         return (self.backing < 0.0) != (self.backing + self.robots * backing_change < 0.0)
 

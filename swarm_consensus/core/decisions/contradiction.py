@@ -89,7 +89,7 @@ def unless_rejected(
         sums += weight * row
     guess = int(sums.argmax())
     mean = float(sums[guess]) / math.fsum(weights)
-    return BestLabel(guess, mean, _who_says_what(probabilities, robots, labels))
+    return BestLabel(guess, mean, _describe_disagreement(probabilities, robots, labels))
 
 
 def unless_rejected_by_sums(
@@ -110,7 +110,9 @@ def unless_rejected_by_sums(
     return BestLabel(ranked[0], float(means[ranked[0]]), f'{DISAGREE}: on average, {shares}')
 
 
-def _who_says_what(probabilities: Floats, robots: Sequence[str], labels: Sequence[str]) -> str:
+def _describe_disagreement(
+    probabilities: Floats, robots: Sequence[str], labels: Sequence[str]
+) -> str:
     by_label: dict[str, list[str]] = {}
     for robot, favourite in zip(robots, probabilities.argmax(axis=1), strict=True):
         by_label.setdefault(labels[favourite], []).append(robot)

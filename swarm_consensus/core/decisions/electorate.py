@@ -37,23 +37,23 @@ class Electorate:
     pending: bool = False
 
     @property
-    def settled(self) -> bool:
+    def has_own_majority(self) -> bool:
         """Return whether this robot's own policies are those of a majority."""
-        return self.carries(self.same)
+        return self.is_enough_support(self.same)
 
-    def tally(self, subject: str, own: Policy | None) -> list[tuple[Policy | None, int]]:
+    def count_by_policy(self, subject: str, own: Policy | None) -> list[tuple[Policy | None, int]]:
         """Return the known policies of a subject, each with its number of voters."""
         found = [(own, self.same), *[(each.find(subject), count) for each, count in self.others]]
         return [each for each in found if each[1]]
 
-    def carries(self, support: int) -> bool:
+    def is_enough_support(self, support: int) -> bool:
         """Return whether so many known voters are enough. The silent count if none is against."""
         if support >= self.needed:
             return True
         unopposed = support == self.same + sum(count for _, count in self.others)
         return unopposed and not self.pending and support + self.silent >= self.needed
 
-    def may_carry(self, support: int) -> bool:
+    def may_become_enough(self, support: int) -> bool:
         """Return whether so many known voters would be enough together with all the others."""
         return support + self.silent + self.unknown >= self.needed
 
@@ -89,7 +89,7 @@ def support_of(verdict: Verdict, verdicts: Iterable[tuple[Verdict | None, int]])
     )
 
 
-def carried(
+def firmest_supported(
     verdict: Verdict, verdicts: list[tuple[Verdict | None, int]], enough: Callable[[int], bool]
 ) -> Verdict | None:
     """Return a verdict with the firmest status that enough voters support, or None."""

@@ -123,7 +123,7 @@ def spread(log_likelihood: Floats, weights: Floats) -> float:
     return math.sqrt(max(0.0, float(squares - mean @ mean)))
 
 
-def fading(age_ns: int, half_life_ns: int) -> float:
+def decay_factor(age_ns: int, half_life_ns: int) -> float:
     """
     Return the weight factor for evidence of the given age.
 

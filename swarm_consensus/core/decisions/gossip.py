@@ -30,7 +30,7 @@ def gossip_problem(gossip: Gossip, level: Level, rule: str) -> str:
     return ''
 
 
-def least(liars: int) -> int:
+def robots_needed(liars: int) -> int:
     """Return the minimum swarm size that tolerates this many lying robots."""
     # A graph of n robots is at most ceil(n/2)-robust, and (2f + 1)-robustness is needed.
     return 4 * liars + 1
@@ -42,7 +42,7 @@ def liars_problem(gossip: Gossip, liars: int, robots: int) -> str:
 
     :param liars: configured number of liars; 0 means as many as possible.
     """
-    wanted = least(max(liars, 1))
+    wanted = robots_needed(max(liars, 1))
     if gossip is not Gossip.ROBUST or robots >= wanted:
         return ''
     return f'is {liars or 1}, which needs {wanted} fully connected robots; there are {robots}'

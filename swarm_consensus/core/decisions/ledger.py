@@ -143,7 +143,7 @@ class Ledger:
         current = self._by_subject.get(command.subject)
         return current is None or len(command.value) > len(current.value)
 
-    def refusal(self, command: Command) -> str:
+    def capacity_problem(self, command: Command) -> str:
         """Return why there is no room for a command, or ''. A change of label always has room."""
         if not self.is_full or not self.is_addition(command):
             return ''
@@ -167,7 +167,9 @@ class Ledger:
         decision = self._by_subject.get(subject)
         return 0 if decision is None else decision.revision
 
-    def slice(self, from_index: int, count_max: int, value_bytes_max: int) -> Sequence[Decision]:
+    def history_page(
+        self, from_index: int, count_max: int, value_bytes_max: int
+    ) -> Sequence[Decision]:
         """
         Return the retained decisions with index >= `from_index`, in log order.
 
@@ -199,9 +201,9 @@ class Ledger:
                 f"'{command.subject}' {OTHER_REVISION} {revision}, "
                 f'the proposal expected {command.expected_revision}'
             )
-            return self.refused(command, reason), False
-        if self.is_limited and (reason := self.refusal(command)):
-            return self.refused(command, reason), False
+            return self.refusal_response(command, reason), False
+        if self.is_limited and (reason := self.capacity_problem(command)):
+            return self.refusal_response(command, reason), False
         decision = Decision(
             subject=command.subject,
             revision=revision + 1,
@@ -227,7 +229,7 @@ class Ledger:
             self._drop_oldest()
         return decision, True
 
-    def refused(self, command: Command, reason: str) -> Decision:
+    def refusal_response(self, command: Command, reason: str) -> Decision:
         """Return the response to a refused command: the current decision and the reason."""
         current = self._by_subject.get(command.subject)
         return Decision(
@@ -280,7 +282,7 @@ class Ledger:
         return LedgerImage(self.history_from, older, rows(decision_row, history))
 
     @classmethod
-    def restored(cls, image: LedgerImage, index: int) -> Ledger:
+    def from_image(cls, image: LedgerImage, index: int) -> Ledger:
         """
         Restore a ledger from an image.
 

@@ -6,7 +6,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Gossip, Level
 
 # Size of the policy cache; larger than the number of concurrently open subjects.
-FOUND_MAX = 2048
+CACHE_SIZE_MAX = 2048
 # Maximum size of evidence in a batch excluding its numbers (names have at most 256 characters), and
 # the size of each number.
 EVIDENCE_BYTES = 2_200
@@ -95,7 +95,7 @@ class Policy:
     correlation: float = 0.0
 
     @property
-    def follows(self) -> bool:
+    def is_revisable(self) -> bool:
         """Return whether the answer follows the sensors, so that no decision is final."""
         return self.revise or self.level is Level.FUSED
 
@@ -111,28 +111,28 @@ class Policies:
     def __init__(self, policies: tuple[Policy, ...]) -> None:
         self._by_name = {policy.name: policy for policy in policies}
         # Cached because the policy is looked up several times per piece of evidence.
-        self._found: dict[str, Policy | None] = {}
+        self._cache: dict[str, Policy | None] = {}
 
     def find(self, subject: str) -> Policy | None:
         """Return the policy of the longest prefix of the subject that has one."""
         try:
-            return self._found[subject]
+            return self._cache[subject]
         except KeyError:
-            if len(self._found) >= FOUND_MAX:
-                self._found.clear()
-            found = self._found[subject] = self._search(subject)
+            if len(self._cache) >= CACHE_SIZE_MAX:
+                self._cache.clear()
+            found = self._cache[subject] = self._find_by_prefix(subject)
             return found
 
     def put(self, policy: Policy) -> None:
         """Replace the policy of that name."""
         self._by_name[policy.name] = policy
-        self._found.clear()
+        self._cache.clear()
 
     def correlations(self) -> dict[str, float]:
         """Return the `correlation` of each policy, by its name."""
         return {name: policy.correlation for name, policy in self._by_name.items()}
 
-    def _search(self, subject: str) -> Policy | None:
+    def _find_by_prefix(self, subject: str) -> Policy | None:
         name = subject
         while name:
             policy = self._by_name.get(name)

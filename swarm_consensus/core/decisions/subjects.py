@@ -69,22 +69,23 @@ class _Settling:
 
 
 @dataclass(slots=True)
-class _Open:
+class _OpenSubject:
     """
     An open subject.
 
-    :ivar given: the swarm's fused evidence, if robots do not hold each other's (`Policy.gossip`).
-    :ivar given_ns: when it was set.
-    :ivar under: the wait under the policies of other robots.
+    :ivar swarm_fusion: the swarm's fused evidence, if robots do not hold each other's
+        (`Policy.gossip`).
+    :ivar swarm_fusion_ns: when it was set.
+    :ivar settling_by_policy: the wait under the policies of other robots.
     :ivar guesses: the labels of the LOW_CONFIDENCE decisions since the last firm one.
     """
 
     policy: Policy
     table: BeliefTable
-    given: Fused | None = None
-    given_ns: int = 0
+    swarm_fusion: Fused | None = None
+    swarm_fusion_ns: int = 0
     settling: _Settling = field(default_factory=_Settling)
-    under: dict[Policy, _Settling] = field(default_factory=dict)
+    settling_by_policy: dict[Policy, _Settling] = field(default_factory=dict)
     guesses: set[str] = field(default_factory=set)
 
 
@@ -110,15 +111,19 @@ class Subjects:
     :param open_max: maximum number of open subjects. Evidence that would open another closes the
         one that was judged first, or is refused if all still wait for a verdict.
     :ivar absences: the robots that verdicts do not wait for.
-    :ivar terms: returns the policy by which a table is judged, and a rule that replaces its fusion.
+    :ivar policy_and_rule: returns the policy by which a table is judged, and a rule that replaces
+        its fusion.
     """
 
     def __init__(self, policies: Policies, open_max: int = 1024) -> None:
         self._policies = policies
         self._open_max = open_max
         self.absences = AbsentRobots()
-        self.terms: Callable[[Policy], tuple[Policy, AgreedRule | None]] = lambda own: (own, None)
-        self._open: dict[str, _Open] = {}
+        self.policy_and_rule: Callable[[Policy], tuple[Policy, AgreedRule | None]] = lambda own: (
+            own,
+            None,
+        )
+        self._open: dict[str, _OpenSubject] = {}
         self._pending: dict[str, _Pending] = {}
         # The subjects without new evidence since their verdict, in the order of these verdicts.
         self._judged: dict[str, None] = {}
@@ -130,14 +135,14 @@ class Subjects:
 
     # -- evidence ----------------------------------------------------------------------------------
 
-    def check(self, evidence: RobotEvidence, now_ns: int) -> EvidenceResult:
+    def check_evidence(self, evidence: RobotEvidence, now_ns: int) -> EvidenceResult:
         """Return why evidence is invalid, or ACCEPTED."""
         policy = self._policies.find(evidence.subject)
         if policy is None:
             return EvidenceResult.NO_POLICY
         if evidence.labels_hash != policy.labels_hash:
             return EvidenceResult.WRONG_LABELS
-        if not _plausible(evidence, len(policy.labels)):
+        if not _has_valid_numbers(evidence, len(policy.labels)):
             return EvidenceResult.BAD_VALUES
         age_ns = evidence.age_us * 1000
         if policy.evidence_age_max_ns and age_ns > policy.evidence_age_max_ns:
@@ -147,7 +152,7 @@ class Subjects:
             return EvidenceResult.CLOSED
         return EvidenceResult.ACCEPTED
 
-    def offer(
+    def add_evidence(
         self, evidence: RobotEvidence, now_ns: int, bounds: BeliefBounds | None = None
     ) -> EvidenceResult:
         """
@@ -155,32 +160,32 @@ class Subjects:
 
         :param bounds: required if the evidence is the estimate from a summary.
         """
-        if (result := self.check(evidence, now_ns)) is not EvidenceResult.ACCEPTED:
+        if (result := self.check_evidence(evidence, now_ns)) is not EvidenceResult.ACCEPTED:
             return result
-        opened = self._opened(evidence.subject)
+        opened = self._get_or_open(evidence.subject)
         if opened is None:
             return EvidenceResult.FULL
         born_ns = now_ns - evidence.age_us * 1000
         if not opened.table.put(HeldBelief(evidence, born_ns, bounds)):
             return EvidenceResult.OLD
-        self._wake(evidence.subject, born_ns, now_ns)
+        self._mark_pending(evidence.subject, born_ns, now_ns)
         return EvidenceResult.ACCEPTED
 
-    def give(self, subject: str, fused: Fused | None, now_ns: int) -> None:
+    def set_swarm_fusion(self, subject: str, fused: Fused | None, now_ns: int) -> None:
         """Set the swarm's fused evidence, which opens the subject; None if it is unknown now."""
-        opened = self._open.get(subject) if fused is None else self._opened(subject)
+        opened = self._open.get(subject) if fused is None else self._get_or_open(subject)
         if opened is None:
             return
-        opened.given = fused
-        opened.given_ns = now_ns
+        opened.swarm_fusion = fused
+        opened.swarm_fusion_ns = now_ns
         if fused is not None:
-            self._wake(subject, now_ns - fused.oldest_ns, now_ns)
+            self._mark_pending(subject, now_ns - fused.oldest_ns, now_ns)
 
-    def depart(self, robots: Collection[str]) -> list[str]:
+    def remove_robots(self, robots: Collection[str]) -> list[str]:
         """Drop the evidence of departed robots and return the affected open subjects."""
         return [subject for subject, opened in self._open.items() if opened.table.remove(robots)]
 
-    def _opened(self, subject: str) -> _Open | None:
+    def _get_or_open(self, subject: str) -> _OpenSubject | None:
         if subject in self._open:
             return self._open[subject]
         if len(self._open) >= self._open_max:
@@ -189,8 +194,8 @@ class Subjects:
             self.close(next(iter(self._judged)))
         configured = self._policies.find(subject)
         assert configured is not None
-        policy, rule = self.terms(configured)
-        self._open[subject] = _Open(policy, BeliefTable(rule))
+        policy, rule = self.policy_and_rule(configured)
+        self._open[subject] = _OpenSubject(policy, BeliefTable(rule))
         return self._open[subject]
 
     # -- states ------------------------------------------------------------------------------------
@@ -214,7 +219,7 @@ class Subjects:
         """Return the subjects at rest on which a belief has expired; call `rest` for each."""
         return self._expiries.take_due(now_ns)
 
-    def _wake(self, subject: str, born_ns: int, now_ns: int) -> None:
+    def _mark_pending(self, subject: str, born_ns: int, now_ns: int) -> None:
         self._judged.pop(subject, None)
         pending = self._pending.get(subject)
         if pending is None:
@@ -222,7 +227,7 @@ class Subjects:
         else:
             pending.first_ns = min(pending.first_ns, born_ns)
 
-    def decided(self, decision: Decision, now_ns: int) -> None:
+    def on_decision(self, decision: Decision, now_ns: int) -> None:
         """Judge an open subject again, against a new decision and with a new deadline."""
         opened = self._open.get(decision.subject)
         if opened is None:
@@ -232,23 +237,23 @@ class Subjects:
         else:
             opened.guesses.clear()
         self._pending.pop(decision.subject, None)
-        self._wake(decision.subject, now_ns, now_ns)
+        self._mark_pending(decision.subject, now_ns, now_ns)
 
-    def retune(self, names: Collection[str], now_ns: int) -> None:
+    def on_policies_tuned(self, names: Collection[str], now_ns: int) -> None:
         """Judge the open subjects of these policies again, because their tuning has changed."""
         for subject, opened in self._open.items():
             if opened.policy.name not in names:
                 continue
             tuned = self._policies.find(subject)
             assert tuned is not None
-            opened.policy, rule = self.terms(tuned)
+            opened.policy, rule = self.policy_and_rule(tuned)
             opened.table.set_rule(rule)
-            opened.under.clear()
+            opened.settling_by_policy.clear()
             # The sums were fused by the old policy; the next round gives new ones.
-            opened.given = None
-            self._wake(subject, now_ns, now_ns)
+            opened.swarm_fusion = None
+            self._mark_pending(subject, now_ns, now_ns)
 
-    def challenge_guess(self, subject: str, label: str, confidence: float, now_ns: int) -> None:
+    def track_leading_label(self, subject: str, label: str, confidence: float, now_ns: int) -> None:
         """Let the deadline of a pending subject run only while the same label stays in front."""
         opened = self._open[subject]
         pending = self._pending[subject]
@@ -259,20 +264,20 @@ class Subjects:
             pending.label = label
             pending.since_ns = since_ns
 
-    def answered(self, subject: str) -> None:
+    def mark_answered(self, subject: str) -> None:
         """Record that a fused subject has its answer; it stays pending, to follow each expiry."""
         self._judged.setdefault(subject)
 
-    def rest(self, subject: str, now_ns: int) -> None:
+    def put_at_rest(self, subject: str, now_ns: int) -> None:
         """Put an open subject at rest, or close it if it has no evidence left."""
         opened = self._open[subject]
-        robots = self._robots(opened, opened.policy, now_ns)
+        robots = self._count_contributors(opened, opened.policy, now_ns)
         if not robots:
             self.close(subject)
             return
         if robots < opened.policy.quorum:
             opened.settling = _Settling()
-            opened.under.clear()
+            opened.settling_by_policy.clear()
         self._pending.pop(subject, None)
         self._judged.setdefault(subject)
         if (expiry_ns := opened.table.next_expiry_ns(opened.policy, now_ns)) is not None:
@@ -308,16 +313,16 @@ class Subjects:
         pending = self._pending.get(subject)
         return None if pending is None else max(0, now_ns - pending.first_ns)
 
-    def is_late(self, subject: str, policy: Policy, now_ns: int) -> bool:
+    def is_past_deadline(self, subject: str, policy: Policy, now_ns: int) -> bool:
         """Return whether the deadline of a pending subject has passed."""
         return now_ns - self._pending[subject].since_ns >= policy.deadline_ns
 
     def beliefs(self, subject: str, now_ns: int) -> dict[str, HeldBelief]:
         """Return the unexpired beliefs by robot; the caller must not change the result."""
         opened = self._open.get(subject)
-        return {} if opened is None else opened.table.fresh(opened.policy, now_ns)
+        return {} if opened is None else opened.table.unexpired_beliefs(opened.policy, now_ns)
 
-    def pooled(self, subject: str, now_ns: int) -> Fused | None:
+    def local_fusion(self, subject: str, now_ns: int) -> Fused | None:
         """Return the fusion of the locally held evidence, or None if there is none."""
         opened = self._open.get(subject)
         return None if opened is None else opened.table.fused(opened.policy, now_ns)
@@ -327,38 +332,44 @@ class Subjects:
         opened = self._open.get(subject)
         return None if opened is None else opened.table.contest(opened.policy, now_ns)
 
-    def of_quorum(self, subject: str, now_ns: int) -> Fused | None:
+    def quorum_fusion(self, subject: str, now_ns: int) -> Fused | None:
         """Return the swarm's fused evidence if a quorum has contributed, or else None."""
         opened = self._open.get(subject)
-        if opened is None or self._robots(opened, opened.policy, now_ns) < opened.policy.quorum:
+        if (
+            opened is None
+            or self._count_contributors(opened, opened.policy, now_ns) < opened.policy.quorum
+        ):
             return None
-        return self._fused(opened, opened.policy, now_ns)
+        return self._swarm_fusion(opened, opened.policy, now_ns)
 
-    def is_favourite(self, subject: str, label: str, now_ns: int) -> bool:
+    def is_best_label_of_any_robot(self, subject: str, label: str, now_ns: int) -> bool:
         """Return whether a label of an open subject is the best of any single robot."""
         index = self._open[subject].policy.labels.index(label)
         rows = [belief.evidence.log_likelihood for belief in self.beliefs(subject, now_ns).values()]
         return any(row[index] == max(row) for row in rows)
 
-    def view(self, subject: str, now_ns: int) -> RoundView:
+    def round_view(self, subject: str, now_ns: int) -> RoundView:
         """Return a view of a subject's unexpired evidence; it is empty without evidence."""
         opened = self._open.get(subject)
-        fused = None if opened is None else self._fused(opened, opened.policy, now_ns)
+        fused = None if opened is None else self._swarm_fusion(opened, opened.policy, now_ns)
         if opened is None or fused is None:
             return RoundView((), '', 0.0)
         return RoundView(fused.voters, opened.policy.labels[fused.best], fused.confidence)
 
-    def _robots(self, opened: _Open, policy: Policy, now_ns: int) -> int:
-        if opened.given is not None:
-            return opened.given.robots
-        return len(opened.table.fresh(policy, now_ns))
+    def _count_contributors(self, opened: _OpenSubject, policy: Policy, now_ns: int) -> int:
+        if opened.swarm_fusion is not None:
+            return opened.swarm_fusion.robots
+        return len(opened.table.unexpired_beliefs(policy, now_ns))
 
-    def _fused(self, opened: _Open, policy: Policy, now_ns: int) -> Fused | None:
+    def _swarm_fusion(self, opened: _OpenSubject, policy: Policy, now_ns: int) -> Fused | None:
         if policy.gossip is Gossip.EXACT:
             return opened.table.fused(policy, now_ns)
-        if opened.given is None:
+        if opened.swarm_fusion is None:
             return None
-        return replace(opened.given, oldest_ns=opened.given.oldest_ns + now_ns - opened.given_ns)
+        return replace(
+            opened.swarm_fusion,
+            oldest_ns=opened.swarm_fusion.oldest_ns + now_ns - opened.swarm_fusion_ns,
+        )
 
     # -- the policy --------------------------------------------------------------------------------
 
@@ -376,15 +387,15 @@ class Subjects:
         opened = self._open[subject]
         policy = under or opened.policy
         exact = policy.gossip is Gossip.EXACT
-        if not exact and opened.given is None:
+        if not exact and opened.swarm_fusion is None:
             return None
-        is_late = self.is_late(subject, policy, now_ns)
-        if not self.is_settled(subject, now_ns, alive, under) and not is_late:
+        is_late = self.is_past_deadline(subject, policy, now_ns)
+        if not self.has_settled_quorum(subject, now_ns, alive, under) and not is_late:
             return None
-        robots = self._robots(opened, policy, now_ns)
-        fused = self._fused(opened, policy, now_ns) if robots >= policy.quorum else None
+        robots = self._count_contributors(opened, policy, now_ns)
+        fused = self._swarm_fusion(opened, policy, now_ns) if robots >= policy.quorum else None
         if fused is None:
-            voters = tuple(opened.table.fresh(policy, now_ns)) if exact else ()
+            voters = tuple(opened.table.unexpired_beliefs(policy, now_ns)) if exact else ()
             return Verdict(Status.UNDECIDED, '', 0.0, voters, robots)
         status = Status.DECIDED
         if not fused.is_sure(policy):
@@ -404,7 +415,7 @@ class Subjects:
             reason='; '.join(filter(None, (fused.doubt, fused.disagreement))),
         )
 
-    def is_settled(
+    def has_settled_quorum(
         self, subject: str, now_ns: int, alive: Collection[str], under: Policy | None = None
     ) -> bool:
         """Return whether an open subject has a quorum, and has waited for the other robots."""
@@ -413,12 +424,12 @@ class Subjects:
         settling = opened.settling
         if under is not None and under != policy:
             policy = under
-            settling = opened.under.setdefault(under, _Settling())
+            settling = opened.settling_by_policy.setdefault(under, _Settling())
         exact = policy.gossip is Gossip.EXACT
-        is_known = exact or opened.given is not None
+        is_known = exact or opened.swarm_fusion is not None
         if not is_known:
             return False
-        if self._robots(opened, policy, now_ns) < policy.quorum:
+        if self._count_contributors(opened, policy, now_ns) < policy.quorum:
             settling.quorum_ns = None
             settling.waited = False
             return False
@@ -426,18 +437,18 @@ class Subjects:
             return True
         if settling.quorum_ns is None:
             settling.quorum_ns = now_ns
-        fresh = opened.table.fresh(policy, now_ns)
+        fresh = opened.table.unexpired_beliefs(policy, now_ns)
         missing = [robot for robot in alive if robot not in fresh]
         if now_ns - settling.quorum_ns < policy.settle_ns:
             is_absent = self.absences.is_absent
             return exact and all(is_absent(policy, robot, now_ns) for robot in missing)
         if exact and missing:
-            self.absences.missed(policy, missing, settling.quorum_ns)
+            self.absences.on_round_missed(policy, missing, settling.quorum_ns)
         settling.waited = True
         return True
 
 
-def _plausible(evidence: RobotEvidence, labels: int) -> bool:
+def _has_valid_numbers(evidence: RobotEvidence, labels: int) -> bool:
     return (
         len(evidence.log_likelihood) == labels
         and labels > 0

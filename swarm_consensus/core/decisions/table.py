@@ -18,8 +18,8 @@ from swarm_consensus.core.decisions.contradiction import BestLabel, unless_rejec
 from swarm_consensus.core.decisions.fusion import (
     LOG_RATIO_MIN,
     Floats,
+    decay_factor,
     design_effect,
-    fading,
     fuse,
     normalise,
     spread,
@@ -92,14 +92,16 @@ class HeldBelief:
 
     def weight(self, policy: Policy, now_ns: int) -> float:
         """Return the weight after decay."""
-        return self.evidence.weight * fading(max(0, now_ns - self.born_ns), policy.half_life_ns)
+        return self.evidence.weight * decay_factor(
+            max(0, now_ns - self.born_ns), policy.half_life_ns
+        )
 
 
 @dataclass(slots=True)
 class _Pool:
     """The unexpired beliefs under one policy, and cached results that hold until `until_ns`."""
 
-    fresh: dict[str, HeldBelief]
+    beliefs: dict[str, HeldBelief]
     oldest_born_ns: int
     until_ns: int | None
     is_fused: bool = False
@@ -117,7 +119,7 @@ class BeliefTable:
 
     def __init__(self, rule: AgreedRule | None = None) -> None:
         self._rule = rule
-        self._held: dict[str, HeldBelief] = {}
+        self._beliefs: dict[str, HeldBelief] = {}
         self._pools: dict[tuple[str, float, int, int], _Pool] = {}
 
     def set_rule(self, rule: AgreedRule | None) -> None:
@@ -127,44 +129,44 @@ class BeliefTable:
 
     def put(self, belief: HeldBelief) -> bool:
         """Store a belief unless a newer one of its robot is held; return whether it was stored."""
-        before = self._held.get(belief.evidence.robot)
+        before = self._beliefs.get(belief.evidence.robot)
         if before is not None and _version(belief.evidence) <= _version(before.evidence):
             return False
-        self._held[belief.evidence.robot] = belief
+        self._beliefs[belief.evidence.robot] = belief
         self._pools.clear()
         return True
 
     def remove(self, robots: Collection[str]) -> bool:
         """Drop the beliefs of these robots, and return whether there were any."""
-        gone = [robot for robot in robots if robot in self._held]
+        gone = [robot for robot in robots if robot in self._beliefs]
         for robot in gone:
-            del self._held[robot]
+            del self._beliefs[robot]
             self._pools.clear()
         return bool(gone)
 
-    def fresh(self, policy: Policy, now_ns: int) -> dict[str, HeldBelief]:
+    def unexpired_beliefs(self, policy: Policy, now_ns: int) -> dict[str, HeldBelief]:
         """Return the unexpired beliefs, sorted by robot; the caller must not change the result."""
-        return self._pool(policy, now_ns).fresh
+        return self._cached_pool(policy, now_ns).beliefs
 
     def next_expiry_ns(self, policy: Policy, now_ns: int) -> int | None:
         """Return when the next belief expires, or None if none will."""
-        pool = self._pool(policy, now_ns)
-        if not pool.fresh or not policy.evidence_age_max_ns:
+        pool = self._cached_pool(policy, now_ns)
+        if not pool.beliefs or not policy.evidence_age_max_ns:
             return None
         return pool.oldest_born_ns + policy.evidence_age_max_ns + 1
 
     def fused(self, policy: Policy, now_ns: int) -> Fused | None:
         """Return the fusion of the unexpired beliefs, or None if there is none."""
-        pool = self._pool(policy, now_ns)
-        if pool.fresh and not pool.is_fused:
+        pool = self._cached_pool(policy, now_ns)
+        if pool.beliefs and not pool.is_fused:
             self._fuse(pool, policy, now_ns)
         if pool.leading is None:
             return None
         return Fused(
             best=pool.leading.index,
             confidence=pool.leading.confidence,
-            robots=len(pool.fresh),
-            voters=tuple(pool.fresh),
+            robots=len(pool.beliefs),
+            voters=tuple(pool.beliefs),
             oldest_ns=max(0, now_ns - pool.oldest_born_ns),
             spread=pool.spread,
             disagreement=pool.leading.disagreement,
@@ -172,15 +174,15 @@ class BeliefTable:
 
     def contest(self, policy: Policy, now_ns: int) -> Contest | None:
         """Return the reduced pool; None without beliefs, or if the rule is no pool."""
-        pool = self._pool(policy, now_ns)
-        if pool.contest is None and pool.fresh and policy.fusion in POOLS:
-            bounds = [belief.bounds for belief in pool.fresh.values()]
+        pool = self._cached_pool(policy, now_ns)
+        if pool.contest is None and pool.beliefs and policy.fusion in POOLS:
+            bounds = [belief.bounds for belief in pool.beliefs.values()]
             divisor = design_effect(len(bounds), policy.correlation)
             weights = _weights(pool, policy, now_ns) / divisor
             pool.contest = contest_of(policy.fusion, bounds, weights)
         return pool.contest
 
-    def _pool(self, policy: Policy, now_ns: int) -> _Pool:
+    def _cached_pool(self, policy: Policy, now_ns: int) -> _Pool:
         limit_ns = policy.evidence_age_max_ns
         key = (policy.fusion, policy.correlation, limit_ns, policy.half_life_ns)
         pool = self._pools.get(key)
@@ -189,7 +191,7 @@ class BeliefTable:
         # Sorted, so that robots with the same evidence get bit-identical sums.
         fresh = {
             robot: belief
-            for robot, belief in sorted(self._held.items())
+            for robot, belief in sorted(self._beliefs.items())
             if not limit_ns or now_ns - belief.born_ns <= limit_ns
         }
         oldest_born_ns = min([belief.born_ns for belief in fresh.values()], default=now_ns)
@@ -203,7 +205,7 @@ class BeliefTable:
     def _fuse(self, pool: _Pool, policy: Policy, now_ns: int) -> None:
         weights = _weights(pool, policy, now_ns)
         if self._rule is not None:
-            pool.leading = self._rule([belief.evidence for belief in pool.fresh.values()])
+            pool.leading = self._rule([belief.evidence for belief in pool.beliefs.values()])
         else:
             pool.leading = self._best_label(pool, weights, policy, now_ns)
         # The other levels have no field for the spread, and it costs as much as the fusion.
@@ -212,7 +214,7 @@ class BeliefTable:
         pool.is_fused = True
 
     def _best_label(self, pool: _Pool, weights: Floats, policy: Policy, now_ns: int) -> BestLabel:
-        beliefs = pool.fresh.values()
+        beliefs = pool.beliefs.values()
         has_summary = any(belief.is_summary for belief in beliefs)
         if has_summary and (contest := self.contest(policy, now_ns)) is not None:
             best = BestLabel(contest.contenders[0], contest.confidence(policy.fusion))
@@ -221,7 +223,7 @@ class BeliefTable:
             probabilities = np.exp([belief.bounds.lower for belief in beliefs])
         else:
             rows = _rows(pool)
-            best = leading_of(fuse(policy.fusion, rows, weights, policy.correlation))
+            best = best_label_of(fuse(policy.fusion, rows, weights, policy.correlation))
             is_unanimous = not rows[:, best.index].any()
             if is_unanimous:
                 return best
@@ -230,13 +232,13 @@ class BeliefTable:
             best,
             probabilities,
             weights,
-            robots=tuple(pool.fresh),
+            robots=tuple(pool.beliefs),
             labels=policy.labels,
             is_robust=policy.fusion not in POOLS,
         )
 
 
-def leading_of(probabilities: Floats) -> BestLabel:
+def best_label_of(probabilities: Floats) -> BestLabel:
     """Return the best label of a distribution and its probability."""
     best = int(probabilities.argmax())
     return BestLabel(best, float(probabilities[best]))
@@ -247,12 +249,12 @@ def _version(evidence: RobotEvidence) -> tuple[int, int]:
 
 
 def _weights(pool: _Pool, policy: Policy, now_ns: int) -> Floats:
-    weights = [belief.weight(policy, now_ns) for belief in pool.fresh.values()]
+    weights = [belief.weight(policy, now_ns) for belief in pool.beliefs.values()]
     return np.array(weights, dtype=np.float64)
 
 
 def _rows(pool: _Pool) -> Floats:
-    numbers = [belief.evidence.log_likelihood for belief in pool.fresh.values()]
+    numbers = [belief.evidence.log_likelihood for belief in pool.beliefs.values()]
     rows = np.array(numbers, dtype=np.float64)
     rows -= rows.max(axis=1, keepdims=True)
     np.maximum(rows, LOG_RATIO_MIN, out=rows)

@@ -20,7 +20,7 @@ class Tolerance:
     faults: int
 
 
-def faults_most(robots: int, lies: bool) -> int:
+def tolerable_faults(robots: int, lies: bool) -> int:
     """Return how many faulty robots a swarm of this size tolerates."""
     return (robots - 1) // (3 if lies else 2)
 
@@ -29,7 +29,7 @@ def quorum_problem(robots: int, faults: int, lies: bool) -> str:
     """Return why this many faulty robots could break or block an agreement, or ''."""
     if robots < 1 or faults < 0:
         return f'{robots} robots of which {faults} are faulty: invalid swarm size or fault count'
-    most = faults_most(robots, lies)
+    most = tolerable_faults(robots, lies)
     if faults <= most:
         return ''
     needed = (3 if lies else 2) * faults + 1
@@ -54,13 +54,13 @@ def tolerance(assumption: str, faults_max: int, robots: int, *, has_keys: bool) 
     :raises ValueError: the swarm cannot tolerate that many; the message suggests a fix.
     """
     lies = assumption == 'byzantine' or (assumption == 'auto' and has_keys)
-    if problem := too_many(robots):
+    if problem := swarm_size_problem(robots):
         raise ValueError(problem)
     if faults_max >= 0:
         if problem := tolerance_problem(robots, faults_max, lies):
             raise ValueError(problem)
         return Tolerance(lies, faults_max)
-    faults = faults_most(robots, lies)
+    faults = tolerable_faults(robots, lies)
     # A single robot has no peer to lie to. With more, tolerating 0 liars guarantees nothing.
     if lies and not faults and robots > 1:
         said = '' if assumption == 'byzantine' else ', which means byzantine if the swarm has keys'
@@ -77,13 +77,13 @@ def tolerance_problem(robots: int, faults: int, lies: bool) -> str:
     """Return why a swarm cannot tolerate this many faults and the fix, or '' if it can."""
     if problem := quorum_problem(robots, faults, lies):
         instead = 'add robots, or lower agreed_faults_max'
-        if lies and faults <= faults_most(robots, False):
+        if lies and faults <= tolerable_faults(robots, False):
             instead += ', or write `agreed_faults: crash` if no robot can lie'
         return f'agreed_faults_max is {faults}, but {problem}: {instead}'
     return ''
 
 
-def too_many(robots: int) -> str:
+def swarm_size_problem(robots: int) -> str:
     """Return why a swarm is too large for the agreed level, or '' if it is not."""
     if robots <= ROBOTS_MAX:
         return ''

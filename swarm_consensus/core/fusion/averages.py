@@ -14,9 +14,9 @@ from random import Random
 
 from swarm_consensus.core.decisions.averages import components, mean_probabilities, pooled, width
 from swarm_consensus.core.decisions.contradiction import unless_rejected_by_sums
-from swarm_consensus.core.decisions.fusion import design_effect, fading
+from swarm_consensus.core.decisions.fusion import decay_factor, design_effect
 from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.table import Fused, leading_of
+from swarm_consensus.core.decisions.table import Fused, best_label_of
 from swarm_consensus.core.decisions.types import Gossip
 from swarm_consensus.core.fusion.fused_subjects import FusedSubjects
 from swarm_consensus.core.fusion.protocol.averaging import Averaging, AveragingConfig
@@ -57,11 +57,11 @@ class Averages(FusedSubjects[_Average]):
         super().__init__(config, incarnation, deciding, neighbours, random)
         self._sessions = itertools.count(1)
 
-    def begin(self, subject: str, policy: Policy) -> _Average | None:
+    def join_subject(self, subject: str, policy: Policy) -> _Average | None:
         """Join the averaging of a subject; return None if too many subjects are open."""
-        found = self._works.get(subject)
+        found = self._subjects.get(subject)
         if found is None:
-            if len(self._works) >= self._config.subjects_open_max:
+            if len(self._subjects) >= self._config.subjects_open_max:
                 self._deciding.dropped['FULL'] += 1
                 return None
             config = AveragingConfig(
@@ -72,7 +72,7 @@ class Averages(FusedSubjects[_Average]):
                 self.round_ticks,
             )
             protocol = Averaging(config, self._neighbours, self._random, self._sessions, self._now)
-            found = self._works[subject] = _Average(policy, protocol)
+            found = self._subjects[subject] = _Average(policy, protocol)
         return found
 
     def receive(self, sender: str, message: Shares) -> None:
@@ -81,44 +81,44 @@ class Averages(FusedSubjects[_Average]):
         if policy is None or policy.gossip is not Gossip.AVERAGING:
             self._deciding.dropped['NOT_AVERAGED'] += 1
             return
-        found = self._works.get(message.topic)
+        found = self._subjects.get(message.topic)
         if found is None and message.oldest_us >= 0:
             # Join only if some robot has a belief; otherwise peers that are still running would
             # restart a closed subject.
-            found = self.begin(message.topic, policy)
+            found = self.join_subject(message.topic, policy)
         if found is not None:
             found.protocol.receive(sender, message)
 
     def step(self, now_ns: int) -> list[str]:
         """Contribute this robot's current beliefs and return the updated subjects."""
         news: list[str] = []
-        for subject, each in list(self._works.items()):
+        for subject, each in list(self._subjects.items()):
             if each.protocol.idle_ticks() > 1 and each.protocol.rounds == each.round:
                 continue
             # The log may have tuned the policy.
             each.policy = self._deciding.policy(subject) or each.policy
-            self._put(subject, each, now_ns)
+            self._set_own_input(subject, each, now_ns)
             if each.protocol.rounds != each.round:
                 each.round = each.protocol.rounds
-                self._judge(subject, each, now_ns)
+                self._report_fusion(subject, each, now_ns)
                 news.append(subject)
         return news
 
-    def _put(self, subject: str, each: _Average, now_ns: int) -> None:
+    def _set_own_input(self, subject: str, each: _Average, now_ns: int) -> None:
         own = self._deciding.own_evidence(subject, now_ns)
         if own is None:
-            each.protocol.put(None)
+            each.protocol.set_input(None)
             return
         contribution, age_ns = own
-        weight = contribution.weight * fading(age_ns, each.policy.half_life_ns)
+        weight = contribution.weight * decay_factor(age_ns, each.policy.half_life_ns)
         vector = components(each.policy.fusion, contribution.log_likelihood, weight)
-        each.protocol.put(vector, age_ns // 1000)
+        each.protocol.set_input(vector, age_ns // 1000)
 
-    def _judge(self, subject: str, each: _Average, now_ns: int) -> None:
+    def _report_fusion(self, subject: str, each: _Average, now_ns: int) -> None:
         sums = each.protocol.sums()
         if sums is None:
             each.counts.clear()
-            self._deciding.give(subject, None, now_ns)
+            self._deciding.set_swarm_fusion(subject, None, now_ns)
             return
         count = float(sums[-1])
         each.counts.append(count)
@@ -128,14 +128,14 @@ class Averages(FusedSubjects[_Average]):
         )
         each.empty_rounds = each.empty_rounds + 1 if steady and not robots else 0
         if each.empty_rounds > EMPTY_ROUNDS:
-            del self._works[subject]
+            del self._subjects[subject]
             self._deciding.subjects.close(subject)
             return
         labels = each.policy.labels
         discounted = sums[:-1] / design_effect(max(robots, 1), each.policy.correlation)
         found = pooled(each.policy.fusion, discounted, len(labels))
         if not steady or not robots or found is None:
-            self._deciding.give(subject, None, now_ns)
+            self._deciding.set_swarm_fusion(subject, None, now_ns)
             return
         oldest_ns = max(0, each.protocol.oldest_us()) * 1000
         if each.policy.evidence_age_max_ns:
@@ -143,7 +143,7 @@ class Averages(FusedSubjects[_Average]):
             oldest_ns = min(oldest_ns, each.policy.evidence_age_max_ns)
         probabilities, spread = found
         means, mean_square = mean_probabilities(discounted, len(labels))
-        best = unless_rejected_by_sums(leading_of(probabilities), means, mean_square, labels)
+        best = unless_rejected_by_sums(best_label_of(probabilities), means, mean_square, labels)
         fused = Fused(
             best=best.index,
             confidence=best.confidence,
@@ -153,4 +153,4 @@ class Averages(FusedSubjects[_Average]):
             spread=spread,
             disagreement=best.disagreement,
         )
-        self._deciding.give(subject, fused, now_ns)
+        self._deciding.set_swarm_fusion(subject, fused, now_ns)

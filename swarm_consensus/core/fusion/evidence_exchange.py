@@ -154,29 +154,35 @@ class EvidenceExchange(Feature):
         self._sequence = 0
         # Arrival time and sender of the message being processed.
         self._now_ns = 0
-        self._from = ''
+        self._received_from = ''
         # Whether new work may have arrived since the last `carry_out`.
-        self._stirred = True
+        self._has_work = True
         self.needs_step = False
         self.used = config.objects or any(
             policy.labels and (policy.level is not Level.AGREED or policy.revise)
             for policy in config.policies
         )
         self._relay = Relay(
-            relay_config(config, incarnation), random, self._admit, self._vouch, self._wants
+            relay_config(config, incarnation),
+            random,
+            self._admit_item,
+            self._verify_item,
+            self._wants_topic,
         )
         self._fusion_arguments = (config, incarnation, deciding, self._relay.neighbours, random)
         modes = {policy.gossip for policy in config.policies}
-        self._robust = Gossip.ROBUST in modes
+        self._uses_robust = Gossip.ROBUST in modes
         # The methods that some subject uses; the others are imported only to reject a message.
         self._fusions: list[FusedSubjects[Any]] = []
         if Gossip.AVERAGING in modes:
             self._fusions.append(self._averages)
-        if self._robust:
-            self._fusions.append(self._robusts)
+        if self._uses_robust:
+            self._fusions.append(self._robust_fusion)
         self._routes = EvidenceRoutes(core, self._relay, needs_range=bool(self._fusions))
         self._reports = SupportReports(core)
-        self._own = OwnBeliefs(core, contest=self._reports.contest, send=self._put)
+        self._own_beliefs = OwnBeliefs(
+            core, contest=self._reports.contest, send=self._send_own_belief
+        )
         self._present: frozenset[str] = frozenset()
         # Sorted cache of `_present`, and its key: the membership and the tick.
         self._present_sorted: tuple[str, ...] = ()
@@ -190,36 +196,36 @@ class EvidenceExchange(Feature):
         return Averages(*self._fusion_arguments)
 
     @cached_property
-    def _robusts(self) -> RobustFusion:
+    def _robust_fusion(self) -> RobustFusion:
         from swarm_consensus.core.fusion.robust_fusion import RobustFusion
 
         return RobustFusion(*self._fusion_arguments)
 
     # -- incoming ----------------------------------------------------------------------------------
 
-    def tune(self, resend_ns: int) -> None:
+    def set_resend_interval(self, resend_ns: int) -> None:
         """Set the interval at which robots compare their evidence."""
         self._relay.hello_ticks = ticks = hello_ticks(self._config, resend_ns)
         for fusion in self._fusions:
             fusion.round_ticks = ticks
 
-    def believe(self, belief: BeliefSeen, policy: Policy, now_ns: int) -> None:
+    def on_own_belief(self, belief: BeliefSeen, policy: Policy, now_ns: int) -> None:
         """Take a belief of this robot, and broadcast it if it matters."""
-        self._own.take(belief, policy, now_ns)
+        self._own_beliefs.on_belief(belief, policy, now_ns)
 
-    def _put(self, belief: OutgoingBelief) -> None:
-        self._stirred = True
+    def _send_own_belief(self, belief: OutgoingBelief) -> None:
+        self._has_work = True
         contribution = belief.evidence
         policy = self._deciding.policy(contribution.subject)
         if policy is not None and policy.gossip is Gossip.AVERAGING:
-            self._averages.begin(contribution.subject, policy)
+            self._averages.join_subject(contribution.subject, policy)
             return
         item = _item(contribution, belief.summary)
         if len(item.body) > BODY_BYTES_MAX:
             self._deciding.dropped['TOO_LARGE'] += 1
             return
-        self._relay.put(self._signed(item), self._life(contribution))
-        self._routes.note_routine(item.topic, is_routine=belief.is_routine)
+        self._relay.publish(self._sign_item(item), self._lifetime_ticks(contribution))
+        self._routes.mark_routine_renewal(item.topic, is_routine=belief.is_routine)
 
     def receive(
         self,
@@ -231,9 +237,9 @@ class EvidenceExchange(Feature):
         """Process a message from a peer."""
         if not self.used:
             return
-        self._from = sender = receipt.sender
+        self._received_from = sender = receipt.sender
         self._now_ns = now_ns
-        self._stirred = True
+        self._has_work = True
         if isinstance(message, SupportReport):
             self._reports.receive(sender, message, now_ns)
             return
@@ -241,11 +247,11 @@ class EvidenceExchange(Feature):
             self._averages.receive(sender, message)
             return
         if isinstance(message, Estimate):
-            self._robusts.receive(sender, message)
+            self._robust_fusion.receive(sender, message)
             return
         if not isinstance(message, RobotEvidence):
             self._relay.receive(sender, message)
-            self.needs_step |= bool(self._fusions) or self._relay.has_relays
+            self.needs_step |= bool(self._fusions) or self._relay.has_items_to_relay
             return
         # A bare contribution is unsigned, so it is accepted only from its origin.
         if message.robot != sender:
@@ -261,18 +267,20 @@ class EvidenceExchange(Feature):
     def resync(self, robot: str, gap_ns: int) -> None:
         """Resend the evidence that a robot, possibly this one, missed in a gap that just ended."""
         if self.used:
-            self._stirred = True
+            self._has_work = True
             # The margin covers rounding and the way of the request.
             self._relay.resync(robot, gap_ns // self._config.tick_ns + 2)
 
     def pass_time(self, ticks: int, ticks_max: int) -> None:
         """Advance the timers by `ticks`."""
-        self._stirred = True
+        self._has_work = True
         self._relay.pass_time(ticks)
         for fusion in self._fusions:
             fusion.pass_time(ticks)
 
-    def present(self, alive: Sequence[str], left: frozenset[str] = frozenset()) -> tuple[str, ...]:
+    def update_present_robots(
+        self, alive: Sequence[str], left: frozenset[str] = frozenset()
+    ) -> tuple[str, ...]:
         """
         Return the robots whose evidence counts and is worth waiting for, sorted.
 
@@ -289,11 +297,11 @@ class EvidenceExchange(Feature):
         if present != self._present:
             self._seat_guests(present - self._present, gone)
             self._present = present
-            if self._robust:
-                self._robusts.present(present)
+            if self._uses_robust:
+                self._robust_fusion.set_present(present)
             self._relay.set_present(present)
         if gone:
-            self._touched.update(self._deciding.depart(gone))
+            self._touched.update(self._deciding.remove_robots(gone))
         self._present_sorted = tuple(sorted(present))
         return self._present_sorted
 
@@ -302,7 +310,7 @@ class EvidenceExchange(Feature):
         if robot == self._config.robot:
             return 0
         direct_ns, _ = self._members.silence(robot, now_ns)
-        relayed = self._relay.neighbours.silence(robot, self._relay.now)
+        relayed = self._relay.neighbours.silence_ticks(robot, self._relay.now)
         # Rounded up, so that the exact time counts for a robot in range.
         relayed_ns = FOR_EVER if relayed is None else (relayed + 1) * self._config.tick_ns
         return relayed_ns if direct_ns < 0 else min(direct_ns, relayed_ns)
@@ -315,7 +323,7 @@ class EvidenceExchange(Feature):
             for robot in sorted(came - self._named):
                 self._relay.neighbours.join(robot)
 
-    def serves(self, robot: str, subject: str) -> bool:
+    def may_use_evidence(self, robot: str, subject: str) -> bool:
         """
         Return whether swarm.yaml allows this robot to use another robot's evidence.
 
@@ -340,36 +348,40 @@ class EvidenceExchange(Feature):
         ticks = min(self._relay.idle_ticks(), self._routes.idle_ticks())
         for fusion in self._fusions:
             ticks = min(ticks, fusion.idle_ticks())
-        for due_ns in (self._own.due_ns, self._reports.due_ns):
+        for due_ns in (self._own_beliefs.due_ns, self._reports.due_ns):
             ticks = min(ticks, ticks_until(due_ns, now_ns, self._config.tick_ns))
         return ticks
 
-    def report(self, judged: Iterable[str], now_ns: int) -> None:
+    def send_support_reports(self, judged: Iterable[str], now_ns: int) -> None:
         """As the leader of a large swarm, tell the learners what the tables say."""
         self._reports.step(judged, now_ns)
 
-    def carry_out(self, sender: Sender, now_ns: int) -> None:
+    def send_pending(self, sender: Sender, now_ns: int) -> None:
         """Send the pending messages."""
         closed = self._deciding.subjects.take_closed()
-        if not self.used or not (self._stirred or closed or self._carried.waits):
+        if not self.used or not (self._has_work or closed or self._carried.waits):
             return
         self._routes.update()
         for subject in closed:
             self._relay.forget(subject)
-            self._own.close(subject)
+            self._own_beliefs.close(subject)
             self._reports.close(subject)
-        self._own.step(self._touched, now_ns)
-        self._stirred = False
+        self._own_beliefs.step(self._touched, now_ns)
+        self._has_work = False
         self.needs_step = False
         for fusion in self._fusions:
             self._touched.update(fusion.step(now_ns))
         for topic, body in self._carried.take().items():
             self._sequence += 1
             item = RelayItem(self._config.robot, self._incarnation, self._sequence, topic, body)
-            self._relay.put(self._signed(item))
-        hearing = self._robusts.hearing() if self._robust and not self._config.guest else None
+            self._relay.publish(self._sign_item(item))
+        hearing = (
+            self._robust_fusion.take_neighbour_list()
+            if self._uses_robust and not self._config.guest
+            else None
+        )
         if hearing is not None:
-            self._relay.put(self._signed(hearing))
+            self._relay.publish(self._sign_item(hearing))
         found = [self._relay.take_effects(sender.waits(TrafficClass.BELIEF))]
         for fusion in self._fusions:
             found += fusion.take_effects()
@@ -383,28 +395,28 @@ class EvidenceExchange(Feature):
 
     # -- relay callbacks ---------------------------------------------------------------------------
 
-    def _wants(self, topic: str) -> bool:
+    def _wants_topic(self, topic: str) -> bool:
         if self._carried.taker(topic) is not None:
             return True
-        return self._robust if topic == HEARS_TOPIC else self._deciding.wants(topic)
+        return self._uses_robust if topic == HEARS_TOPIC else self._deciding.accepts_evidence(topic)
 
-    def _admit(self, item: RelayItem) -> int:
+    def _admit_item(self, item: RelayItem) -> int:
         taker = self._carried.taker(item.topic)
         if taker is not None:
             self.needs_step = True
             return FOR_EVER if taker(item) else KNOWN
-        if not self.serves(item.origin, item.topic) or (
+        if not self.may_use_evidence(item.origin, item.topic) or (
             item.topic == HEARS_TOPIC and item.origin not in self._named
         ):
             self._deciding.dropped['GUEST'] += 1
             return REFUSED
-        if item.topic == HEARS_TOPIC and self._robust:
-            return FOR_EVER if self._robusts.heard(item) else KNOWN
+        if item.topic == HEARS_TOPIC and self._uses_robust:
+            return FOR_EVER if self._robust_fusion.on_neighbour_list(item) else KNOWN
         try:
             body = BODIES.decode(item.body)
         except MalformedError:
             self._deciding.dropped['MALFORMED'] += 1
-            return KNOWN if self._deciding.wants(item.topic) else REFUSED
+            return KNOWN if self._deciding.accepts_evidence(item.topic) else REFUSED
         policy = self._deciding.policy(item.topic)
         if policy is not None and policy.gossip is Gossip.AVERAGING:
             self._deciding.dropped['NOT_EXACT'] += 1
@@ -427,24 +439,24 @@ class EvidenceExchange(Feature):
             weight=body.weight,
             age_us=body.age_us + item.travel_us,
         )
-        outcome = self._deciding.offer(contribution, self._now_ns, bounds)
+        outcome = self._deciding.add_evidence(contribution, self._now_ns, bounds)
         if outcome is EvidenceResult.ACCEPTED:
             self._touched.add(item.topic)
-            self.needs_step |= self._routes.forward(item, self._from)
-            return self._life(contribution)
+            self.needs_step |= self._routes.forward(item, self._received_from)
+            return self._lifetime_ticks(contribution)
         return REFUSED if outcome in _OF_NO_USE else KNOWN
 
-    def _vouch(self, item: RelayItem) -> bool:
+    def _verify_item(self, item: RelayItem) -> bool:
         return self._verifier is None or self._verifier.signed_item(self._swarm, item)
 
-    def _life(self, contribution: RobotEvidence) -> int:
+    def _lifetime_ticks(self, contribution: RobotEvidence) -> int:
         policy = self._deciding.policy(contribution.subject)
         if policy is None or not policy.evidence_age_max_ns:
             return FOR_EVER
         left_ns = policy.evidence_age_max_ns - contribution.age_us * 1000
         return max(1, -(-left_ns // self._config.tick_ns))
 
-    def _signed(self, item: RelayItem) -> RelayItem:
+    def _sign_item(self, item: RelayItem) -> RelayItem:
         if self._signer is None:
             return item
         signature = self._signer.sign_item(self._swarm, item)

@@ -46,15 +46,17 @@ class EvidenceRoutes:
         overlay = self._sender.overlay
         core = self._core
         large = overlay.large and not self._needs_range
-        self._relay.for_voters = self._for_voters if large and overlay.audience else None
-        core.deciding.partial = large and self._robot not in core.raft.membership.voters
+        self._relay.for_voters = self._is_only_for_voters if large and overlay.audience else None
+        core.deciding.has_partial_evidence = (
+            large and self._robot not in core.raft.membership.voters
+        )
 
-    def _for_voters(self, topic: str) -> bool:
+    def _is_only_for_voters(self, topic: str) -> bool:
         policy = self._core.deciding.policy(topic)
         committed = policy is not None and policy.level is Level.COMMITTED
         return committed and self._core.carried.taker(topic) is None
 
-    def note_routine(self, topic: str, *, is_routine: bool) -> None:
+    def mark_routine_renewal(self, topic: str, *, is_routine: bool) -> None:
         """Record whether this robot's new item is a renewal that another will soon follow."""
         if is_routine:
             self._routine.add(topic)
@@ -75,9 +77,9 @@ class EvidenceRoutes:
             (sender.gossip if changed else sender.gossip_later)(message, send.key)
         elif relay.for_voters is None or send.to:
             sender.offer(message, send.to, send.key, urgent=urgent)
-        elif isinstance(message, Items) and self._for_voters(message.items[0].topic):
+        elif isinstance(message, Items) and self._is_only_for_voters(message.items[0].topic):
             self._plan_repeats(message.items[0].topic)
-            self._to_voters(message.items[0])
+            self._send_to_voters(message.items[0])
         elif isinstance(message, Items):
             sender.offer(message, (), send.key, urgent=urgent)
         else:
@@ -94,7 +96,7 @@ class EvidenceRoutes:
     def forward(self, item: RelayItem, sender: str) -> bool:
         """Forward a peer's new evidence if it may not reach the voters; return whether it was."""
         voters = self._core.raft.membership.voters
-        if self._relay.for_voters and self._for_voters(item.topic) and sender not in voters:
+        if self._relay.for_voters and self._is_only_for_voters(item.topic) and sender not in voters:
             if self._robot not in voters and self._core.raft.has_quorum:
                 self._sender.offer(Items((item,)), (self._core.raft.leader,))
                 return True
@@ -113,30 +115,39 @@ class EvidenceRoutes:
             if tick > relay.now:
                 continue
             del self._repeats[topic]
-            item = relay.held(topic).get(self._robot)
+            item = relay.live_items(topic).get(self._robot)
             if item is not None and relay.for_voters:
                 longer = min(2 * interval, REPEAT_PERIODS_MAX * relay.hello_ticks)
                 self._repeats[topic] = relay.now + interval, longer
-                self._to_voters(item)
-        if self._core.deciding.partial and self._core.raft.leader not in ('', self._robot):
-            self._pull()
+                self._send_to_voters(item)
+        if self._core.deciding.has_partial_evidence and self._core.raft.leader not in (
+            '',
+            self._robot,
+        ):
+            self._request_missing_evidence()
 
-    def _pull(self) -> None:
+    def _request_missing_evidence(self) -> None:
         core = self._core
         relay = self._relay
         awaited = core.requests.waited_for()
-        undecided = {each for each in core.deciding.subjects.pending if core.deciding.waits(each)}
+        undecided = {
+            each
+            for each in core.deciding.subjects.pending
+            if core.deciding.may_defer_evaluation(each)
+        }
         pulls = {}
-        for topic in sorted(filter(self._for_voters, undecided.union(awaited))):
+        for topic in sorted(filter(self._is_only_for_voters, undecided.union(awaited))):
             # Most subjects are decided before the first request.
             pulls[topic] = self._pulls.get(topic, relay.now + relay.hello_ticks)
             if pulls[topic] <= relay.now:
                 stretch = 1 if topic in awaited else self._sender.overlay.stretch
                 pulls[topic] = relay.now + relay.hello_ticks * stretch
-                self._sender.offer(relay.vector(topic), (core.raft.leader,), f'pull {topic}')
+                self._sender.offer(
+                    relay.version_vector(topic), (core.raft.leader,), f'pull {topic}'
+                )
         self._pulls = pulls
 
-    def _to_voters(self, item: RelayItem) -> None:
+    def _send_to_voters(self, item: RelayItem) -> None:
         raft = self._core.raft
         to = set(raft.membership.voters)
         if not raft.has_quorum:

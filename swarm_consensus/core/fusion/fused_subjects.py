@@ -18,7 +18,7 @@ from swarm_consensus.core.subjects.coordinator import DecisionCoordinator
 HEARS_TOPIC = ''
 
 
-class Machine(Protocol):
+class FusionProtocol(Protocol):
     """Interface of one subject's protocol."""
 
     dropped: Counter[str]
@@ -37,7 +37,7 @@ class SubjectState(Protocol):
     """State kept for one subject."""
 
     @property
-    def protocol(self) -> Machine:
+    def protocol(self) -> FusionProtocol:
         """Return the subject's protocol."""
 
 
@@ -75,21 +75,21 @@ class FusedSubjects(Generic[WorkT]):
         self._deciding = deciding
         self._neighbours = neighbours
         self._random = random
-        self._works: dict[str, WorkT] = {}
+        self._subjects: dict[str, WorkT] = {}
         self._now = 0
         self.round_ticks = hello_ticks(config, config.belief_resend_ns)
 
     def pass_time(self, ticks: int) -> None:
         """Advance the timers by `ticks`."""
         self._now += ticks
-        for each in self._works.values():
+        for each in self._subjects.values():
             each.protocol.pass_time(ticks)
 
     def idle_ticks(self) -> int:
         """Return the number of ticks, at least 1, until the next timer is due."""
-        if not self._works:
+        if not self._subjects:
             return 2**62
-        return min([each.protocol.idle_ticks() for each in self._works.values()])
+        return min([each.protocol.idle_ticks() for each in self._subjects.values()])
 
     def step(self, now_ns: int) -> list[str]:
         """Contribute this robot's current beliefs and return the updated subjects."""
@@ -98,7 +98,7 @@ class FusedSubjects(Generic[WorkT]):
     def take_effects(self) -> list[FusionEffects | None]:
         """Return the messages to send now."""
         found: list[FusionEffects | None] = []
-        for each in self._works.values():
+        for each in self._subjects.values():
             found.append(each.protocol.take_effects())
             if each.protocol.dropped:
                 self._deciding.dropped.update(each.protocol.dropped)

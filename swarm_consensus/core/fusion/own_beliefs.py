@@ -121,7 +121,7 @@ class OwnBeliefs:
         """Return the time of the next renewal."""
         return self._renewals.due_ns
 
-    def take(self, belief: BeliefSeen, policy: Policy, now_ns: int) -> None:
+    def on_belief(self, belief: BeliefSeen, policy: Policy, now_ns: int) -> None:
         """Send a new belief, withhold it, or count it as invalid."""
         deciding = self._deciding
         if len(belief.subject) > SUBJECT_CHARACTERS_MAX:
@@ -143,7 +143,7 @@ class OwnBeliefs:
         if deciding.is_final(belief.subject):
             result = EvidenceResult.DECIDED
         else:
-            result = deciding.subjects.check(evidence, now_ns)
+            result = deciding.subjects.check_evidence(evidence, now_ns)
         if result is not EvidenceResult.ACCEPTED:
             deciding.dropped[result.name] += 1
             return
@@ -152,7 +152,7 @@ class OwnBeliefs:
         stream.newest = newest
         stream.withheld += 1
         stream.refinements = 0
-        self._consider(belief.subject, stream, policy, now_ns)
+        self._send_if_needed(belief.subject, stream, policy, now_ns)
 
     def step(self, changed: Iterable[str], now_ns: int) -> None:
         """Send the renewals that are due, and the beliefs that matter since a table has changed."""
@@ -164,21 +164,21 @@ class OwnBeliefs:
             if stream is None or policy is None:
                 continue
             if stream.newest.evidence.labels_hash == policy.labels_hash:
-                self._consider(subject, stream, policy, now_ns)
+                self._send_if_needed(subject, stream, policy, now_ns)
 
     def close(self, subject: str) -> None:
         """Drop the belief on a subject that is no longer open."""
         self._streams.pop(subject, None)
         self._renewals.cancel(subject)
 
-    def _consider(self, subject: str, stream: _Stream, policy: Policy, now_ns: int) -> None:
+    def _send_if_needed(self, subject: str, stream: _Stream, policy: Policy, now_ns: int) -> None:
         """Send the newest belief if that is due or matters."""
         if not stream.withheld and len(policy.labels) <= WHOLE_LABELS_MAX:
             return
         sent = self._deciding.subjects.beliefs(subject, now_ns).get(self._config.robot)
         if not stream.withheld and not _may_refine(stream, sent):
             return
-        form = self._form(policy, now_ns, is_first=sent is None)
+        form = self._choose_form(policy, now_ns, is_first=sent is None)
         if form is _Form.ALWAYS_WHOLE:
             self._publish(stream, stream.newest, None, now_ns)
             return
@@ -204,7 +204,7 @@ class OwnBeliefs:
         elif stream.withheld:
             self._renewals.set(subject, stream.renewal_ns)
 
-    def _form(self, policy: Policy, now_ns: int, *, is_first: bool) -> _Form:
+    def _choose_form(self, policy: Policy, now_ns: int, *, is_first: bool) -> _Form:
         deciding = self._deciding
         # Averaging sends sums at its own pace.
         if policy.gossip is Gossip.AVERAGING or not deciding.peers_keep_tables():
@@ -213,13 +213,13 @@ class OwnBeliefs:
         if has_summary and deciding.policies_differ and self._has_other_rule(policy, now_ns):
             return _Form.ALWAYS_WHOLE
         # Most final decisions are made from the first beliefs, and then have the exact confidence.
-        if has_summary and (policy.follows or not is_first):
+        if has_summary and (policy.is_revisable or not is_first):
             return _Form.SUMMARY
         return _Form.ALWAYS_WHOLE if is_first else _Form.WHOLE
 
     def _has_other_rule(self, own: Policy, now_ns: int) -> bool:
         """Return whether a voter fuses a subject by a rule that cannot use summaries."""
-        tally = self._deciding.electorate(own.level, now_ns).tally(own.name, own)
+        tally = self._deciding.electorate(own.level, now_ns).count_by_policy(own.name, own)
         return any(policy is not None and not _is_pooled(policy) for policy, _ in tally)
 
     def _publish(
@@ -237,7 +237,7 @@ class OwnBeliefs:
         evidence = replace(belief.evidence, sequence=self._sequence, age_us=-(-age_ns // 1000))
         if summary is not None:
             evidence = replace(evidence, log_likelihood=belief.bounds.estimate())
-        result = self._deciding.offer(evidence, now_ns, belief.known_bounds)
+        result = self._deciding.add_evidence(evidence, now_ns, belief.known_bounds)
         policy = self._deciding.policy(subject)
         if result is not EvidenceResult.ACCEPTED or policy is None:
             self.close(subject)
@@ -286,7 +286,7 @@ def _moves_pool(
     sent_weight = sent.weight(policy, now_ns) / divisor
     after = new_weight * contest.scores(policy.fusion, new.bounds)
     before = sent_weight * contest.scores(policy.fusion, sent.bounds)
-    if not contest.tolerates(policy.fusion, after - before, policy.confidence):
+    if not contest.is_negligible_change(policy.fusion, after - before, policy.confidence):
         return True
     if contest.guess is not None:
         fall = np.exp(sent.bounds.lower[contest.guess]) - np.exp(new.bounds.lower[contest.guess])
@@ -295,10 +295,10 @@ def _moves_pool(
     # The end of a rejection can wait, unless it gives a decision.
     if contest.guess is None or contest.confidence(policy.fusion) >= policy.confidence:
         backing = contest.backing_by(new.bounds, new_weight)
-        if contest.may_turn(backing - contest.backing_by(sent.bounds, sent_weight)):
+        if contest.may_flip_rejection(backing - contest.backing_by(sent.bounds, sent_weight)):
             return True
     # The exact value of a contender replaces a bound, which may have held the confidence down.
     was_bound = np.flatnonzero(~sent.bounds.is_exact[list(contest.contenders)])
     gain = np.zeros_like(after)
     gain[was_bound] = (after - before)[was_bound]
-    return bool(np.abs(contest.shift(policy.fusion, gain)).max() > CONFIDENCE_TOLERANCE)
+    return bool(np.abs(contest.probability_shift(policy.fusion, gain)).max() > CONFIDENCE_TOLERANCE)

@@ -21,14 +21,14 @@ from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.decisions.averages import bounded
 from swarm_consensus.core.decisions.contradiction import unless_rejected
-from swarm_consensus.core.decisions.fusion import Floats, fading, normalise
+from swarm_consensus.core.decisions.fusion import Floats, decay_factor, normalise
 from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.table import leading_of
+from swarm_consensus.core.decisions.table import best_label_of
 from swarm_consensus.core.decisions.types import Gossip
 from swarm_consensus.core.fusion.fused_subjects import HEARS_TOPIC, FusedSubjects
 from swarm_consensus.core.fusion.protocol.messages import ROBOTS_MAX, Estimate, RelayItem
 from swarm_consensus.core.fusion.protocol.neighbours import Neighbours
-from swarm_consensus.core.fusion.protocol.robust import Robust, RobustConfig
+from swarm_consensus.core.fusion.protocol.robust import RobustConfig, RobustEstimator
 from swarm_consensus.core.fusion.protocol.robustness import is_robust
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.subjects.coordinator import DecisionCoordinator
@@ -60,7 +60,7 @@ HEARINGS: Codec[Hearing] = Codec({2: Hearing})
 @dataclass(slots=True)
 class _Estimate:
     policy: Policy
-    protocol: Robust
+    protocol: RobustEstimator
     round: int = 0
     recent: deque[Floats] = field(default_factory=lambda: deque(maxlen=STEADY_ROUNDS))
 
@@ -79,8 +79,8 @@ class RobustFusion(FusedSubjects[_Estimate]):
         super().__init__(config, incarnation, deciding, neighbours, random)
         # Neighbour masks announced by peers, and the last mask announced by this robot.
         self._hears: dict[str, int] = {}
-        self._said = b''
-        self._said_at = -self.round_ticks
+        self._announced = b''
+        self._announced_at = -self.round_ticks
         self._sequence = 0
         self._present: frozenset[str] = frozenset()
         self._robust: dict[int, bool] = {}
@@ -88,7 +88,7 @@ class RobustFusion(FusedSubjects[_Estimate]):
 
     # -- connectivity graph ------------------------------------------------------------------------
 
-    def heard(self, item: RelayItem) -> bool:
+    def on_neighbour_list(self, item: RelayItem) -> bool:
         """Record a robot's neighbour announcement and return whether it is well-formed."""
         try:
             body = HEARINGS.decode(item.body)
@@ -98,23 +98,23 @@ class RobustFusion(FusedSubjects[_Estimate]):
         self._hears[item.origin] = int.from_bytes(body.heard, 'little') if same else 0
         return True
 
-    def hearing(self) -> RelayItem | None:
+    def take_neighbour_list(self) -> RelayItem | None:
         """Return this robot's neighbour announcement if its neighbours have changed."""
         mask = self._neighbours.mask()
-        if mask == self._said or self._now - self._said_at < self.round_ticks:
+        if mask == self._announced or self._now - self._announced_at < self.round_ticks:
             return None
-        self._said, self._said_at = mask, self._now
+        self._announced, self._announced_at = mask, self._now
         self._sequence += 1
         body = HEARINGS.encode(Hearing(self._neighbours.roster, mask))
         return RelayItem(self._config.robot, self._incarnation, self._sequence, HEARS_TOPIC, body)
 
-    def present(self, robots: Collection[str]) -> None:
+    def set_present(self, robots: Collection[str]) -> None:
         """Set the robots that are present."""
         self._present = frozenset(robots)
         for robot in [each for each in self._hears if each not in self._present]:
             del self._hears[robot]
 
-    def _bears(self, liars: int) -> bool:
+    def _tolerates_liars(self, liars: int) -> bool:
         """Return whether the graph of present robots is known to tolerate `liars` liars."""
         robots = sorted(self._present.intersection(self._neighbours.robots))
         hears = dict(self._hears)
@@ -124,7 +124,7 @@ class RobustFusion(FusedSubjects[_Estimate]):
             self._robust_of = (robots, masks)
             self._robust.clear()
         if liars not in self._robust:
-            places = [self._neighbours.places[robot] for robot in robots]
+            places = [self._neighbours.indexes[robot] for robot in robots]
             local = [
                 sum(1 << here for here, place in enumerate(places) if mask >> place & 1)
                 for mask in masks
@@ -140,37 +140,39 @@ class RobustFusion(FusedSubjects[_Estimate]):
         if policy is None or policy.gossip is not Gossip.ROBUST:
             self._deciding.dropped['NOT_ROBUST'] += 1
             return
-        found = self._works.get(message.topic)
+        found = self._subjects.get(message.topic)
         if found is not None:
             found.protocol.receive(sender, message)
 
     def step(self, now_ns: int) -> list[str]:
         """Contribute this robot's current beliefs and return the updated subjects."""
-        for subject in [each for each in self._works if each not in self._deciding.subjects.open]:
-            del self._works[subject]
+        for subject in [
+            each for each in self._subjects if each not in self._deciding.subjects.open
+        ]:
+            del self._subjects[subject]
         for subject in self._deciding.subjects.open:
             policy = self._deciding.policy(subject)
             if policy is not None and policy.gossip is Gossip.ROBUST:
-                self._begin(subject, policy)
+                self._join_subject(subject, policy)
         news: list[str] = []
-        for subject, each in self._works.items():
+        for subject, each in self._subjects.items():
             # The log may have tuned the policy.
             each.policy = self._deciding.policy(subject) or each.policy
             own = self._deciding.own_evidence(subject, now_ns)
             if own is None:
-                each.protocol.put(None)
+                each.protocol.set_input(None)
             else:
                 # Fading evidence tends towards a uniform distribution over the labels.
-                faded = fading(own[1], each.policy.half_life_ns)
-                each.protocol.put(faded * bounded(own[0].log_likelihood))
+                faded = decay_factor(own[1], each.policy.half_life_ns)
+                each.protocol.set_input(faded * bounded(own[0].log_likelihood))
             if each.protocol.rounds != each.round:
                 each.round = each.protocol.rounds
-                self._judge(subject, each, now_ns)
+                self._report_fusion(subject, each, now_ns)
                 news.append(subject)
         return news
 
-    def _begin(self, subject: str, policy: Policy) -> None:
-        if subject in self._works:
+    def _join_subject(self, subject: str, policy: Policy) -> None:
+        if subject in self._subjects:
             return
         config = RobustConfig(
             subject,
@@ -180,29 +182,29 @@ class RobustFusion(FusedSubjects[_Estimate]):
             self.round_ticks,
             max(1, self._config.peer_timeout_ns // self._config.tick_ns),
         )
-        protocol = Robust(config, self._neighbours, self._random, self._now)
-        self._works[subject] = _Estimate(policy, protocol)
+        protocol = RobustEstimator(config, self._neighbours, self._random, self._now)
+        self._subjects[subject] = _Estimate(policy, protocol)
 
-    def _judge(self, subject: str, each: _Estimate, now_ns: int) -> None:
-        evidence = self._deciding.subjects.pooled(subject, now_ns)
+    def _report_fusion(self, subject: str, each: _Estimate, now_ns: int) -> None:
+        evidence = self._deciding.subjects.local_fusion(subject, now_ns)
         if evidence is None:
             self._deciding.subjects.close(subject)
             return
         if each.protocol.values is None:
             each.recent.clear()
-            self._deciding.give(subject, None, now_ns)
+            self._deciding.set_swarm_fusion(subject, None, now_ns)
             return
         probabilities = normalise(each.protocol.values)
         each.recent.append(probabilities)
         moved = np.ptp(np.array(each.recent), axis=0).max()
-        best = leading_of(probabilities)
+        best = best_label_of(probabilities)
         liars = each.policy.liars
         is_steady = len(each.recent) >= STEADY_ROUNDS and moved <= STEADY_STEP
         if not is_steady or self._is_outdated(subject, best.index, liars, now_ns):
-            self._deciding.give(subject, None, now_ns)
+            self._deciding.set_swarm_fusion(subject, None, now_ns)
             return
         doubt = ''
-        if not self._bears(liars):
+        if not self._tolerates_liars(liars):
             doubt = (
                 f'the graph of who hears whom is not known to be {2 * liars + 1}-robust, so '
                 f'{liars} that lie may not be outvoted'
@@ -223,7 +225,7 @@ class RobustFusion(FusedSubjects[_Estimate]):
             doubt=doubt,
             disagreement=best.disagreement,
         )
-        self._deciding.give(subject, fused, now_ns)
+        self._deciding.set_swarm_fusion(subject, fused, now_ns)
 
     def _is_outdated(self, subject: str, label: int, liars: int, now_ns: int) -> bool:
         """

@@ -47,19 +47,19 @@ class SupportReports:
     def receive(self, sender: str, report: SupportReport, now_ns: int) -> None:
         """Take a report, if it is from a voter and this robot needs it."""
         deciding = self._deciding
-        if not deciding.partial or sender not in self._core.raft.membership.voters:
+        if not deciding.has_partial_evidence or sender not in self._core.raft.membership.voters:
             return
         policy = self._committed_policy(report.subject)
         if policy is None or report.labels_hash != policy.labels_hash:
             deciding.dropped['WRONG_LABELS'] += 1
             return
-        if report.contest is not None and not report.contest.fits(len(policy.labels)):
+        if report.contest is not None and not report.contest.is_valid_for(len(policy.labels)):
             deciding.dropped['MALFORMED'] += 1
             return
         for told in report.supports:
             born_ns = now_ns - told.age_us * 1000
             support = Support(told.label, told.is_firm, told.confidence, born_ns)
-            deciding.support.note(report.subject, support)
+            deciding.support.record(report.subject, support)
         if report.contest is not None and report.subject in deciding.subjects.open:
             self._contests[report.subject] = report.contest
             self._core.touched.add(report.subject)
@@ -67,9 +67,13 @@ class SupportReports:
     def contest(self, subject: str, now_ns: int) -> Contest | None:
         """Return the reduced pool of the swarm's evidence, as far as this robot knows it."""
         policy = self._deciding.policy(subject)
-        reported = self._contests.get(subject) if self._deciding.partial else None
+        reported = self._contests.get(subject) if self._deciding.has_partial_evidence else None
         # A pushed model may have changed the labels since the report.
-        if reported is not None and policy is not None and reported.fits(len(policy.labels)):
+        if (
+            reported is not None
+            and policy is not None
+            and reported.is_valid_for(len(policy.labels))
+        ):
             return reported
         return self._deciding.subjects.contest(subject, now_ns)
 
@@ -101,7 +105,7 @@ class SupportReports:
     def _next_report_ns(self, subject: str, policy: Policy, now_ns: int) -> int:
         # Routine reports on all subjects leave together, in one frame.
         routine_ns = (now_ns // RENEWAL_NS_MIN + 1) * RENEWAL_NS_MIN
-        if not policy.follows:
+        if not policy.is_revisable:
             return routine_ns
         reported = self._reported.get(subject)
         if self._firm_label(subject) != ('' if reported is None else reported.firm_label):
@@ -114,7 +118,7 @@ class SupportReports:
     def _report(self, subject: str, now_ns: int) -> None:
         core = self._core
         policy = self._committed_policy(subject)
-        supports = self._deciding.support.known(subject)
+        supports = self._deciding.support.recent_supports(subject)
         voters = core.raft.membership.voters
         learners = tuple(robot for robot in core.members.alive(now_ns) if robot not in voters)
         if policy is None or not supports or not learners:
@@ -137,7 +141,7 @@ class SupportReports:
             self._timers.set(subject, now_ns + delay_ns)
 
     def _firm_label(self, subject: str) -> str:
-        supports = reversed(self._deciding.support.known(subject))
+        supports = reversed(self._deciding.support.recent_supports(subject))
         return next((support.label for support in supports if support.is_firm), '')
 
     def _committed_policy(self, subject: str) -> Policy | None:

@@ -176,7 +176,7 @@ class Forgetting(Feature):
         if instance is None:
             return False
         idle_ns = self._instances.idle_ns(instance, now_ns)
-        tally = voters.tally(subject, self._core.deciding.policy(subject))
+        tally = voters.count_by_policy(subject, self._core.deciding.policy(subject))
         support = sum(count for policy, count in tally if 0 < _keep_ns(policy, subject) <= idle_ns)
         return support >= voters.needed
 

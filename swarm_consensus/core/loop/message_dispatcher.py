@@ -230,7 +230,7 @@ class MessageDispatcher:
     def _load_fence(self) -> Fence:
         from swarm_consensus.core.recovery.fence import Fence
 
-        liars = self._agreed.liars if self._agreed else 0
+        liars = self._agreed.tolerated_liars if self._agreed else 0
         fence = Fence(self._core, self._guard.signed_by_robot, liars)
         self._features.add(_FENCE_ORDER, fence)
         return fence
@@ -327,7 +327,7 @@ class MessageDispatcher:
     def _on_no_evidence(
         self, receipt: Receipt[object], message: NoEvidence, now_ns: int, _: list[Output]
     ) -> None:
-        self._deciding.sight.receive(receipt.sender, message, now_ns)
+        self._deciding.belief_health.receive(receipt.sender, message, now_ns)
 
     def _on_reachability(
         self, receipt: Receipt[object], message: Reachability, now_ns: int, _: list[Output]
@@ -341,7 +341,7 @@ class MessageDispatcher:
         self, receipt: Receipt[object], message: Presence, _: int, __: list[Output]
     ) -> None:
         if self._agreed is not None:
-            self._agreed.compare(receipt.sender, message.standing)
+            self._agreed.compare_state_hash(receipt.sender, message.standing)
 
     def _on_raft(self, receipt: Receipt[object], message: Any, _: int, __: list[Output]) -> None:
         if not self._forged(receipt, message):

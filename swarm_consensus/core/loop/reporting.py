@@ -130,7 +130,7 @@ class Reporter:
         self._features = features
         self._findings = core.shared(FeatureFindings)
         self._findings.features = features.all
-        self._sight = core.deciding.sight
+        self._sight = core.deciding.belief_health
         self._formats = formats
         self._format = formats.in_force
         self._lagging: tuple[str, ...] = ()
@@ -179,7 +179,7 @@ class Reporter:
         changed = (raft.role, raft.leader, raft.term) != self._last
         if not changed and not ticked:
             return
-        if self._sender.budgeted and self._flow.poll(
+        if self._sender.budgeted and self._flow.update_rate(
             now_ns, self._sender.pressure(TrafficClass.BELIEF)
         ):
             outputs.append(FlowNotification(self._flow.rate_hz, self._sender.pressures()))
@@ -196,7 +196,7 @@ class Reporter:
         status = raft.status()
         self._notices(status, alive, members.left, outputs)
         self._notices_of_losses(outputs)
-        self._sight.look(alive, now_ns, outputs)
+        self._sight.update_status(alive, now_ns, outputs)
         self._forks.tell(status, outputs)
         self._notices_of_formats(alive, now_ns, outputs)
         admission = self._admission.look(status, alive, now_ns, outputs)

@@ -438,12 +438,12 @@ class RobotRuntime:
         self._transfers.forward(now_ns, outputs)
         if not self._members.probing:
             if self._restored:
-                answer = self._deciding.support.answer
+                answer = self._deciding.support.with_age_or_expired
                 restored = tuple(answer(decision, now_ns) for decision in self._restored)
                 outputs.append(DecisionsRestored(restored))
                 self._restored = ()
             self._swim.carry_out(self._sender, now_ns, outputs)
-            self._evidence.carry_out(self._sender, now_ns)
+            self._evidence.send_pending(self._sender, now_ns)
             self._subjects.judge(ticked, now_ns, outputs)
             self._work.carry_out(now_ns, outputs)
             if self._work.outdated:
@@ -609,13 +609,15 @@ class RobotRuntime:
         self._members.expire(now_ns)
         self._sender.overlay.update(now_ns)
         self._present(now_ns)
-        self._evidence.present(self._members.alive(now_ns), self._members.left)
+        self._evidence.update_present_robots(self._members.alive(now_ns), self._members.left)
         if not self._members.probing:
             if (known := self._formats.message_due(now_ns)) is not None:
                 self._announce_format(known)
                 self._profiles.announce()
             if self._formats.allows(KINDS[NoEvidence].format):
-                no_evidence = self._deciding.sight.message_due(now_ns, self._sender.overlay.stretch)
+                no_evidence = self._deciding.belief_health.message_due(
+                    now_ns, self._sender.overlay.stretch
+                )
                 if no_evidence is not None:
                     self._sender.offer(no_evidence)
             for feature in self._on_ticks:
@@ -662,7 +664,7 @@ class RobotRuntime:
         agreed = of_class is _AGREEMENT
         if not agreed and (reason := self._log_members.guest_reason or self._admission.outside):
             return reason
-        if (self._agreed and self._agreed.held) if agreed else self._work.held:
+        if (self._agreed and self._agreed.paused_by_full_disk) if agreed else self._work.held:
             return 'the disk of this robot is full'
         return self._sender.overloaded(of_class)
 
@@ -671,5 +673,5 @@ class RobotRuntime:
 
     def _tune(self, settings: Tuned, now_ns: int, outputs: list[Output]) -> None:
         self._deciding.weight = settings.weight
-        self._evidence.tune(settings.belief_resend_ns)
+        self._evidence.set_resend_interval(settings.belief_resend_ns)
         self._reporter.period_ns = settings.status_period_ns

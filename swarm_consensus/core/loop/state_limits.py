@@ -69,7 +69,7 @@ class StateLimits(Feature):
         # A refusal would tell the caller that the original was not applied.
         if state.knows(command.request_id):
             return ''
-        if isinstance(command, Command) and (reason := state.ledger.refusal(command)):
+        if isinstance(command, Command) and (reason := state.ledger.capacity_problem(command)):
             return reason
         if not may_be_full or not state.is_addition(command):
             return ''

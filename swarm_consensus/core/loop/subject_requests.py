@@ -178,19 +178,19 @@ class SubjectRequests(Feature):
         elif isinstance(request, DecideCancelled):
             self._requests.cancel_decide(request.key)
         elif isinstance(request, InferenceUpdate):
-            self._deciding.sight.told(request, now_ns)
+            self._deciding.belief_health.on_inference_update(request, now_ns)
         elif isinstance(request, BeliefsRefused):
             self._deciding.dropped['BELIEFS_REFUSED'] += request.count
         else:
             self._deciding.dropped['UNREADABLE'] += 1
-            self._deciding.sight.unreadable(now_ns)
+            self._deciding.belief_health.on_unreadable_belief(now_ns)
 
     # -- beliefs ----------------------------------------------------------------------------------
 
     def _belief(self, belief: BeliefSeen, now_ns: int) -> None:
-        self._flow.seen()
-        serves = self._evidence.serves(self._config.robot, belief.subject)
-        self._deciding.sight.own(belief, serves, now_ns)
+        self._flow.count_belief()
+        serves = self._evidence.may_use_evidence(self._config.robot, belief.subject)
+        self._deciding.belief_health.on_own_belief(belief, serves, now_ns)
         if not serves:
             self._deciding.dropped['GUEST'] += 1
             return
@@ -199,11 +199,13 @@ class SubjectRequests(Feature):
             self._deciding.dropped['NO_POLICY'] += 1
             return
         self._deciding.note_evidence(belief.subject, now_ns)
-        self._timing.note(belief, policy, now_ns, is_final=self._deciding.is_final(belief.subject))
-        if policy.level is Level.AGREED and not self._agreed.belief(belief, now_ns):
+        self._timing.record(
+            belief, policy, now_ns, is_final=self._deciding.is_final(belief.subject)
+        )
+        if policy.level is Level.AGREED and not self._agreed.on_belief(belief, now_ns):
             return
         if self._deciding.has_table(policy):
-            self._evidence.believe(belief, policy, now_ns)
+            self._evidence.on_own_belief(belief, policy, now_ns)
 
     def findings(self, now_ns: int) -> Iterable[Finding]:
         """Return the policies that this robot's beliefs are too slow for."""
@@ -216,7 +218,7 @@ class SubjectRequests(Feature):
     def _leaves_to_leader(self, subjects: Collection[str]) -> bool:
         if self._raft.leader == self._config.robot or self._requests.any:
             return False
-        return all(map(self._deciding.waits, subjects))
+        return all(map(self._deciding.may_defer_evaluation, subjects))
 
     def judge(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
         """Decide the subjects that have enough evidence, and expire decisions that have none."""
@@ -226,13 +228,13 @@ class SubjectRequests(Feature):
         expiry_ns = deciding.support.due_ns
         ticked = ticked or (expiry_ns is not None and expiry_ns <= now_ns)
         if ticked:
-            deciding.forget_lapsed(now_ns)
+            deciding.forget_unused_instances(now_ns)
             due = [*deciding.subjects.pending, *deciding.subjects.take_due(now_ns), *subjects]
             subjects = list(dict.fromkeys(due))
         if subjects and (ticked or not self._leaves_to_leader(subjects)):
             self._evaluate(subjects, now_ns, outputs)
         if subjects or ticked:
-            self._evidence.report(subjects, now_ns)
+            self._evidence.send_support_reports(subjects, now_ns)
         self._publish(deciding.support.take_changes(now_ns), outputs)
 
     def _publish(self, decisions: Iterable[Decision], outputs: list[Output]) -> None:
@@ -243,15 +245,17 @@ class SubjectRequests(Feature):
     def _evaluate(self, subjects: Collection[str], now_ns: int, outputs: list[Output]) -> None:
         leads = self._raft.leader == self._config.robot
         members = self._members
-        present = self._evidence.present(members.alive(now_ns), members.left)
+        present = self._evidence.update_present_robots(members.alive(now_ns), members.left)
         alive = self._log_members.among(present)
         proposals, decisions = self._deciding.evaluate(subjects, now_ns, alive, leads)
         for command in proposals:
             ticks = max(1, self._config.proposal_timeout_ns // self._config.tick_ns)
             self._raft.propose(command.request_id, self._codec.encode(command), ticks)
         self._publish(decisions, outputs)
-        if self._deciding.partial and not self._raft.has_quorum:
-            answers = self._deciding.without_quorum('no leader with a quorum is heard', now_ns)
+        if self._deciding.has_partial_evidence and not self._raft.has_quorum:
+            answers = self._deciding.take_no_quorum_answers(
+                'no leader with a quorum is heard', now_ns
+            )
             outputs += map(DecisionMade, answers)
         waited_for = self._requests.waited_for()
         if waited_for:
@@ -260,7 +264,7 @@ class SubjectRequests(Feature):
                 if self._deciding.level(subject) is Level.AGREED:
                     # `AgreedLevel` holds this subject's inputs and reports its progress.
                     continue
-                view = self._deciding.subjects.view(subject, now_ns)
+                view = self._deciding.subjects.round_view(subject, now_ns)
                 self._requests.progress(subject, view, has_quorum, outputs)
 
     # -- requests ---------------------------------------------------------------------------------
@@ -322,7 +326,7 @@ class SubjectRequests(Feature):
         voters = self._deciding.electorate(Level.COMMITTED, now_ns)
         support = sum(
             count
-            for policy, count in voters.tally(
+            for policy, count in voters.count_by_policy(
                 request.subject, self._deciding.policy(request.subject)
             )
             if policy is None
@@ -331,7 +335,7 @@ class SubjectRequests(Feature):
                 and request.choice in (policy.labels or [request.choice])
             )
         )
-        if voters.may_carry(support):
+        if voters.may_become_enough(support):
             return ''
         return 'most voters have another level or other labels for this subject in their swarm.yaml'
 
@@ -359,7 +363,7 @@ class SubjectRequests(Feature):
         else:
             count_max = min(request.count_max, READ_COUNT_MAX)
             decisions = tuple(
-                self._state.ledger.slice(request.from_index, count_max, READ_VALUE_BYTES_MAX)
+                self._state.ledger.history_page(request.from_index, count_max, READ_VALUE_BYTES_MAX)
             )
         return DecisionReadResponse(
             request.key,
@@ -424,14 +428,16 @@ class SubjectRequests(Feature):
         no_log = '' if self._raft.status().has_quorum else self._admission.outside or NO_QUORUM
         no_quorum = {
             Level.FUSED: '',
-            Level.AGREED: '' if self._agreed_level is None else self._agreed.no_quorum(alive),
+            Level.AGREED: ''
+            if self._agreed_level is None
+            else self._agreed.no_quorum_reason(alive),
             Level.COMMITTED: no_log,
         }
         self._requests.expire(
             now_ns,
             no_quorum,
             level=self._deciding.level,
-            missing=self._deciding.sight.missing,
+            missing=self._deciding.belief_health.describe_missing,
             answer=self._deciding.answer,
             outputs=outputs,
         )

@@ -13,7 +13,7 @@ from swarm_consensus.core.subjects.messages import BeliefSeen, DecisionReadReque
 class AgreedRequestHandler(Protocol):
     """Takes the validated beliefs and requests about subjects at this level."""
 
-    def belief(self, belief: BeliefSeen, now_ns: int) -> bool:
+    def on_belief(self, belief: BeliefSeen, now_ns: int) -> bool:
         """Process a belief of this robot and return whether it was accepted."""
 
     def propose(self, request: ProposeRequest, now_ns: int, outputs: list[Output]) -> None:
@@ -22,7 +22,7 @@ class AgreedRequestHandler(Protocol):
     def read(self, request: DecisionReadRequest, now_ns: int, outputs: list[Output]) -> None:
         """Accept a linearizable read of a subject."""
 
-    def no_quorum(self, alive: Collection[str]) -> str:
+    def no_quorum_reason(self, alive: Collection[str]) -> str:
         """Return why too few robots are reachable, or '' if there are enough."""
 
 
@@ -32,12 +32,12 @@ class AgreedLevel(Feature):
     subjects: AgreedRequestHandler
 
     @property
-    def liars(self) -> int:
+    def tolerated_liars(self) -> int:
         """Return how many lying robots this level must withstand; 0 if it is not used."""
         raise NotImplementedError
 
     @property
-    def held(self) -> bool:
+    def paused_by_full_disk(self) -> bool:
         """Return whether this level is paused because the disk is full."""
         raise NotImplementedError
 
@@ -55,6 +55,6 @@ class AgreedLevel(Feature):
         """Retransmit the stalled agreements."""
         raise NotImplementedError
 
-    def compare(self, peer: str, standing: int) -> None:
+    def compare_state_hash(self, peer: str, standing: int) -> None:
         """Process the hash in a peer's heartbeat."""
         raise NotImplementedError

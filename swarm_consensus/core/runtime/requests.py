@@ -14,7 +14,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.contradiction import DISAGREE
 from swarm_consensus.core.decisions.types import Decision, Level, RoundView, Status, no_answer
 from swarm_consensus.core.runtime_types.events import Output
-from swarm_consensus.core.subjects.belief_health import evidence_of
+from swarm_consensus.core.subjects.belief_health import describe_evidence_count
 from swarm_consensus.core.subjects.messages import (
     DecideProgress,
     DecideRequest,
@@ -172,7 +172,7 @@ class Requests:
                 continue
             robots = waiting_decide.told.robots
             status = Status.UNDECIDED
-            reason = f'deadline passed, {evidence_of(len(robots))}'
+            reason = f'deadline passed, {describe_evidence_count(len(robots))}'
             reason = waiting_decide.disagreement or reason + missing(subject, robots)
             status, reason = _why(no_quorum[level(subject)], status, reason)
             outputs.append(DecideResponse(key, no_answer(subject, level(subject), status, reason)))

@@ -432,7 +432,7 @@ class ReplicatedState:
 
     def _expired(self, command: _Asking) -> Outcome:
         if isinstance(command, Command):
-            return self.ledger.refused(command, EXPIRED)
+            return self.ledger.refusal_response(command, EXPIRED)
         if isinstance(command, MissionCommand):
             return MissionResult(MissionResultStatus.SESSION_EXPIRED, self.index)
         if isinstance(command, TaskCommand | TaskWithDataCommand | ObjectTaskCommand):
@@ -506,7 +506,7 @@ class ReplicatedState:
             image = image.state
         if len(image.digest) != DIGEST_BYTES:
             raise ImageError(f'a digest of {len(image.digest)} bytes has the wrong length')
-        ledger = Ledger.restored(image.ledger, image.index)
+        ledger = Ledger.from_image(image.ledger, image.index)
         keyvalue = KeyValueStore.restored(image.keyvalue, image.index)
         tasks = TaskBook.restored(
             image.tasks, image.index, keyvalue.leases.time_ms, _itineraries(further)

@@ -5,13 +5,18 @@ from __future__ import annotations
 from collections.abc import Callable, Collection
 
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.decisions.electorate import STRICTER, Electorate, applies_to_pool, carried
+from swarm_consensus.core.decisions.electorate import (
+    STRICTER,
+    Electorate,
+    applies_to_pool,
+    firmest_supported,
+)
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.subjects import Subjects
 from swarm_consensus.core.decisions.types import Decision, Level, Status, Verdict
 
 
-def approved(
+def approved_verdict(
     subject: str,
     verdict: Verdict,
     voters: Electorate,
@@ -33,10 +38,10 @@ def approved(
     :returns: None while a policy requires waiting; a verdict with the status NO_QUORUM if the
         result depends on voters whose policy is unknown; UNDECIDED if a majority is against.
     """
-    if voters.settled:
+    if voters.has_own_majority:
         return verdict
     verdicts: list[tuple[Verdict | None, int]] = []
-    for announced, count in voters.tally(subject, own):
+    for announced, count in voters.count_by_policy(subject, own):
         policy = None if announced is None else tuned(announced)
         if policy is not None and policy.labels == file_labels:
             # Peers announce the labels of their file, and the log changes them on all robots.
@@ -45,15 +50,19 @@ def approved(
             theirs = subjects.verdict(subject, now_ns, alive, policy)
             if theirs is None or _replaces(theirs, current, policy):
                 verdicts.append((theirs, count))
-    supported = carried(verdict, verdicts, voters.carries)
+    supported = firmest_supported(verdict, verdicts, voters.is_enough_support)
     if supported is not None and _replaces(supported, current, own):
         return supported
     is_fused = own.level is Level.FUSED
     if any(theirs is None for theirs, _ in verdicts) or (is_fused and voters.pending):
         return None
-    if voters.unknown and not is_fused and carried(verdict, verdicts, voters.may_carry):
+    if (
+        voters.unknown
+        and not is_fused
+        and firmest_supported(verdict, verdicts, voters.may_become_enough)
+    ):
         return replace(verdict, status=Status.NO_QUORUM)
-    if not subjects.is_late(subject, own, now_ns):
+    if not subjects.is_past_deadline(subject, own, now_ns):
         return None
     return replace(verdict, status=Status.UNDECIDED, reason=STRICTER)
 
@@ -62,10 +71,10 @@ def _replaces(verdict: Verdict, current: Decision | None, policy: Policy) -> boo
     if current is None:
         return True
     is_firm = verdict.status is Status.DECIDED
-    return gives_way(current, verdict.choice, is_firm=is_firm, revise=policy.revise)
+    return replaces_decision(current, verdict.choice, is_firm=is_firm, revise=policy.revise)
 
 
-def gives_way(current: Decision, label: str, *, is_firm: bool, revise: bool) -> bool:
+def replaces_decision(current: Decision, label: str, *, is_firm: bool, revise: bool) -> bool:
     """Return whether a verdict for a label replaces the current decision."""
     if current.status is Status.LOW_CONFIDENCE and is_firm:
         # It was a best guess at the deadline, so a firm verdict replaces it even with the same

@@ -127,35 +127,37 @@ class CommitAttempts:
 
     # -- failures; each attempt publishes only its first -------------------------------------------
 
-    def settled(self, request_id: str, outcome: object, now_ns: int) -> Decision | None:
+    def on_applied(self, request_id: str, outcome: object, now_ns: int) -> Decision | None:
         """Record that the log has processed a proposal; return its refusal, if that is news."""
-        attempt = self._landed(request_id)
+        attempt = self._take_in_flight(request_id)
         if attempt is None or attempt.command is None or not isinstance(outcome, Decision):
             return None
         was_overtaken = outcome.revision != attempt.command.expected_revision
         if outcome.status is not Status.REFUSED or was_overtaken:
             return None
         attempt.refused_until_ns = now_ns + REFUSAL_TIMEOUTS * self._config.proposal_timeout_ns
-        return self._failure(outcome.subject, Status.REFUSED, outcome.reason)
+        return self._report_failure_once(outcome.subject, Status.REFUSED, outcome.reason)
 
-    def failed(self, request_id: str, status: Status, reason: str, now_ns: int) -> Decision | None:
+    def on_failed(
+        self, request_id: str, status: Status, reason: str, now_ns: int
+    ) -> Decision | None:
         """Record that a proposal was not committed. It is retried while the verdict holds."""
-        attempt = self._landed(request_id)
+        attempt = self._take_in_flight(request_id)
         if attempt is None or attempt.command is None:
             return None
         attempt.due_ns = now_ns + self._config.propose_patience_ns
-        return self._failure(attempt.command.subject, status, reason)
+        return self._report_failure_once(attempt.command.subject, status, reason)
 
-    def overdue(self, subject: str, reason: str, now_ns: int) -> Decision | None:
+    def fail_if_overdue(self, subject: str, reason: str, now_ns: int) -> Decision | None:
         """Return NO_QUORUM if a verdict that cannot be proposed has waited too long."""
         attempt = self._attempts.get(subject)
         if attempt is None or attempt.is_in_flight:
             return None
         if now_ns < attempt.due_ns + self._config.proposal_timeout_ns:
             return None
-        return self._failure(subject, Status.NO_QUORUM, reason)
+        return self._report_failure_once(subject, Status.NO_QUORUM, reason)
 
-    def _landed(self, request_id: str) -> _Attempt | None:
+    def _take_in_flight(self, request_id: str) -> _Attempt | None:
         """Return the attempt that waited for a request, if it still exists."""
         command = self._in_flight.pop(request_id, None)
         attempt = None if command is None else self._attempts.get(command.subject)
@@ -164,7 +166,7 @@ class CommitAttempts:
         attempt.is_in_flight = False
         return attempt
 
-    def _failure(self, subject: str, status: Status, reason: str) -> Decision | None:
+    def _report_failure_once(self, subject: str, status: Status, reason: str) -> Decision | None:
         attempt = self._attempts[subject]
         if attempt.has_failed:
             return None

@@ -90,7 +90,7 @@ class BeliefProblem:
 
 
 @dataclass(slots=True)
-class _Own:
+class _OwnState:
     """State of this robot's beliefs under one policy."""
 
     counted_ns: int | None = None
@@ -100,7 +100,7 @@ class _Own:
 
 
 @dataclass(slots=True)
-class _Others:
+class _PeerState:
     """Peer evidence: when it first appeared, and whether each peer's latest labels match."""
 
     since_ns: int
@@ -128,7 +128,7 @@ def is_blind(sees: str) -> bool:
     return sees not in ('', COMES, NOTHING) and not sees.startswith(LAST)
 
 
-def trouble_of(belief: BeliefSeen, policy: Policy | None) -> BeliefProblem | None:
+def own_belief_problem(belief: BeliefSeen, policy: Policy | None) -> BeliefProblem | None:
     """Return why a local belief is invalid, or None if it is valid."""
     if policy is None:
         return BeliefProblem(
@@ -208,9 +208,9 @@ class BeliefHealth:
         self._robots = config.robots
         self._others_max = config.members_max
         self._policies = policies or Policies(config.policies)
-        self._own: dict[str, _Own] = {}
-        self._others: dict[str, _Others] = {}
-        self._told: dict[str, tuple[BeliefProblem | None, int]] = {}
+        self._own: dict[str, _OwnState] = {}
+        self._others: dict[str, _PeerState] = {}
+        self._inference_updates: dict[str, tuple[BeliefProblem | None, int]] = {}
         self._alive: Collection[str] = ()
         # Each peer's reported reason for having no evidence, and the time of the report.
         self._reasons: dict[str, tuple[str, int]] = {}
@@ -220,7 +220,7 @@ class BeliefHealth:
         self._reason_ns = 0
         self._now_ns = 0
         # Kind of each problem already reported to the operator, by topic.
-        self._said: dict[str, str] = {}
+        self._logged: dict[str, str] = {}
         # The status for tables under each policy; `sees` is the worst.
         self._states: dict[str, str] = {}
         self.sees = NOTHING
@@ -228,22 +228,22 @@ class BeliefHealth:
 
     # -- inputs ------------------------------------------------------------------------------------
 
-    def own(self, belief: BeliefSeen, serves: bool, now_ns: int) -> None:
+    def on_own_belief(self, belief: BeliefSeen, serves: bool, now_ns: int) -> None:
         """
         Inspect a belief of this robot.
 
         :param serves: whether this robot may contribute evidence to the subject at all.
         """
         policy = self._policies.find(belief.subject)
-        trouble = trouble_of(belief, policy) if serves else _GUEST
-        self._note('' if policy is None else policy.name, trouble, now_ns)
+        trouble = own_belief_problem(belief, policy) if serves else _GUEST
+        self._record_own_result('' if policy is None else policy.name, trouble, now_ns)
 
-    def unreadable(self, now_ns: int) -> None:
+    def on_unreadable_belief(self, now_ns: int) -> None:
         """Record a belief message that could not be decoded."""
-        self._note('', _UNREADABLE, now_ns)
+        self._record_own_result('', _UNREADABLE, now_ns)
 
-    def _note(self, name: str, trouble: BeliefProblem | None, now_ns: int) -> None:
-        own = self._own.setdefault(name, _Own())
+    def _record_own_result(self, name: str, trouble: BeliefProblem | None, now_ns: int) -> None:
+        own = self._own.setdefault(name, _OwnState())
         aged = own.trouble is not None and own.trouble.kind == AGE
         if trouble is None:
             own.counted_ns = now_ns
@@ -255,15 +255,17 @@ class BeliefHealth:
             own.trouble = trouble
             own.troubled_ns = now_ns
 
-    def heard_of(self, subject: str, now_ns: int) -> None:
+    def on_subject_observed(self, subject: str, now_ns: int) -> None:
         """Record that some robot has evidence on a subject."""
         policy = self._policies.find(subject)
         if policy is not None:
-            self._others.setdefault(policy.name, _Others(now_ns))
+            self._others.setdefault(policy.name, _PeerState(now_ns))
 
-    def other(self, robot: str, subject: str, outcome: EvidenceResult, now_ns: int) -> None:
+    def on_peer_evidence(
+        self, robot: str, subject: str, outcome: EvidenceResult, now_ns: int
+    ) -> None:
         """Record the result of a peer's evidence."""
-        self.heard_of(subject, now_ns)
+        self.on_subject_observed(subject, now_ns)
         policy = self._policies.find(subject)
         if policy is None or outcome not in _FITS + _DIFFERS:
             return
@@ -271,23 +273,23 @@ class BeliefHealth:
         if robot in fits or len(fits) < self._others_max:
             fits[robot] = outcome in _FITS
 
-    def depart(self, robots: Collection[str]) -> None:
+    def remove_robots(self, robots: Collection[str]) -> None:
         """Forget departed robots."""
         for others in self._others.values():
             for robot in robots:
                 others.fits.pop(robot, None)
 
-    def told(self, update: InferenceUpdate, now_ns: int) -> None:
+    def on_inference_update(self, update: InferenceUpdate, now_ns: int) -> None:
         """Record the status of a local inference_node."""
         policy = self._policies.find(update.subject)
         if policy is not None:
             brief, _, advice = update.problem.partition(': ')
             trouble = BeliefProblem('told', brief, advice) if brief else None
-            self._told[policy.name] = trouble, now_ns
+            self._inference_updates[policy.name] = trouble, now_ns
 
     # -- reports -----------------------------------------------------------------------------------
 
-    def look(self, alive: Collection[str], now_ns: int, outputs: list[Output]) -> None:
+    def update_status(self, alive: Collection[str], now_ns: int, outputs: list[Output]) -> None:
         """
         Update the status and report changes to the operator.
 
@@ -299,23 +301,23 @@ class BeliefHealth:
         problems: list[str] = []
         # Rank of each state: problems first, worst first, then the healthy state.
         states: dict[str, int] = {}
-        for name in sorted({*self._own, *self._told, *self._others}):
-            own = self._own_trouble(name, now_ns)
-            differs = self._difference(name)
-            told = None if own is not None else self._told_trouble(name, now_ns)
+        for name in sorted({*self._own, *self._inference_updates, *self._others}):
+            own = self._own_belief_problem(name, now_ns)
+            differs = self._label_mismatch(name)
+            told = None if own is not None else self._inference_problem(name, now_ns)
             if own is not None:
                 troubles[f"beliefs about '{name}'" if name else 'beliefs'] = own
             if differs is not None:
                 troubles[f"the labels of '{name}'"] = differs
             problems += [each.text for each in (own, told, differs) if each is not None]
-            state, order = self._state(name, own or told or differs, now_ns)
+            state, order = self._subject_status(name, own or told or differs, now_ns)
             states[state] = order
             self._states[name] = state
         self.problems = tuple(problems)
         self.sees = min(states, key=lambda state: states[state], default=NOTHING)
-        self._tell(troubles, outputs)
+        self._log_changes(troubles, outputs)
 
-    def missing(self, subject: str, voters: Collection[str]) -> str:
+    def describe_missing(self, subject: str, voters: Collection[str]) -> str:
         """
         Describe which robots have no evidence on a subject, and why if known.
 
@@ -327,13 +329,13 @@ class BeliefHealth:
         if policy is None or not policy.labels or policy.gossip is not Gossip.EXACT:
             return ''
         found = [
-            robot + (f' ({why})' if (why := self._why(robot, policy)) else '')
+            robot + (f' ({why})' if (why := self._no_evidence_reason(robot, policy)) else '')
             for robot in self._robots
             if robot not in voters
         ]
         return f'; none of {listed(found)}' if found else ''
 
-    def _why(self, robot: str, policy: Policy) -> str:
+    def _no_evidence_reason(self, robot: str, policy: Policy) -> str:
         """Return why a robot has no evidence, or '' if the reason is unknown."""
         if robot == self._robot:
             # A problem without a subject, such as a misspelled name, may be the cause too.
@@ -367,10 +369,14 @@ class BeliefHealth:
 
     # -- status ------------------------------------------------------------------------------------
 
-    def _state(self, name: str, trouble: BeliefProblem | None, now_ns: int) -> tuple[str, int]:
+    def _subject_status(
+        self, name: str, trouble: BeliefProblem | None, now_ns: int
+    ) -> tuple[str, int]:
         """Return a subject's status for tables and its rank among the subjects."""
         own = self._own.get(name)
-        if trouble is not None and (not trouble.kind.startswith(DIFFERS) or self._is_odd(name)):
+        if trouble is not None and (
+            not trouble.kind.startswith(DIFFERS) or self._has_minority_labels(name)
+        ):
             return trouble.brief, 0
         if own is None or own.counted_ns is None:
             return NOTHING, 3
@@ -378,10 +384,10 @@ class BeliefHealth:
             return COMES, 2
         return f'{LAST}{seconds(now_ns - own.counted_ns)} ago', 1
 
-    def _own_trouble(self, name: str, now_ns: int) -> BeliefProblem | None:
+    def _own_belief_problem(self, name: str, now_ns: int) -> BeliefProblem | None:
         """Return the problem, if any, with this robot's beliefs under one policy."""
         own = self._own.get(name)
-        told = self._told.get(name)
+        told = self._inference_updates.get(name)
         others = self._others.get(name)
         if told is not None and now_ns - told[1] > TOLD_NS and not _recent(own, now_ns):
             return BeliefProblem(
@@ -406,9 +412,9 @@ class BeliefHealth:
             own.trouble = None
         return own.trouble
 
-    def _told_trouble(self, name: str, now_ns: int) -> BeliefProblem | None:
+    def _inference_problem(self, name: str, now_ns: int) -> BeliefProblem | None:
         """Return the problem that inference_node has logged, unless beliefs are arriving."""
-        trouble, _ = self._told.get(name, (None, 0))
+        trouble, _ = self._inference_updates.get(name, (None, 0))
         policy = self._policies.find(name)
         recent_ns = RECENT_NS
         if policy is not None and policy.expires_after_ns:
@@ -416,7 +422,7 @@ class BeliefHealth:
             recent_ns = min(recent_ns, policy.expires_after_ns // 2)
         return None if _recent(self._own.get(name), now_ns, recent_ns) else trouble
 
-    def _difference(self, name: str) -> BeliefProblem | None:
+    def _label_mismatch(self, name: str) -> BeliefProblem | None:
         """Return a problem that names the peers whose labels for a subject differ."""
         others = self._others.get(name)
         odd = [] if others is None else [each for each, fits in others.fits.items() if not fits]
@@ -429,27 +435,27 @@ class BeliefHealth:
             'with the labels in one order',
         )
 
-    def _is_odd(self, name: str) -> bool:
+    def _has_minority_labels(self, name: str) -> bool:
         """Return whether most peers have different labels, which makes this robot the outlier."""
         fits = self._others[name].fits.values()
         return 2 * sum(fits) < len(fits)
 
-    def _tell(self, troubles: dict[str, BeliefProblem], outputs: list[Output]) -> None:
+    def _log_changes(self, troubles: dict[str, BeliefProblem], outputs: list[Output]) -> None:
         for what, trouble in troubles.items():
-            if self._said.get(what) != trouble.kind:
+            if self._logged.get(what) != trouble.kind:
                 outputs.append(Notice(trouble.text, warning=True))
-        for what in sorted(self._said.keys() - troubles.keys()):
+        for what in sorted(self._logged.keys() - troubles.keys()):
             outputs.append(Notice(f'{what}: problem resolved'))
-        self._said = {what: trouble.kind for what, trouble in troubles.items()}
+        self._logged = {what: trouble.kind for what, trouble in troubles.items()}
 
 
-def _recent(own: _Own | None, now_ns: int, recent_ns: int = RECENT_NS) -> bool:
+def _recent(own: _OwnState | None, now_ns: int, recent_ns: int = RECENT_NS) -> bool:
     """Return whether accepted beliefs have arrived recently."""
     if own is None or own.counted_ns is None:
         return False
     return now_ns - own.counted_ns <= recent_ns
 
 
-def evidence_of(robots: int) -> str:
+def describe_evidence_count(robots: int) -> str:
     """Format the number of robots that have evidence."""
     return f'evidence of {robots} robot{"" if robots == 1 else "s"}'

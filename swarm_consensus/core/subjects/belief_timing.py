@@ -49,7 +49,7 @@ class BeliefTiming:
         self._born_ns: OrderedDict[str, int] = OrderedDict()
         self._timings: dict[str, _Timing] = {}
 
-    def note(self, belief: BeliefSeen, policy: Policy, now_ns: int, *, is_final: bool) -> None:
+    def record(self, belief: BeliefSeen, policy: Policy, now_ns: int, *, is_final: bool) -> None:
         """Record a belief; `is_final` says whether its subject takes no more evidence."""
         timing = self._timings.get(policy.name)
         if timing is None or now_ns - timing.last_ns > PAUSE_NS:

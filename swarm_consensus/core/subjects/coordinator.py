@@ -35,10 +35,10 @@ from swarm_consensus.core.decisions.types import (
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.request_ids import RequestIds
 from swarm_consensus.core.state.replicated import ReplicatedState
-from swarm_consensus.core.subjects.agreed_side import AgreedSide
-from swarm_consensus.core.subjects.approval import approved, gives_way
+from swarm_consensus.core.subjects.agreed_hooks import AgreedHooks
+from swarm_consensus.core.subjects.approval import approved_verdict, replaces_decision
 from swarm_consensus.core.subjects.attempts import CommitAttempts
-from swarm_consensus.core.subjects.belief_health import BeliefHealth, evidence_of
+from swarm_consensus.core.subjects.belief_health import BeliefHealth, describe_evidence_count
 from swarm_consensus.core.subjects.fused_answers import FusedAnswers
 from swarm_consensus.core.subjects.recent_evidence import RecentEvidence
 from swarm_consensus.core.subjects.support import DecisionSupport, Support, is_proposed
@@ -55,7 +55,7 @@ class _Evaluation:
 
     now_ns: int
     alive: Collection[str]
-    leads: bool
+    is_leader: bool
     electorates: dict[Level, Electorate] = field(default_factory=dict)
     proposals: list[Command] = field(default_factory=list)
     answers: list[Decision | None] = field(default_factory=list)
@@ -69,13 +69,13 @@ class DecisionCoordinator:
     :ivar policies: the policies in force; the log may change those of swarm.yaml.
     :ivar subjects: the open subjects and their evidence.
     :ivar support: when evidence last supported each decision.
-    :ivar sight: tracks whether this robot's beliefs are accepted, and if not, why.
+    :ivar belief_health: tracks whether this robot's beliefs are accepted, and if not, why.
     :ivar on_evidence: called with each decision, its policy, its votes and whether it was made from
         exactly these votes; None if no feature wants them.
     :ivar on_seen: called with the subject and the time of each belief at the level COMMITTED.
     :ivar in_use: returns whether a feature still needs an instance, which `keep` then spares.
-    :ivar partial: whether this robot receives only part of the evidence on committed subjects
-        (evidence_routes.py) and therefore lets the voters propose.
+    :ivar has_partial_evidence: whether this robot receives only part of the evidence on committed
+        subjects (evidence_routes.py) and therefore lets the voters propose.
     :ivar peers_keep_tables: returns whether all peers have LIVE_FORMAT. Older releases discard
         evidence at each verdict, and read neither summaries nor evidence at the level AGREED.
     :ivar electorate: returns the policies of the voters, given a level and the time.
@@ -92,18 +92,18 @@ class DecisionCoordinator:
         self._attempts = CommitAttempts(config, state, request_ids)
         self._fused = FusedAnswers(config.robot)
         self._recent = RecentEvidence()
-        self._agreed: AgreedSide | None = None
+        self._agreed: AgreedHooks | None = None
         self.subjects = Subjects(self.policies, config.subjects_open_max)
         self.support = DecisionSupport(
             self.policies,
             grace_ns=2 * config.belief_resend_ns,
-            decision=self.current,
+            decision=self.decision_in_force,
             describe=self._describe,
         )
         self.dropped: Counter[str] = Counter()
         self.weight = config.weight
-        self.partial = False
-        self.sight = BeliefHealth(config, self.policies)
+        self.has_partial_evidence = False
+        self.belief_health = BeliefHealth(config, self.policies)
         self.on_evidence: EvidenceListener | None = None
         self.on_seen: Callable[[str, int], None] = lambda subject, now_ns: None
         self.in_use: Callable[[str], bool] = lambda subject: False
@@ -111,10 +111,10 @@ class DecisionCoordinator:
         self.electorate: Callable[[Level, int], Electorate] = lambda level, now_ns: ALONE
         self.policies_differ = False
 
-    def attach(self, agreed: AgreedSide) -> None:
+    def attach_agreed_level(self, agreed: AgreedHooks) -> None:
         """Connect the level AGREED."""
         self._agreed = agreed
-        self.subjects.terms = agreed.terms
+        self.subjects.policy_and_rule = agreed.policy_and_rule
 
     # -- subjects ----------------------------------------------------------------------------------
 
@@ -127,27 +127,27 @@ class DecisionCoordinator:
         policy = self.policies.find(subject)
         return Level.COMMITTED if policy is None else policy.level
 
-    def current(self, subject: str) -> Decision | None:
+    def decision_in_force(self, subject: str) -> Decision | None:
         """Return the decision in force at the subject's level, whether or not it has expired."""
         level = self.level(subject)
         if level is Level.COMMITTED:
             return self._state.ledger.current(subject)
         if level is Level.FUSED:
             return self._fused.get(subject)
-        return None if self._agreed is None else self._agreed.current(subject)
+        return None if self._agreed is None else self._agreed.decision_in_force(subject)
 
     def answer(self, subject: str, now_ns: int) -> Decision | None:
         """Return the decision as users get it: with the age of its support, or expired."""
-        self._prolong(subject, now_ns)
-        current = self.current(subject)
-        return None if current is None else self.support.answer(current, now_ns)
+        self._refresh_support(subject, now_ns)
+        current = self.decision_in_force(subject)
+        return None if current is None else self.support.with_age_or_expired(current, now_ns)
 
     def is_final(self, subject: str) -> bool:
         """Return whether evidence can no longer change a subject's decision."""
         policy = self.policies.find(subject)
-        if policy is None or policy.follows:
+        if policy is None or policy.is_revisable:
             return False
-        current = self.current(subject)
+        current = self.decision_in_force(subject)
         return current is not None and current.status is not Status.LOW_CONFIDENCE
 
     def has_table(self, policy: Policy) -> bool:
@@ -157,14 +157,14 @@ class DecisionCoordinator:
         # Older releases reject a file with `expires_after`, so all robots that have it are new.
         return policy.revise and (policy.expires_after_ns > 0 or self.peers_keep_tables())
 
-    def wants(self, subject: str) -> bool:
+    def accepts_evidence(self, subject: str) -> bool:
         """Return whether this robot accepts peers' evidence on a subject."""
         policy = self.policies.find(subject)
         if policy is None or not policy.labels or not self.has_table(policy):
             return False
         return policy.gossip is not Gossip.AVERAGING and not self.is_final(subject)
 
-    def waits(self, subject: str) -> bool:
+    def may_defer_evaluation(self, subject: str) -> bool:
         """
         Return whether a follower may defer new evidence on a subject to its next tick.
 
@@ -172,7 +172,7 @@ class DecisionCoordinator:
         """
         return self.level(subject) is Level.COMMITTED and not self._state.ledger.revision(subject)
 
-    def relabel(self, policy: Policy, now_ns: int) -> None:
+    def change_labels(self, policy: Policy, now_ns: int) -> None:
         """Use a policy with other labels. Its evidence is dropped, so no decision mixes both."""
         if policy == self.policies.untuned[policy.name]:
             return
@@ -184,20 +184,20 @@ class DecisionCoordinator:
 
     # -- evidence ----------------------------------------------------------------------------------
 
-    def offer(
+    def add_evidence(
         self, evidence: RobotEvidence, now_ns: int, bounds: BeliefBounds | None = None
     ) -> EvidenceResult:
         """Process evidence from any robot; see `Subjects.offer` for `bounds`."""
-        outcome = self._offer(evidence, now_ns, bounds)
+        outcome = self._add_to_table(evidence, now_ns, bounds)
         if outcome is not EvidenceResult.ACCEPTED:
             self.dropped[outcome.name] += 1
         if evidence.robot != self._config.robot:
             self.note_evidence(evidence.subject, now_ns)
-            self.subjects.absences.contributed(evidence.robot)
-            self.sight.other(evidence.robot, evidence.subject, outcome, now_ns)
+            self.subjects.absences.on_evidence(evidence.robot)
+            self.belief_health.on_peer_evidence(evidence.robot, evidence.subject, outcome, now_ns)
         return outcome
 
-    def _offer(
+    def _add_to_table(
         self, evidence: RobotEvidence, now_ns: int, bounds: BeliefBounds | None
     ) -> EvidenceResult:
         policy = self.policies.find(evidence.subject)
@@ -208,28 +208,28 @@ class DecisionCoordinator:
             evidence = replace(evidence, weight=weight)
         elif self.is_final(evidence.subject):
             return EvidenceResult.DECIDED
-        return self.subjects.offer(evidence, now_ns, bounds)
+        return self.subjects.add_evidence(evidence, now_ns, bounds)
 
     def agreed_weight(self, robot: str) -> float | None:
         """Return a robot's weight at the level AGREED, or None if its evidence does not count."""
         return None if self._agreed is None else self._agreed.weight(robot)
 
-    def give(self, subject: str, fused: Fused | None, now_ns: int) -> None:
+    def set_swarm_fusion(self, subject: str, fused: Fused | None, now_ns: int) -> None:
         """Set the swarm-wide fused result of a subject; None if it is currently unknown."""
         if fused is not None:
-            self.sight.heard_of(subject, now_ns)
+            self.belief_health.on_subject_observed(subject, now_ns)
             self.note_evidence(subject, now_ns)
-        self.subjects.give(subject, fused, now_ns)
+        self.subjects.set_swarm_fusion(subject, fused, now_ns)
 
     def own_evidence(self, subject: str, now_ns: int) -> tuple[RobotEvidence, int] | None:
         """Return this robot's unexpired evidence on a subject and its age in ns."""
         held = self.subjects.beliefs(subject, now_ns).get(self._config.robot)
         return None if held is None else (held.evidence, max(0, now_ns - held.born_ns))
 
-    def depart(self, robots: Collection[str]) -> list[str]:
+    def remove_robots(self, robots: Collection[str]) -> list[str]:
         """Drop the evidence of departed robots and return the affected open subjects."""
-        self.sight.depart(robots)
-        return self.subjects.depart(robots)
+        self.belief_health.remove_robots(robots)
+        return self.subjects.remove_robots(robots)
 
     # -- keep --------------------------------------------------------------------------------------
 
@@ -241,7 +241,7 @@ class DecisionCoordinator:
         if policy.level is Level.COMMITTED:
             self.on_seen(subject, now_ns)
         else:
-            self._recent.note(subject, policy, now_ns)
+            self._recent.record(subject, policy, now_ns)
 
     def last_evidence_ns(self, subject: str, now_ns: int) -> int | None:
         """Return when an agreed instance was last seen or in use; None if not within `keep`."""
@@ -254,12 +254,12 @@ class DecisionCoordinator:
         self.support.forget(subject, now_ns)
         self.subjects.close(subject)
 
-    def forget_lapsed(self, now_ns: int) -> None:
+    def forget_unused_instances(self, now_ns: int) -> None:
         """Forget the fused and the undecided instances whose `keep` has passed."""
         for subject in self._recent.take_lapsed(now_ns):
             if self.in_use(subject):
                 self.note_evidence(subject, now_ns)
-            elif self.level(subject) is Level.FUSED or self.current(subject) is None:
+            elif self.level(subject) is Level.FUSED or self.decision_in_force(subject) is None:
                 self.forget(subject, now_ns)
 
     # -- verdicts ----------------------------------------------------------------------------------
@@ -278,49 +278,49 @@ class DecisionCoordinator:
         evaluation = _Evaluation(now_ns, alive, leads)
         for subject in subjects:
             if subject in self.subjects.pending:
-                self._evaluate(subject, evaluation)
+                self._evaluate_pending(subject, evaluation)
             elif subject in self.subjects.open:
-                self._prolong(subject, now_ns)
-                self.subjects.rest(subject, now_ns)
+                self._refresh_support(subject, now_ns)
+                self.subjects.put_at_rest(subject, now_ns)
         return evaluation.proposals, [answer for answer in evaluation.answers if answer is not None]
 
-    def _evaluate(self, subject: str, evaluation: _Evaluation) -> None:
+    def _evaluate_pending(self, subject: str, evaluation: _Evaluation) -> None:
         now_ns = evaluation.now_ns
         policy = self.policies.find(subject)
         assert policy is not None
-        current = None if policy.level is Level.FUSED else self.current(subject)
-        is_settled = self.subjects.is_settled(subject, now_ns, evaluation.alive)
-        if is_settled or self.subjects.is_late(subject, policy, now_ns):
+        current = None if policy.level is Level.FUSED else self.decision_in_force(subject)
+        is_settled = self.subjects.has_settled_quorum(subject, now_ns, evaluation.alive)
+        if is_settled or self.subjects.is_past_deadline(subject, policy, now_ns):
             support = self._note_support(subject, policy, now_ns)
             if current is not None and not self._is_challenged(current, support, policy, now_ns):
-                self._rest(subject, now_ns)
+                self._put_at_rest(subject, now_ns)
                 return
-        elif current is not None and self.subjects.of_quorum(subject, now_ns) is None:
-            self._rest(subject, now_ns)
+        elif current is not None and self.subjects.quorum_fusion(subject, now_ns) is None:
+            self._put_at_rest(subject, now_ns)
             return
         verdict = self.subjects.verdict(subject, now_ns, evaluation.alive)
-        if current is not None and self._may_mix_scenes(current, verdict, policy, now_ns):
+        if current is not None and self._may_be_transient(current, verdict, policy, now_ns):
             verdict = None
         if policy.level is Level.AGREED:
             self._challenge_agreed(subject, verdict, evaluation)
             return
         if verdict is not None and verdict.status.answered and not self._lacks_evidence(policy):
-            verdict = self._put_to_vote(subject, verdict, current, evaluation)
+            verdict = self._check_voter_policies(subject, verdict, current, evaluation)
         if verdict is None:
             return
         if verdict.status is Status.UNDECIDED:
-            evaluation.answers.append(self._undecided(subject, verdict, now_ns))
+            evaluation.answers.append(self._end_undecided(subject, verdict, now_ns))
         elif policy.level is Level.FUSED:
             evaluation.answers.append(self._decide_fused(subject, verdict, now_ns))
         else:
             self._decide_committed(subject, verdict, evaluation)
 
     def _lacks_evidence(self, policy: Policy) -> bool:
-        return self.partial and policy.level is Level.COMMITTED
+        return self.has_partial_evidence and policy.level is Level.COMMITTED
 
     def _note_support(self, subject: str, policy: Policy, now_ns: int) -> Support | None:
         """Record and return what the evidence of a quorum says; None without a quorum."""
-        fused = self.subjects.of_quorum(subject, now_ns)
+        fused = self.subjects.quorum_fusion(subject, now_ns)
         if fused is None:
             return None
         support = Support(
@@ -331,10 +331,10 @@ class DecisionCoordinator:
             disagreement=fused.disagreement,
         )
         if not self._lacks_evidence(policy):
-            self.support.note(subject, support)
+            self.support.record(subject, support)
         return support
 
-    def _prolong(self, subject: str, now_ns: int) -> None:
+    def _refresh_support(self, subject: str, now_ns: int) -> None:
         """Let the remaining beliefs support a decision, after the oldest has expired."""
         policy = self.policies.find(subject)
         if policy is not None and self.support.can_expire(subject):
@@ -348,10 +348,12 @@ class DecisionCoordinator:
             return False
         if current.status is Status.LOW_CONFIDENCE:
             subject = current.subject
-            self.subjects.challenge_guess(subject, support.label, support.confidence, now_ns)
-        return gives_way(current, support.label, is_firm=support.is_firm, revise=policy.revise)
+            self.subjects.track_leading_label(subject, support.label, support.confidence, now_ns)
+        return replaces_decision(
+            current, support.label, is_firm=support.is_firm, revise=policy.revise
+        )
 
-    def _may_mix_scenes(
+    def _may_be_transient(
         self, current: Decision, verdict: Verdict | None, policy: Policy, now_ns: int
     ) -> bool:
         """
@@ -360,16 +362,18 @@ class DecisionCoordinator:
         While a scene changes, beliefs of the old and the new one can fuse to a third label.
         """
         subject = current.subject
-        if verdict is None or self.subjects.is_late(subject, policy, now_ns):
+        if verdict is None or self.subjects.is_past_deadline(subject, policy, now_ns):
             return False
         is_change = verdict.choice not in ('', current.choice)
-        return is_change and not self.subjects.is_favourite(subject, verdict.choice, now_ns)
+        return is_change and not self.subjects.is_best_label_of_any_robot(
+            subject, verdict.choice, now_ns
+        )
 
-    def _rest(self, subject: str, now_ns: int) -> None:
+    def _put_at_rest(self, subject: str, now_ns: int) -> None:
         self._attempts.end(subject)
-        self.subjects.rest(subject, now_ns)
+        self.subjects.put_at_rest(subject, now_ns)
         if self._agreed is not None:
-            self._agreed.challenge(subject, None, now_ns)
+            self._agreed.set_challenging_verdict(subject, None, now_ns)
 
     def _challenge_agreed(
         self, subject: str, verdict: Verdict | None, evaluation: _Evaluation
@@ -377,14 +381,14 @@ class DecisionCoordinator:
         assert self._agreed is not None
         now_ns = evaluation.now_ns
         if verdict is None or verdict.status is not Status.UNDECIDED:
-            self._agreed.challenge(subject, verdict, now_ns)
+            self._agreed.set_challenging_verdict(subject, verdict, now_ns)
             return
-        self._agreed.challenge(subject, None, now_ns)
-        answer = self._undecided(subject, verdict, now_ns)
-        if self._agreed.opens_rounds(subject, now_ns):
+        self._agreed.set_challenging_verdict(subject, None, now_ns)
+        answer = self._end_undecided(subject, verdict, now_ns)
+        if self._agreed.only_table_opens_rounds(subject, now_ns):
             evaluation.answers.append(answer)
 
-    def _put_to_vote(
+    def _check_voter_policies(
         self, subject: str, verdict: Verdict, current: Decision | None, evaluation: _Evaluation
     ) -> Verdict | None:
         now_ns = evaluation.now_ns
@@ -392,7 +396,7 @@ class DecisionCoordinator:
         assert own is not None
         if own.level not in evaluation.electorates:
             evaluation.electorates[own.level] = self.electorate(own.level, now_ns)
-        return approved(
+        return approved_verdict(
             subject,
             verdict,
             evaluation.electorates[own.level],
@@ -405,14 +409,14 @@ class DecisionCoordinator:
             now_ns=now_ns,
         )
 
-    def _undecided(self, subject: str, verdict: Verdict, now_ns: int) -> Decision | None:
+    def _end_undecided(self, subject: str, verdict: Verdict, now_ns: int) -> Decision | None:
         has_answered = self._attempts.end(subject)
         elapsed_ns = self.subjects.elapsed_ns(subject, now_ns) or 0
-        self.subjects.rest(subject, now_ns)
-        if has_answered or self.current(subject) is not None:
+        self.subjects.put_at_rest(subject, now_ns)
+        if has_answered or self.decision_in_force(subject) is not None:
             return None
-        missing = self.sight.missing(subject, verdict.voters)
-        reason = f'the deadline passed with {evidence_of(verdict.robots)}{missing}'
+        missing = self.belief_health.describe_missing(subject, verdict.voters)
+        reason = f'the deadline passed with {describe_evidence_count(verdict.robots)}{missing}'
         reason += _in_front(verdict.choice, verdict.confidence)
         if verdict.reason:
             reason += f'; {verdict.reason}'
@@ -421,8 +425,8 @@ class DecisionCoordinator:
         return replace(answer, voters=verdict.voters, latency_s=latency_s, robots=verdict.robots)
 
     def _decide_fused(self, subject: str, verdict: Verdict, now_ns: int) -> Decision | None:
-        self.subjects.answered(subject)
-        if self._fused.confirms(subject, verdict):
+        self.subjects.mark_answered(subject)
+        if self._fused.is_unchanged(subject, verdict):
             return None
         has_same_basis = self._fused.has_same_basis(subject, verdict)
         decision = self._fused.revise(
@@ -434,54 +438,58 @@ class DecisionCoordinator:
         self.note_evidence(subject, now_ns)
         if not has_same_basis:
             # With averaging, each robot holds only its own evidence.
-            votes = self._votes(subject, verdict.voters or (self._config.robot,), now_ns)
+            votes = self._votes_of(subject, verdict.voters or (self._config.robot,), now_ns)
             self._report_evidence(decision, votes, exact=True)
-        return self.support.announce(decision, now_ns)
+        return self.support.prepare_publication(decision, now_ns)
 
     def _decide_committed(self, subject: str, verdict: Verdict, evaluation: _Evaluation) -> None:
         now_ns = evaluation.now_ns
-        is_due = self._attempts.begin(subject, now_ns, leads=evaluation.leads)
+        is_due = self._attempts.begin(subject, now_ns, leads=evaluation.is_leader)
         if verdict.status is Status.NO_QUORUM:
-            evaluation.answers.append(self._attempts.overdue(subject, UNCONFIRMED, now_ns))
-        elif is_due and not self.partial:
-            votes = self._votes(subject, verdict.voters, now_ns)
+            evaluation.answers.append(self._attempts.fail_if_overdue(subject, UNCONFIRMED, now_ns))
+        elif is_due and not self.has_partial_evidence:
+            votes = self._votes_of(subject, verdict.voters, now_ns)
             elapsed_ns = self.subjects.elapsed_ns(subject, now_ns) or 0
             evaluation.proposals.append(self._attempts.propose(subject, verdict, votes, elapsed_ns))
 
     # -- results from the log and the agreement ----------------------------------------------------
 
     @property
-    def in_flight(self) -> KeysView[str]:
+    def proposals_in_flight(self) -> KeysView[str]:
         """Return a live view of the request ids of our in-flight proposals."""
         return self._attempts.in_flight
 
-    def failed(self, request_id: str, status: Status, reason: str, now_ns: int) -> Decision | None:
+    def on_proposal_failed(
+        self, request_id: str, status: Status, reason: str, now_ns: int
+    ) -> Decision | None:
         """Record that one of our proposals was not committed; return the answer to publish."""
-        return self._attempts.failed(request_id, status, reason, now_ns)
+        return self._attempts.on_failed(request_id, status, reason, now_ns)
 
-    def settled(self, request_id: str, outcome: object, now_ns: int) -> Decision | None:
+    def on_proposal_applied(self, request_id: str, outcome: object, now_ns: int) -> Decision | None:
         """Record that the log has processed one of our proposals; return the refusal to publish."""
-        return self._attempts.settled(request_id, outcome, now_ns)
+        return self._attempts.on_applied(request_id, outcome, now_ns)
 
-    def without_quorum(self, reason: str, now_ns: int) -> list[Decision]:
+    def take_no_quorum_answers(self, reason: str, now_ns: int) -> list[Decision]:
         """Return NO_QUORUM, once, for each verdict that has waited too long for the voters."""
-        answers = [self._attempts.overdue(name, reason, now_ns) for name in self.subjects.pending]
+        answers = [
+            self._attempts.fail_if_overdue(name, reason, now_ns) for name in self.subjects.pending
+        ]
         return [answer for answer in answers if answer is not None]
 
-    def applied(self, decision: Decision, now_ns: int) -> Decision | None:
+    def on_committed(self, decision: Decision, now_ns: int) -> Decision | None:
         """Process a decision from the log, and return the answer to publish, if any."""
         subject = decision.subject
         if (votes := self._attempts.votes_of(decision)) is not None:
             self._report_evidence(decision, votes, exact=True)
-        elif votes := self._votes(subject, decision.voters, now_ns):
+        elif votes := self._votes_of(subject, decision.voters, now_ns):
             self._report_evidence(decision, votes, exact=False)
         self._attempts.end(subject)
         reason = decision.reason or self._doubt(subject, decision.status, decision.voters)
         elapsed_ns = self.subjects.elapsed_ns(subject, now_ns)
         latency_s = elapsed_ns * 1e-9 if elapsed_ns else decision.latency_s
-        return self.decided(replace(decision, reason=reason, latency_s=latency_s), now_ns)
+        return self.on_decision(replace(decision, reason=reason, latency_s=latency_s), now_ns)
 
-    def decided(self, decision: Decision, now_ns: int) -> Decision | None:
+    def on_decision(self, decision: Decision, now_ns: int) -> Decision | None:
         """Process a new agreed or committed decision, and return the answer to publish, if any."""
         subject = decision.subject
         policy = self.policies.find(subject)
@@ -495,12 +503,12 @@ class DecisionCoordinator:
             if self.is_final(subject):
                 self.subjects.close(subject)
             else:
-                self.subjects.decided(decision, now_ns)
-        return self.support.announce(decision, now_ns)
+                self.subjects.on_decision(decision, now_ns)
+        return self.support.prepare_publication(decision, now_ns)
 
     # -- explanations ------------------------------------------------------------------------------
 
-    def _votes(self, subject: str, robots: Collection[str], now_ns: int) -> tuple[Vote, ...]:
+    def _votes_of(self, subject: str, robots: Collection[str], now_ns: int) -> tuple[Vote, ...]:
         """Return the valid evidence of the given robots, if `on_evidence` is set."""
         if self.on_evidence is None:
             return ()
@@ -518,21 +526,25 @@ class DecisionCoordinator:
 
     def _doubt(self, subject: str, status: Status, voters: Collection[str]) -> str:
         """Describe whose evidence is missing from a low-confidence answer."""
-        missing = self.sight.missing(subject, voters) if status is Status.LOW_CONFIDENCE else ''
-        return evidence_of(len(voters)) + missing if missing else ''
+        missing = (
+            self.belief_health.describe_missing(subject, voters)
+            if status is Status.LOW_CONFIDENCE
+            else ''
+        )
+        return describe_evidence_count(len(voters)) + missing if missing else ''
 
     def _describe(self, subject: str, now_ns: int) -> str:
         """Describe the present evidence on a subject."""
-        if self.partial and self.level(subject) is Level.COMMITTED:
+        if self.has_partial_evidence and self.level(subject) is Level.COMMITTED:
             return 'no report of support from the leader'
-        view = self.subjects.view(subject, now_ns)
+        view = self.subjects.round_view(subject, now_ns)
         if not view.leading:
-            return evidence_of(0) + self.sight.missing(subject, ())
+            return describe_evidence_count(0) + self.belief_health.describe_missing(subject, ())
         # Sums do not name their robots.
-        evidence = evidence_of(len(view.robots)) if view.robots else 'evidence'
-        missing = self.sight.missing(subject, view.robots)
+        evidence = describe_evidence_count(len(view.robots)) if view.robots else 'evidence'
+        missing = self.belief_health.describe_missing(subject, view.robots)
         text = evidence + _in_front(view.leading, view.confidence) + missing
-        fused = self.subjects.of_quorum(subject, now_ns)
+        fused = self.subjects.quorum_fusion(subject, now_ns)
         return f'{text}; {fused.disagreement}' if fused and fused.disagreement else text
 
 

@@ -37,7 +37,7 @@ class FusedAnswers:
             and (answer.voters, answer.robots) == (verdict.voters, verdict.robots)
         )
 
-    def confirms(self, subject: str, verdict: Verdict) -> bool:
+    def is_unchanged(self, subject: str, verdict: Verdict) -> bool:
         """Return whether a verdict is too close to the answer to be published."""
         if not self.has_same_basis(subject, verdict):
             return False

@@ -18,7 +18,7 @@ class RecentEvidence:
         self._last_ns: OrderedDict[str, int] = OrderedDict()
         self._timers = SubjectTimers()
 
-    def note(self, subject: str, policy: Policy, now_ns: int) -> None:
+    def record(self, subject: str, policy: Policy, now_ns: int) -> None:
         """Record evidence on a subject, if it is an instance that can be forgotten."""
         if not policy.keep_ns or subject == policy.name:
             return

@@ -86,7 +86,7 @@ class DecisionSupport:
         self._renewed: dict[str, None] = {}
         self._forgotten: list[Decision] = []
 
-    def note(self, subject: str, support: Support) -> None:
+    def record(self, subject: str, support: Support) -> None:
         """Record the result of the evidence on a subject."""
         supports = self._supports.setdefault(subject, [])
         self._supports.move_to_end(subject)
@@ -109,7 +109,7 @@ class DecisionSupport:
         if policy is not None and policy.expires_after_ns:
             self._renewed[subject] = None
 
-    def known(self, subject: str) -> Sequence[Support]:
+    def recent_supports(self, subject: str) -> Sequence[Support]:
         """Return the support for a subject's recent labels, the newest last."""
         return self._supports.get(subject, ())
 
@@ -120,15 +120,15 @@ class DecisionSupport:
     def forget(self, subject: str, now_ns: int) -> None:
         """Drop all state of a subject. A decision that could still expire does so now."""
         if (watched := self._watched.get(subject)) is not None:
-            age_s = self.answer(watched.decision, now_ns).oldest_age_s
+            age_s = self.with_age_or_expired(watched.decision, now_ns).oldest_age_s
             reason = f"'{watched.decision.choice}' was forgotten (keep)"
             self._forgotten.append(_withdrawn(watched.decision, reason, age_s))
         self._supports.pop(subject, None)
-        self._unwatch(subject)
+        self._unwatch_expiry(subject)
 
     # -- answers -----------------------------------------------------------------------------------
 
-    def answer(self, decision: Decision, now_ns: int) -> Decision:
+    def with_age_or_expired(self, decision: Decision, now_ns: int) -> Decision:
         """Return a decision in force with the age of its support, or UNDECIDED if it expired."""
         if is_proposed(decision):
             return decision
@@ -144,7 +144,7 @@ class DecisionSupport:
             # The log stores no reason.
             decision = replace(decision, reason=support.disagreement)
         # The age of weak evidence must not vouch for the confidence of other, stronger evidence.
-        if policy.follows:
+        if policy.is_revisable:
             confidence = min(decision.confidence, support.confidence)
             return replace(decision, confidence=confidence, oldest_age_s=age_s)
         if support.confidence < decision.confidence - CONFIDENCE_TOLERANCE:
@@ -153,7 +153,7 @@ class DecisionSupport:
 
     def _support_of(self, decision: Decision) -> Support | None:
         needs_firm = decision.status is Status.DECIDED
-        for support in reversed(self.known(decision.subject)):
+        for support in reversed(self.recent_supports(decision.subject)):
             if support.label == decision.choice and (support.is_firm or not needs_firm):
                 return support
         return None
@@ -172,20 +172,20 @@ class DecisionSupport:
 
     # -- notifications -----------------------------------------------------------------------------
 
-    def announce(self, decision: Decision, now_ns: int) -> Decision | None:
+    def prepare_publication(self, decision: Decision, now_ns: int) -> Decision | None:
         """Return a new decision as it is to be published, or None if it waits for its evidence."""
-        answer = self.answer(decision, now_ns)
+        answer = self.with_age_or_expired(decision, now_ns)
         if answer.expired:
             until_ns = now_ns + self._grace_ns
             if (before := self._watched.get(decision.subject)) is not None:
                 # Subscribers still hold the previous decision, which must expire in time.
                 until_ns = min(until_ns, before.until_ns)
-            self._watch(_Watched(decision, until_ns, is_published=False))
+            self._watch_expiry(_Watched(decision, until_ns, is_published=False))
             return None
         if self._lifetime_ns(decision):
             self._watch_published(decision)
         else:
-            self._unwatch(decision.subject)
+            self._unwatch_expiry(decision.subject)
         if answer.confidence >= decision.confidence - CONFIDENCE_TOLERANCE:
             return replace(answer, confidence=decision.confidence)
         # This robot's evidence is weaker. Only a decision that can expire needs an age at once.
@@ -202,23 +202,23 @@ class DecisionSupport:
             return []
         subjects = dict.fromkeys([*self._renewed, *self._timers.take_due(now_ns)])
         self._renewed.clear()
-        answers = [*self._forgotten, *[self._review(subject, now_ns) for subject in subjects]]
+        answers = [*self._forgotten, *[self._check_expiry(subject, now_ns) for subject in subjects]]
         self._forgotten.clear()
         return [answer for answer in answers if answer is not None]
 
-    def _review(self, subject: str, now_ns: int) -> Decision | None:
+    def _check_expiry(self, subject: str, now_ns: int) -> Decision | None:
         watched = self._watched.get(subject)
         decision = self._decision(subject) if watched is None else watched.decision
         if decision is None or not self._lifetime_ns(decision):
             return None
-        answer = self.answer(decision, now_ns)
+        answer = self.with_age_or_expired(decision, now_ns)
         if answer.expired:
             if watched is None or (not watched.is_published and now_ns < watched.until_ns):
                 return None
-            self._unwatch(subject)
+            self._unwatch_expiry(subject)
             return answer
         if watched is not None and not watched.is_published:
-            return self.announce(decision, now_ns)
+            return self.prepare_publication(decision, now_ns)
         self._watch_published(decision)
         return replace(answer, latency_s=0.0) if watched is None else None
 
@@ -226,13 +226,13 @@ class DecisionSupport:
         support = self._support_of(decision)
         assert support is not None
         until_ns = support.born_ns + self._lifetime_ns(decision) + 1
-        self._watch(_Watched(decision, until_ns, is_published=True))
+        self._watch_expiry(_Watched(decision, until_ns, is_published=True))
 
-    def _watch(self, watched: _Watched) -> None:
+    def _watch_expiry(self, watched: _Watched) -> None:
         self._watched[watched.decision.subject] = watched
         self._timers.set(watched.decision.subject, watched.until_ns)
 
-    def _unwatch(self, subject: str) -> None:
+    def _unwatch_expiry(self, subject: str) -> None:
         self._watched.pop(subject, None)
         self._timers.cancel(subject)
 

@@ -280,7 +280,7 @@ class AccessFeature(Feature):
         gone = [name for name, each in self._robots.items() if robots.get(name) != each]
         self._robots = robots
         core.members.exclude(frozenset(keyring.revoked.values()).difference(keyring.holders))
-        core.touched.update(core.deciding.depart(gone))
+        core.touched.update(core.deciding.remove_robots(gone))
 
     def _store(self) -> None:
         if new := self._history.changes[self._stored :]:

@@ -11,7 +11,7 @@ from swarm_consensus.core.decisions.rule_names import (
     is_entry_point,
     rule_problem,
 )
-from swarm_consensus.core.decisions.tolerance import tolerance, too_many
+from swarm_consensus.core.decisions.tolerance import swarm_size_problem, tolerance
 from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.core.settings.draft import EntryDraft, SwarmDraft, text, texts
 from swarm_consensus.core.settings.problems import Problem, did_you_mean
@@ -77,7 +77,7 @@ def _faults_are_tolerated(draft: SwarmDraft) -> Iterator[Problem]:
         if setting is None and has_keys and agreed:
             # Keys implicitly select the byzantine assumption, so report errors there.
             setting = keys
-        if setting is None or too_many(len(draft.robots)):
+        if setting is None or swarm_size_problem(len(draft.robots)):
             continue
         faults_max = -1 if most is None else most.value
         assert isinstance(faults_max, int)
@@ -93,7 +93,7 @@ def _swarm_is_not_too_large(draft: SwarmDraft) -> Iterator[Problem]:
     for subject in draft.subjects:
         setting = subject.settings.get('level')
         if setting is not None and text(setting) == 'agreed':
-            if problem := too_many(len(draft.robots)):
+            if problem := swarm_size_problem(len(draft.robots)):
                 yield Problem(setting.line, f'{setting.path}: {problem}')
 
 

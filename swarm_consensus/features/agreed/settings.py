@@ -9,7 +9,11 @@ from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, Self
 from swarm_consensus.core.base.parameter import DERIVED, Option
 from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.tolerance import tolerance, tolerance_problem, too_many
+from swarm_consensus.core.decisions.tolerance import (
+    swarm_size_problem,
+    tolerance,
+    tolerance_problem,
+)
 from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.core.settings.consensus import ConsensusSettings, FeatureSettings
 
@@ -68,7 +72,7 @@ class AgreedSettings(FeatureSettings):
     def check(self, core: ConsensusSettings) -> None:
         """Check that the swarm's size allows the fault tolerance."""
         robots = len(core.robots)
-        if _is_used(core.policies) and (problem := too_many(robots)):
+        if _is_used(core.policies) and (problem := swarm_size_problem(robots)):
             raise ValueError(problem)
         if problem := tolerance_problem(robots, self.faults, self.lies):
             raise ValueError(problem)

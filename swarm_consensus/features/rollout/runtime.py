@@ -215,7 +215,7 @@ class RolloutFeature(Feature):
         for policy in filter(takes_new_labels, self._core.config.policies):
             if labels := chosen.get(policy.name):
                 policy = replace(policy, labels=labels, labels_hash=labels_hash(labels))
-            self._core.deciding.relabel(policy, now_ns)
+            self._core.deciding.change_labels(policy, now_ns)
 
     # -- the log -----------------------------------------------------------------------------------
 

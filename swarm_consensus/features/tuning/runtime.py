@@ -131,7 +131,7 @@ class TuningFeature(Feature):
         is_replaying = self._core.state.index < self._in_force.revision
         if revision != self._in_force.revision and not is_replaying:
             changed = self._put_in_force(self._table.to_record(self._core.swarm))
-            self._core.deciding.subjects.retune(changed, now_ns)
+            self._core.deciding.subjects.on_policies_tuned(changed, now_ns)
             for subject in changed:
                 keys = self._overrides(subject) or "as in this robot's swarm.yaml"
                 outputs.append(Notice(f'policy of {subject} from entry {revision}: {keys}'))
@@ -186,7 +186,9 @@ class TuningFeature(Feature):
     def _listed(self, started: Policy, now_ns: int) -> SubjectPolicy:
         subject = started.name
         is_tuned = subject in self._policies.tunings
-        tally = self._core.deciding.electorate(started.level, now_ns).tally(subject, started)
+        tally = self._core.deciding.electorate(started.level, now_ns).count_by_policy(
+            subject, started
+        )
         return SubjectPolicy(
             keys=keys_in_force(self._core.config, self._policies, subject),
             labels_hashes=(started.labels_hash, self._policies.untuned[subject].labels_hash),

@@ -143,7 +143,7 @@ class Detector:
     @property
     def info(self) -> ModelInfo:
         """Return the model information, with the current execution providers."""
-        return self._opened.refreshed(self._info)
+        return self._opened.with_current_providers(self._info)
 
     @property
     def description(self) -> str:
@@ -178,7 +178,7 @@ class Detector:
         answers = self._session.run(self._names, self._feed)
         return [answer[0] for answer in answers] if self.layout.batched else answers
 
-    def read(self, answers: Sequence[NDArray[Any]], thresholds: Thresholds) -> Boxes:
+    def decode_boxes(self, answers: Sequence[NDArray[Any]], thresholds: Thresholds) -> Boxes:
         """
         Decode the boxes from the output for the most recent image.
 
@@ -227,7 +227,7 @@ class Detector:
             corners = corners[usable]
         inside = np.ones(len(scores), np.bool_)
         if self._metadata.cut_first:
-            corners, inside = self._in_picture(corners)
+            corners, inside = self._to_image_pixels(corners)
             scores = scores[inside]
             classes = classes[inside]
             corners = corners[inside]
@@ -239,7 +239,7 @@ class Detector:
             )
         corners = corners[kept]
         if not self._metadata.cut_first:
-            corners, inside = self._in_picture(corners)
+            corners, inside = self._to_image_pixels(corners)
             kept = kept[inside]
             corners = corners[inside]
         if not inside.all():
@@ -247,7 +247,7 @@ class Detector:
             reason = reason or 'a box lies outside the image, or has no area'
         return Boxes(corners, scores[kept], classes[kept], refused, reason)
 
-    def _in_picture(self, corners: Floats) -> tuple[Floats, NDArray[np.bool_]]:
+    def _to_image_pixels(self, corners: Floats) -> tuple[Floats, NDArray[np.bool_]]:
         """Map boxes to image pixels and clip them; also return a mask of non-empty boxes."""
         place = self.preprocessor.placement
         across = place.columns / place.to_columns

@@ -93,18 +93,18 @@ class TableHead:
 
 
 @value
-class Final:
+class FinalBoxesHead:
     """Single output with the final boxes: corners, score and class of each."""
 
     def candidates(self, answers: Answers, score_min: float) -> Candidates:
         """See Head."""
         table = as_single(answers[0])
         rows = above(table[:, 4], score_min, Activation.NONE)
-        return Candidates(table[rows, :4], table[rows, 4], whole(table[rows, 5]), rows)
+        return Candidates(table[rows, :4], table[rows, 4], as_integers(table[rows, 5]), rows)
 
 
 @value
-class Scored:
+class ScoredBoxesHead:
     """
     Boxes in one output, and a score for each label in another.
 
@@ -138,7 +138,7 @@ class Scored:
 
 
 @value
-class Listed:
+class ListedBoxesHead:
     """
     Final boxes, with their scores and classes in separate outputs.
 
@@ -160,7 +160,9 @@ class Listed:
             scores = scores[:count]
             classes = classes[:count]
         rows = above(scores, score_min, Activation.NONE)
-        return Candidates(boxes[rows], scores[rows], whole(classes[rows]) - self.first_class, rows)
+        return Candidates(
+            boxes[rows], scores[rows], as_integers(classes[rows]) - self.first_class, rows
+        )
 
 
 def _labelled(
@@ -215,7 +217,7 @@ def activated(scores: NDArray[Any], activation: Activation) -> NDArray[Any]:
         return np.asarray(1.0 / (1.0 + np.exp(-scores)))
 
 
-def whole(classes: NDArray[Any]) -> Indices:
+def as_integers(classes: NDArray[Any]) -> Indices:
     """
     Convert classes to integers.
 

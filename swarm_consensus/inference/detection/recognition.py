@@ -23,17 +23,17 @@ from swarm_consensus.inference.detection.boxes import (
 )
 from swarm_consensus.inference.detection.heads import (
     SCORE_TOLERANCE,
-    Final,
+    FinalBoxesHead,
     Head,
-    Listed,
-    Scored,
+    ListedBoxesHead,
+    ScoredBoxesHead,
     TableHead,
     as_single,
 )
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.labels import background_classes
 from swarm_consensus.inference.metadata import TURNED_TASK, Metadata
-from swarm_consensus.inference.shapes import show
+from swarm_consensus.inference.shapes import format_shape
 from swarm_consensus.inference.spec import Activation, DetectorKind
 
 # A column is the background if its median on a blank image is above these. Sigmoid networks have
@@ -63,7 +63,7 @@ RFDETR_OUTPUTS = ('dets', 'labels')
 
 def find_scoring(
     blank: NDArray[Any], labels: Sequence[str], activation: Activation | None
-) -> tuple[Scored, str]:
+) -> tuple[ScoredBoxesHead, str]:
     """
     Return the head for an output of class scores, and any guesses made, or ''.
 
@@ -107,7 +107,7 @@ def find_scoring(
             f'most candidates on a blank image are {labels[label]!r}: if that class is the '
             'background, name it `background` in the labels'
         )
-    return Scored(len(labels), first, activation, named), '; '.join(guesses)
+    return ScoredBoxesHead(len(labels), first, activation, named), '; '.join(guesses)
 
 
 def _dominant_column(blank: NDArray[Any], activation: Activation | None) -> int | None:
@@ -258,9 +258,9 @@ def _only_one(fits: list[_Fit], output: Output, metadata: Metadata) -> _Fit:
         if len(kinds & said) != 1:
             lines = ' or '.join(f'`detector: {kind.value}`' for kind in sorted(kinds, key=_order))
             raise ModelError(
-                f'output {output.name!r} of the model has shape {show(output.answer.shape)}, which '
-                f'more than one layout of a detector has, and the file does not say which: add '
-                f'{lines}'
+                f'output {output.name!r} of the model has shape '
+                f'{format_shape(output.answer.shape)}, which more than one layout of a detector '
+                f'has, and the file does not say which: add {lines}'
             )
         fits = [fit for fit in fits if fit.kind in said]
     return fits[0]
@@ -280,7 +280,7 @@ def _table(
 ) -> AnswerLayout:
     table = output.answer[0] if output.answer.ndim == 3 else output.answer
     kind = fit.kind
-    head: Head = Final()
+    head: Head = FinalBoxesHead()
     grid = None
     if kind is DetectorKind.END_TO_END:
         encoding = BoxEncoding(Form.CORNERS)
@@ -370,7 +370,7 @@ def _set_of_outputs(
         outputs=tuple(o.name for o in (boxes, certain[0], classes[0], *counts[:1])),
         batched=boxes.answer.ndim == 3,
         # TensorFlow numbers classes from 1; 0 is the background.
-        head=Listed(bool(counts), int(first)),
+        head=ListedBoxesHead(bool(counts), int(first)),
         encoding=BoxEncoding(Form.CORNERS_Y_FIRST, True)
         if y_first
         else BoxEncoding(Form.CORNERS, None),
@@ -419,7 +419,7 @@ def _no_layout(
     outputs: Sequence[Output], wanted: DetectorKind, labels: Sequence[str], known: list[int]
 ) -> str:
     """Return why no layout fits, and what to change."""
-    shapes = ', '.join(f'{o.name} {show(o.answer.shape)}' for o in outputs)
+    shapes = ', '.join(f'{o.name} {format_shape(o.answer.shape)}' for o in outputs)
     counts = ' or '.join(str(count) for count in dict.fromkeys(known) if count > 0)
     if not labels:
         many = f'its {counts} labels' if counts else 'its labels'

@@ -13,7 +13,7 @@ from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.transport.hashes import labels_hash
 from swarm_consensus.inference.likelihood import LikelihoodRule
 from swarm_consensus.inference.loading import Network
-from swarm_consensus.inference.node.output import Arrival, Loaded
+from swarm_consensus.inference.node.output import ActiveModel, Arrival
 from swarm_consensus.msg import Belief
 
 # One image may show many objects.
@@ -35,7 +35,7 @@ class BeliefOutput:
         self._node = node
         self._numbers = numbers
         self._belief = Belief(robot=robot)
-        self.use(model)
+        self.set_model(model)
         self._publisher = node.create_lifecycle_publisher(
             Belief,
             'belief',
@@ -45,7 +45,7 @@ class BeliefOutput:
             qos_overriding_options=QoSOverridingOptions.with_default_policies(),
         )
 
-    def use(self, model: Network) -> None:
+    def set_model(self, model: Network) -> None:
         """See InferenceOutput."""
         spec = model.spec
         self._rule = LikelihoodRule(spec.output_kind, prior=spec.prior)
@@ -55,7 +55,7 @@ class BeliefOutput:
     def prepare(self, arrival: Arrival) -> None:
         """Do nothing; the result depends only on the frame."""
 
-    def publish(self, arrival: Arrival, loaded: Loaded, answer: Any) -> float:
+    def publish(self, arrival: Arrival, loaded: ActiveModel, answer: Any) -> float:
         """See InferenceOutput."""
         log_likelihood = self._rule.apply(answer)
         # Reuse one message for all beliefs; publish() does not keep a reference to it.
@@ -71,17 +71,17 @@ class BeliefOutput:
         self._publisher.publish(belief)
         return latency
 
-    def tune(self, values: Mapping[str, Any]) -> None:
+    def apply_parameters(self, values: Mapping[str, Any]) -> None:
         """See InferenceOutput."""
         self._rule.temperature = values['temperature']
         self._rule.floor = values['log_likelihood_min']
         self._belief.labels = self._labels if values['send_labels'] else []
 
-    def values(self) -> dict[str, str]:
+    def diagnostic_values(self) -> dict[str, str]:
         """See InferenceOutput."""
         return {'temperature': f'{self._rule.temperature:g}'}
 
-    def trouble(self) -> str:
+    def take_problem(self) -> str:
         """See InferenceOutput; a belief is either complete or not published."""
         return ''
 

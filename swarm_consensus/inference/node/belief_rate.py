@@ -46,7 +46,7 @@ class BeliefRate:
         self._beliefs = beliefs
         self._rate_max_hz = 0.0
         self.flow_hz = 0.0
-        self._told_at = 0.0
+        self._flow_received_at = 0.0
         self._subscription = node.create_subscription(
             FlowControl,
             'flow',
@@ -72,13 +72,13 @@ class BeliefRate:
     def set_rate_max(self, rate_max_hz: float) -> None:
         """Apply the `rate_max` parameter."""
         self._rate_max_hz = rate_max_hz
-        self._apply()
+        self._apply_limit()
 
-    def forget_old(self) -> None:
+    def expire_flow_limit(self) -> None:
         """Drop the limit of a silent consensus_node; call this periodically."""
-        if self.flow_hz and time.monotonic() - self._told_at > FLOW_TIMEOUT_S:
+        if self.flow_hz and time.monotonic() - self._flow_received_at > FLOW_TIMEOUT_S:
             self.flow_hz = 0.0
-            self._apply()
+            self._apply_limit()
 
     def _on_flow(self, flow: FlowControl) -> None:
         if not self._beliefs or flow.robot != self._robot:
@@ -86,9 +86,9 @@ class BeliefRate:
         if not 0.0 <= flow.belief_rate_max < math.inf:
             return
         self.flow_hz = flow.belief_rate_max
-        self._told_at = time.monotonic()
-        self._apply()
+        self._flow_received_at = time.monotonic()
+        self._apply_limit()
 
-    def _apply(self) -> None:
+    def _apply_limit(self) -> None:
         limits = [limit for limit in (self._rate_max_hz, self.flow_hz) if limit]
         self._limit(min(limits, default=0.0))

@@ -32,7 +32,7 @@ class CameraHealth:
         if values['task'] == 'detection':
             self._publisher = node.create_lifecycle_publisher(Header, 'blind_images', DEPTH)
 
-    def admits(self, arrival: Arrival, pixels: Pixels | None) -> bool:
+    def accepts_image(self, arrival: Arrival, pixels: Pixels | None) -> bool:
         """Check a message in the worker's thread; return whether the model may use it."""
         if pixels is None or not self._checks:
             return True
@@ -44,7 +44,7 @@ class CameraHealth:
 
     def finding(self, topic: str) -> Finding | None:
         """Return the finding about a lasting fault."""
-        if (fault := self._check.lasting) is None:
+        if (fault := self._check.lasting_fault) is None:
             return None
         effect = 'gives no evidence' if self.drops else 'still gives evidence'
         fix = 'check its lens, light and driver'

@@ -23,7 +23,7 @@ def calibration_from_message(message: CameraInfo) -> CameraCalibration:
     return from_message(CameraCalibration, message, roi=region)
 
 
-def camera_taker(
+def camera_info_callback(
     changed: Callable[[str, Camera], object], problems: Problems, rectified: bool = False
 ) -> Callable[[type, bytes], None]:
     """

@@ -29,7 +29,7 @@ _NO_ID = struct.pack('<I4x', 1)
 
 
 @value
-class Things:
+class DetectedObjects:
     """
     Contents of a Detection3DArray, with one row per object.
 
@@ -95,7 +95,7 @@ def _one_label(label: str, at: int) -> bytes:
     return writer.data()[ORIGIN + at :]
 
 
-def things_to_serialized(things: Things) -> bytes:
+def objects_to_serialized(things: DetectedObjects) -> bytes:
     """Serialize objects as a Detection3DArray."""
     writer, header = _array(things.stamp_ns, things.frame, len(things.names))
     poses = np.zeros((len(things.names), 1 + POSE))

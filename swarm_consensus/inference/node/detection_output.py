@@ -20,7 +20,7 @@ from swarm_consensus.inference.detection.detector import Boxes, Detector, Thresh
 from swarm_consensus.inference.loading import Network
 from swarm_consensus.inference.node.detection_messages import boxes_to_serialized
 from swarm_consensus.inference.node.detector_status import RecentResults
-from swarm_consensus.inference.node.output import Arrival, Loaded
+from swarm_consensus.inference.node.output import ActiveModel, Arrival
 
 if TYPE_CHECKING:
     from swarm_consensus.inference.node.place_topics import PlaceTopics
@@ -52,38 +52,38 @@ class DetectionOutput:
             QoSProfile(depth=DEPTH),
             qos_overriding_options=overriding(),
         )
-        self._pictures = node.create_lifecycle_publisher(
+        self._image_publisher = node.create_lifecycle_publisher(
             Image, 'detections_image', QoSProfile(depth=1), qos_overriding_options=overriding()
         )
 
-    def use(self, model: Network) -> None:
+    def set_model(self, model: Network) -> None:
         """See InferenceOutput."""
         self._model = model
 
     def prepare(self, arrival: Arrival) -> None:
         """Retain the depth and transforms for this image while the model runs."""
         if self._places is not None:
-            self._places.expect(arrival.frame_id, arrival.stamp_ns)
+            self._places.expect_image(arrival.frame_id, arrival.stamp_ns)
 
-    def publish(self, arrival: Arrival, loaded: Loaded, answer: Any) -> float:
+    def publish(self, arrival: Arrival, loaded: ActiveModel, answer: Any) -> float:
         """See InferenceOutput."""
         model = loaded.model
         assert isinstance(model, Detector) and self._thresholds is not None
-        boxes = model.read(answer, self._thresholds)
+        boxes = model.decode_boxes(answer, self._thresholds)
         self._detected += len(boxes.scores)
         if boxes.refused:
             self._refused += boxes.refused
             self._reason = boxes.reason
         labels = model.spec.labels
-        self.hand_on(
+        self.publish_detections(
             arrival.stamp, arrival.frame_id, boxes.corners, boxes.scores, boxes.classes, labels
         )
         latency: float = (self._node.get_clock().now().nanoseconds - arrival.stamp_ns) / 1e9
-        if self._pictures.get_subscription_count():
-            self._publish_picture(arrival, loaded, boxes, labels)
+        if self._image_publisher.get_subscription_count():
+            self._publish_image(arrival, loaded, boxes, labels)
         return latency
 
-    def hand_on(
+    def publish_detections(
         self,
         stamp: Time,
         frame_id: str,
@@ -107,13 +107,13 @@ class DetectionOutput:
         if self._places is not None:
             self._places.locate(stamp, frame_id, boxes, scores, classes, labels)
 
-    def tune(self, values: Mapping[str, Any]) -> None:
+    def apply_parameters(self, values: Mapping[str, Any]) -> None:
         """See InferenceOutput."""
         self._thresholds = Thresholds(
             values['score_min'], values['overlap_max'], values['detections_max']
         )
 
-    def values(self) -> dict[str, str]:
+    def diagnostic_values(self) -> dict[str, str]:
         """See InferenceOutput."""
         return {
             'detector': self._model.description,
@@ -123,7 +123,7 @@ class DetectionOutput:
             **self._recent.values(),
         }
 
-    def trouble(self) -> str:
+    def take_problem(self) -> str:
         """See InferenceOutput."""
         new = self._refused - self._refused_before
         self._refused_before = self._refused
@@ -132,12 +132,12 @@ class DetectionOutput:
     def destroy(self) -> None:
         """See InferenceOutput."""
         self._node.destroy_lifecycle_publisher(self._publisher)
-        self._node.destroy_lifecycle_publisher(self._pictures)
+        self._node.destroy_lifecycle_publisher(self._image_publisher)
         if self._places is not None:
             self._places.destroy()
 
-    def _publish_picture(
-        self, arrival: Arrival, loaded: Loaded, boxes: Boxes, labels: Sequence[str]
+    def _publish_image(
+        self, arrival: Arrival, loaded: ActiveModel, boxes: Boxes, labels: Sequence[str]
     ) -> None:
         # Only a viewer subscribes to these images, so most nodes never load Pillow for them.
         from swarm_consensus.inference.detection.drawing import draw
@@ -149,4 +149,4 @@ class DetectionOutput:
         message.header.stamp = arrival.stamp
         message.header.frame_id = arrival.frame_id
         message.data = array('B', np.ascontiguousarray(picture).tobytes())
-        self._pictures.publish(message)
+        self._image_publisher.publish(message)

@@ -11,7 +11,7 @@ from diagnostic_msgs.msg import DiagnosticStatus, KeyValue
 from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.node.model_adoption import AdoptionCounters
 from swarm_consensus.inference.session import ModelInfo
-from swarm_consensus.inference.statistics import Counters, Quantiles, Window
+from swarm_consensus.inference.statistics import Counters, DurationWindow, Quantiles
 
 
 @value
@@ -37,9 +37,9 @@ class InferenceReport:
     info: ModelInfo
     counters: Counters
     adoption: AdoptionCounters
-    latency: Window
-    preprocess: Window
-    run: Window
+    latency: DurationWindow
+    preprocess: DurationWindow
+    run: DurationWindow
     since_frame: float
     input_timeout: float
     topic: str
@@ -67,25 +67,25 @@ class Diagnostics:
         self._before = Counters()
 
     def status(self, report: InferenceReport) -> DiagnosticStatus:
-        """Return the status level and message; `numbers` returns its values."""
+        """Return the status level and message; `status_values` returns its values."""
         now = report.counters
         new = {
             field.name: getattr(now, field.name) - getattr(self._before, field.name)
             for field in fields(Counters)
         }
         self._before = replace(now)
-        level, message = judge(report, new)
+        level, message = worst_level(report, new)
         return DiagnosticStatus(
             level=level, name=self._name, message=message, hardware_id=self._robot
         )
 
 
-def numbers(report: InferenceReport) -> list[KeyValue]:
+def status_values(report: InferenceReport) -> list[KeyValue]:
     """Return the values of a status."""
     return [KeyValue(key=key, value=value) for key, value in _values(report).items()]
 
 
-def judge(report: InferenceReport, new: dict[str, int]) -> tuple[bytes, str]:
+def worst_level(report: InferenceReport, new: dict[str, int]) -> tuple[bytes, str]:
     """
     Return the most important level and its message.
 

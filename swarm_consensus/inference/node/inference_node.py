@@ -42,17 +42,17 @@ from swarm_consensus.inference.errors import (
 from swarm_consensus.inference.loading import Network, load
 from swarm_consensus.inference.node.belief_rate import BeliefRate
 from swarm_consensus.inference.node.camera_health import CameraHealth
-from swarm_consensus.inference.node.diagnostics import Diagnostics, InferenceReport, numbers
+from swarm_consensus.inference.node.diagnostics import Diagnostics, InferenceReport, status_values
 from swarm_consensus.inference.node.model_adoption import AdoptionRequest, ModelAdoption
 from swarm_consensus.inference.node.model_following import ModelFollowing, accuracy
 from swarm_consensus.inference.node.model_topics import ModelTopics
-from swarm_consensus.inference.node.output import Arrival, InferenceOutput, Loaded
+from swarm_consensus.inference.node.output import ActiveModel, Arrival, InferenceOutput
 from swarm_consensus.inference.node.sensors import TOPICS, Sensor, sensor_for, stamp_and_frame
 from swarm_consensus.inference.node.validation import TEXT_CHARACTERS_MAX, validate_inference
 from swarm_consensus.inference.pushed.offers import FileOffer
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
 from swarm_consensus.inference.spec import Spec
-from swarm_consensus.inference.statistics import Counters, Window
+from swarm_consensus.inference.statistics import Counters, DurationWindow
 from swarm_consensus.inference.worker import InferenceWorker
 from swarm_consensus.srv import AdoptModel
 
@@ -75,7 +75,7 @@ class InferenceNode(ManagedNode):
     def __init__(self, **arguments: Any) -> None:
         super().__init__('inference_node', **arguments)
         # Read once per frame and replaced atomically, so a single model processes each frame.
-        self._loaded: Loaded | None = None
+        self._loaded: ActiveModel | None = None
         self._adoption: ModelAdoption | None = None
         self._service: Any = None
         self._following: ModelFollowing | None = None
@@ -88,11 +88,11 @@ class InferenceNode(ManagedNode):
         self._diagnostics_publisher: Any = None
         self._status_publisher: Any = None
         self._timer: Any = None
-        self._watch: AddressWatch | None = None
+        self._address_watch: AddressWatch | None = None
         # Belief numbering continues when the node is reconfigured.
-        self._numbers = itertools.count(1)
+        self._belief_numbers = itertools.count(1)
         self._settings = NodeParameters(
-            self, changed=self._tune, frozen=lambda: self._loaded is not None
+            self, changed=self._apply_parameters, frozen=lambda: self._loaded is not None
         )
         values = self._settings.declare(INFERENCE_PARAMETERS)
         self._settings.warn_of_unknown()
@@ -108,9 +108,11 @@ class InferenceNode(ManagedNode):
                 'robot is not set and there is no namespace to take it from: set robot to the '
                 'name of this robot'
             )
-        self._detects = values['task'] == 'detection'
-        self._subject = '' if self._detects else values['subject']
-        self._by_frame = not self._detects and values['subject_from'] == 'frame_id'
+        self._is_detector = values['task'] == 'detection'
+        self._subject = '' if self._is_detector else values['subject']
+        self._has_subject_per_frame_id = (
+            not self._is_detector and values['subject_from'] == 'frame_id'
+        )
         try:
             spec = validate_inference(values)
         except ValueError as error:
@@ -121,7 +123,11 @@ class InferenceNode(ManagedNode):
             raise StartError(with_model(error, str(values['model']))) from error
         sensor = sensor_for(model)
         self._counters = Counters()
-        self._latency, self._preprocess, self._run = Window(), Window(), Window()
+        self._latency, self._preprocess, self._run = (
+            DurationWindow(),
+            DurationWindow(),
+            DurationWindow(),
+        )
         self._last_error = ''
         # Level of the last diagnostic status; text and time of the last warning.
         self._level = DiagnosticStatus.OK
@@ -130,16 +136,16 @@ class InferenceNode(ManagedNode):
         self._worker = InferenceWorker(
             self.process,
             self.raise_in_executor,
-            slots=values['subjects_max'] if self._by_frame else 1,
+            slots=values['subjects_max'] if self._has_subject_per_frame_id else 1,
         )
         self._adoption = self._make_adoption(spec)
-        self._loaded = Loaded(model, sensor)
+        self._loaded = ActiveModel(model, sensor)
         # The model that the output is set up for; the worker changes it between two frames.
         self._in_use = self._loaded
         self._output = self._make_output(model)
         self._create_entities(sensor, values, values['topic'] or TOPICS[spec.input])
-        self._tune(values)
-        self._say_ready(model)
+        self._apply_parameters(values)
+        self._log_ready(model)
 
     def activate(self) -> None:
         rate = self._rate
@@ -148,15 +154,15 @@ class InferenceNode(ManagedNode):
         self._worker.start()
         self._timer.reset()
         # consensus_node may have restarted on the new address, where this node cannot reach it.
-        self._watch = self.watch_addresses(
+        self._address_watch = self.watch_addresses(
             lambda: not rate.has_consensus_node, 'no consensus_node is heard'
         )
 
     def deactivate(self) -> None:
         assert self._worker is not None
-        if self._watch is not None:
-            self._watch.close()
-            self._watch = None
+        if self._address_watch is not None:
+            self._address_watch.close()
+            self._address_watch = None
         self._timer.cancel()
         # Waits for the current run, so that an inactive node publishes nothing.
         self._worker.stop()
@@ -201,12 +207,16 @@ class InferenceNode(ManagedNode):
     def _make_adoption(self, spec: Spec) -> ModelAdoption:
         values: Mapping[str, Any] = self._settings.values
         return ModelAdoption(
-            spec, values['held_out'], values['trial_margin'], self._swap, self.raise_in_executor
+            spec,
+            values['held_out'],
+            values['trial_margin'],
+            self._swap_weights,
+            self.raise_in_executor,
         )
 
     def _make_output(self, model: Network) -> InferenceOutput:
         # Imported lazily: each output has its own message types, which are slow to import.
-        if self._detects:
+        if self._is_detector:
             from swarm_consensus.inference.detection.detector import Detector
             from swarm_consensus.inference.node.detection_output import DetectionOutput
 
@@ -214,7 +224,7 @@ class InferenceNode(ManagedNode):
             return DetectionOutput(self, model, self._make_places())
         from swarm_consensus.inference.node.belief_output import BeliefOutput
 
-        return BeliefOutput(self, self._robot, model, self._numbers)
+        return BeliefOutput(self, self._robot, model, self._belief_numbers)
 
     def _make_places(self) -> PlaceTopics | None:
         if self._settings.values['places'] == 'none':
@@ -245,22 +255,22 @@ class InferenceNode(ManagedNode):
             self,
             source.message_type,
             topic,
-            self._receive,
+            self._on_frame,
             # Keep only the newest frame, or the newest per object if a tracker sends one for each.
-            depth=values['subjects_max'] if self._by_frame else 1,
+            depth=values['subjects_max'] if self._has_subject_per_frame_id else 1,
             reliability=values['reliability'],
             settings=self._settings,
-            lost=self._note_loss,
+            lost=self._on_messages_lost,
             group=group,
         )
         self._rate = BeliefRate(
-            self, group, self._robot, self._worker.set_rate_max, beliefs=not self._detects
+            self, group, self._robot, self._worker.set_rate_max, beliefs=not self._is_detector
         )
         self._service = self.create_service(
             AdoptModel, '~/adopt_model', self._on_adopt, callback_group=group
         )
         self._camera = CameraHealth(self, values)
-        self._model_topics = ModelTopics(self, group, values, self._switch)
+        self._model_topics = ModelTopics(self, group, values, self._switch_file)
         if values['exchange']:
             assert self._adoption is not None
             self._following = ModelFollowing(
@@ -275,12 +285,12 @@ class InferenceNode(ManagedNode):
         )
         self._timer.cancel()
 
-    def _say_ready(self, model: Network) -> None:
+    def _log_ready(self, model: Network) -> None:
         assert self._subscription is not None
         info = model.info
         for warning in filter(None, (info.fallback, *info.warnings)):
             self.get_logger().warning(warning)
-        task = 'detector' if self._detects else f'for {self._subject!r}'
+        task = 'detector' if self._is_detector else f'for {self._subject!r}'
         self.get_logger().info(
             f'{info.path.name} ({info.sha256[:12]}) {task}: '
             f'{model.description}, input {list(info.input_shape)} from '
@@ -290,7 +300,7 @@ class InferenceNode(ManagedNode):
 
     # -- in the executor's thread -----------------------------------------------------------------
 
-    def _receive(self, message: Any) -> None:
+    def _on_frame(self, message: Any) -> None:
         worker = self._worker
         if worker is None or not worker.running:
             return
@@ -302,7 +312,7 @@ class InferenceNode(ManagedNode):
             stamp = self.get_clock().now().to_msg()
         stamp_ns = stamp.sec * 1_000_000_000 + stamp.nanosec
         subject = self._subject
-        if self._by_frame and frame_id:
+        if self._has_subject_per_frame_id and frame_id:
             subject = f'{subject}/{frame_id}'
             if len(subject) > TEXT_CHARACTERS_MAX:
                 self._counters.malformed += 1
@@ -313,15 +323,15 @@ class InferenceNode(ManagedNode):
                 return
         worker.put(subject, Arrival(message, stamp, stamp_ns, frame_id, subject))
 
-    def _note_loss(self, event: Any) -> None:
+    def _on_messages_lost(self, event: Any) -> None:
         self._counters.lost += event.total_count_change
 
-    def _tune(self, changed: Mapping[str, Value]) -> None:
+    def _apply_parameters(self, changed: Mapping[str, Value]) -> None:
         """Apply parameters that may change while the node is active."""
         if self._output is None or self._rate is None:
             return
         values: Mapping[str, Any] = self._settings.values
-        self._output.tune({**values, **self._in_use.overrides})
+        self._output.apply_parameters({**values, **self._in_use.overrides})
         if 'rate_max' in changed:
             self._rate.set_rate_max(values['rate_max'])
 
@@ -330,9 +340,9 @@ class InferenceNode(ManagedNode):
         assert self._adoption is not None and self._subscription is not None
         assert self._rate is not None and self._output is not None
         self._subscription.follow_publishers()
-        self._rate.forget_old()
+        self._rate.expire_flow_limit()
         if self._following is not None:
-            self._following.try_again()
+            self._following.retry_waiting_version()
         self._counters.superseded = self._worker.superseded
         values: Mapping[str, Any] = self._settings.values
         assert self._model_topics is not None and self._camera is not None
@@ -353,8 +363,8 @@ class InferenceNode(ManagedNode):
             input_timeout=values['input_timeout'],
             topic=self._subscription.topic_name,
             unit=self._output.unit,
-            trouble=self._output.trouble() or (blind.text if blind else ''),
-            output=self._output.values(),
+            trouble=self._output.take_problem() or (blind.text if blind else ''),
+            output=self._output.diagnostic_values(),
             rate_max=values['rate_max'],
             flow_rate=self._rate.flow_hz,
             last_error=self._last_error,
@@ -363,7 +373,7 @@ class InferenceNode(ManagedNode):
         )
         status = self._diagnostics.status(report)
         if self._diagnostics_publisher.get_subscription_count():
-            status.values = numbers(report)
+            status.values = status_values(report)
             if status.level == DiagnosticStatus.STALE:
                 status.values.append(findings_value([self._silent_topics.finding(report.topic)]))
             elif blind and blind.text in status.message:
@@ -414,19 +424,21 @@ class InferenceNode(ManagedNode):
 
     # -- in the threads of the adoption and the switch ---------------------------------------------
 
-    def _switch(self, model: Network, offer: FileOffer) -> None:
+    def _switch_file(self, model: Network, offer: FileOffer) -> None:
         """Change to another file, to which later calls of `adopt_model` then apply."""
         assert self._adoption is not None
         self._adoption.stop()
-        self._use(Loaded(model, sensor_for(model), offer.overrides(), offer.revision))
+        self._set_model(ActiveModel(model, sensor_for(model), offer.overrides(), offer.revision))
         self._adoption = self._make_adoption(model.spec)
 
-    def _swap(self, model: Network) -> None:
+    def _swap_weights(self, model: Network) -> None:
         """Change to other weights of the same file."""
         assert self._loaded is not None
-        self._use(Loaded(model, sensor_for(model), self._loaded.overrides, self._loaded.revision))
+        self._set_model(
+            ActiveModel(model, sensor_for(model), self._loaded.overrides, self._loaded.revision)
+        )
 
-    def _use(self, loaded: Loaded) -> None:
+    def _set_model(self, loaded: ActiveModel) -> None:
         """Switch models from the next frame on; the current frame keeps the old one."""
         self._loaded = loaded
         model = loaded.model
@@ -444,8 +456,8 @@ class InferenceNode(ManagedNode):
         assert self._model_topics is not None and self._camera is not None
         if loaded is not self._in_use:
             self._in_use = loaded
-            self._output.use(loaded.model)
-            self._tune({})
+            self._output.set_model(loaded.model)
+            self._apply_parameters({})
         self._output.prepare(arrival)
         begun = time.perf_counter()
         try:
@@ -454,7 +466,7 @@ class InferenceNode(ManagedNode):
             self._counters.malformed += 1
             self._complain(f'frame dropped: {error}')
             return
-        if not self._camera.admits(arrival, pixels):
+        if not self._camera.accepts_image(arrival, pixels):
             self._counters.blind += 1
             return
         if (switch := self._model_topics.switch) is not None:

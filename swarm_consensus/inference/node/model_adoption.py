@@ -95,7 +95,7 @@ class ModelAdoption:
         except Full:
             return False
         if self._thread is None:
-            self._thread = started('adoption', self._work, self._failed)
+            self._thread = started('adoption', self._run, self._failed)
         return True
 
     def stop(self) -> None:
@@ -113,26 +113,26 @@ class ModelAdoption:
             self._thread.join()
             self._thread = None
 
-    def _work(self) -> None:
+    def _run(self) -> None:
         adoption: Adoption | None = None
         while (request := self._requests.get()) is not None:
             if adoption is None:
                 try:
                     adoption = Adoption(self._spec, self._held_out, self._margin)
                 except ModelError as error:
-                    self._end(request, AdoptionAttempt(None, str(error)))
+                    self._finish_request(request, AdoptionAttempt(None, str(error)))
                     continue
-            attempt = adoption.attempt(request.file, request.parameters_hash)
+            attempt = adoption.evaluate_file(request.file, request.parameters_hash)
             if attempt.model is not None and not request.trial_only:
                 self._swap(attempt.model)
-                adoption.adopted(attempt)
+                adoption.on_adopted(attempt)
                 self.counters.adopted += 1
                 self.counters.parameters_hash = attempt.parameters_hash
                 score = attempt.score
                 self.counters.accuracy = None if score is None else score.accuracy
-            self._end(request, attempt)
+            self._finish_request(request, attempt)
 
-    def _end(self, request: AdoptionRequest, attempt: AdoptionAttempt) -> None:
+    def _finish_request(self, request: AdoptionRequest, attempt: AdoptionAttempt) -> None:
         if attempt.reason:
             self.counters.refused += 1
             self.counters.last_reason = attempt.reason

@@ -84,7 +84,7 @@ class ModelFollowing:
             self._node.destroy_subscription(self._subscriptions.pop())
         self._node.destroy_lifecycle_publisher(self._trials)
 
-    def try_again(self) -> None:
+    def retry_waiting_version(self) -> None:
         """Retry a version that did not fit into the queue; call this periodically."""
         if self._waiting is not None:
             self._on_version(self._waiting)
@@ -106,7 +106,7 @@ class ModelFollowing:
 
         def done(attempt: AdoptionAttempt) -> None:
             if executor is not None:
-                self._tasks.create(executor, self._tell, version, attempt)
+                self._tasks.create(executor, self._report_attempt, version, attempt)
 
         request = AdoptionRequest(version.file, version.parameters_hash, version.candidate, done)
         taken = self._adoption.put(request)
@@ -120,7 +120,7 @@ class ModelFollowing:
         else:
             self._waiting = version
 
-    def _tell(self, version: ModelVersion, attempt: AdoptionAttempt) -> None:
+    def _report_attempt(self, version: ModelVersion, attempt: AdoptionAttempt) -> None:
         if not self._subscriptions:
             return
         if attempt.reason:

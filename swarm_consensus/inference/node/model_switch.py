@@ -60,7 +60,7 @@ class ModelSwitch:
         self._is_starting = bool(assignment.current.path)
         self._changed = threading.Event()
         self._stopping = threading.Event()
-        self._thread = started('model switch', self._work, failed)
+        self._thread = started('model switch', self._run, failed)
 
     def assign(self, assignment: ModelAssignment) -> None:
         """Set the files to run and to try, and wake the thread if they have changed."""
@@ -80,20 +80,20 @@ class ModelSwitch:
         self._changed.set()
         self._thread.join()
 
-    def _work(self) -> None:
+    def _run(self) -> None:
         while not self._stopping.is_set():
             assignment = self._assignment
-            self._follow(assignment.current)
+            self._switch_to(assignment.current)
             self._is_starting = False
             candidate = assignment.candidate
             if candidate is None or candidate.revision != self.status.tried:
                 self._prepared.clear()
                 if candidate is not None and candidate.path:
-                    self._try(candidate, assignment.time_max_s)
+                    self._try_candidate(candidate, assignment.time_max_s)
             self._changed.wait(RETRY_S if self.status.problem else None)
             self._changed.clear()
 
-    def _follow(self, offer: FileOffer) -> None:
+    def _switch_to(self, offer: FileOffer) -> None:
         problem = ''
         is_here = offer.path or not offer.revision
         if is_here and offer.revision != self._running.revision:
@@ -105,7 +105,7 @@ class ModelSwitch:
                 self._running = offer
         self.status = replace(self.status, problem=problem)
 
-    def _try(self, offer: FileOffer, time_max_s: float) -> None:
+    def _try_candidate(self, offer: FileOffer, time_max_s: float) -> None:
         model, text = self._load(offer, time_max_s)
         if not self._is_wanted(offer):
             return
@@ -125,7 +125,9 @@ class ModelSwitch:
         try:
             values = {**self._values, **offer.overrides()}
             result = (
-                self._trial(offer, values, time_max_s) if offer.revision else TrialResult(True, '')
+                self._run_trial(offer, values, time_max_s)
+                if offer.revision
+                else TrialResult(True, '')
             )
             text = result.text
             if result.accepted:
@@ -136,7 +138,7 @@ class ModelSwitch:
             text = text.replace(offer.path, Path(offer.path).name)
         return model, text
 
-    def _trial(
+    def _run_trial(
         self, offer: FileOffer, values: dict[str, Any], time_max_s: float | None
     ) -> TrialResult:
         for setting in ('model_hash', 'exchange'):
@@ -146,12 +148,12 @@ class ModelSwitch:
             new=values,
             running=None if time_max_s is None else {**self._values, **self._running.overrides()},
             original=dict(self._values),
-            messages=self._samples(1 if time_max_s is None else SAMPLES_MAX),
+            messages=self._collect_samples(1 if time_max_s is None else SAMPLES_MAX),
             time_max_s=time_max_s or 0.0,
         )
         return run_trial(request, lambda: self._is_wanted(offer))
 
-    def _samples(self, count: int) -> list[bytes]:
+    def _collect_samples(self, count: int) -> list[bytes]:
         """Collect distinct live messages; fewer than `count` if the sensor is slow."""
         found: list[bytes] = []
         last = None

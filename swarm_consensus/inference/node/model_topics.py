@@ -13,7 +13,7 @@ from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
 from swarm_consensus.inference.loading import Network
-from swarm_consensus.inference.node.output import Loaded
+from swarm_consensus.inference.node.output import ActiveModel
 from swarm_consensus.inference.pushed.offers import (
     FileOffer,
     ModelAssignment,
@@ -49,7 +49,7 @@ class ModelTopics:
             String, 'model_assignments', self._on_assignments, latched_qos(1), callback_group=group
         )
 
-    def report(self, loaded: Loaded) -> None:
+    def report(self, loaded: ActiveModel) -> None:
         """Publish the status, given the running model."""
         if self.switch is not None:
             # Both come from one object, because the switch changes the model in another thread.

@@ -29,7 +29,7 @@ class Arrival:
 
 
 @value
-class Loaded:
+class ActiveModel:
     """A model, its input adapter, and the replaced parameters and the revision of its push."""
 
     model: Network
@@ -47,13 +47,13 @@ class InferenceOutput(Protocol):
 
     unit: str
 
-    def use(self, model: Network) -> None:
+    def set_model(self, model: Network) -> None:
         """Take over the labels of another model, before `tune`; called in the worker thread."""
 
     def prepare(self, arrival: Arrival) -> None:
         """Signal that the model starts on this frame; called in the worker thread."""
 
-    def publish(self, arrival: Arrival, loaded: Loaded, answer: Any) -> float:
+    def publish(self, arrival: Arrival, loaded: ActiveModel, answer: Any) -> float:
         """
         Publish a model result; called in the worker thread.
 
@@ -62,13 +62,13 @@ class InferenceOutput(Protocol):
         :raises InvalidOutputError: the result is not of the declared kind.
         """
 
-    def tune(self, values: Mapping[str, Any]) -> None:
+    def apply_parameters(self, values: Mapping[str, Any]) -> None:
         """Apply parameters that may change while the node is active."""
 
-    def values(self) -> dict[str, str]:
+    def diagnostic_values(self) -> dict[str, str]:
         """Return the diagnostic values of this output."""
 
-    def trouble(self) -> str:
+    def take_problem(self) -> str:
         """Describe any results omitted since the last call, with the reason."""
 
     def destroy(self) -> None:

@@ -46,7 +46,7 @@ class PerceptionDiagnostics:
         self._used = 0
         self._silent_topics = SilentTopics(node)
         # When a reason of each counter was last logged.
-        self._said: dict[str, float] = {}
+        self._logged_at: dict[str, float] = {}
 
     def report(
         self, used: int, values: Mapping[str, object], silent: Sequence[str] = (), warning: str = ''
@@ -60,9 +60,9 @@ class PerceptionDiagnostics:
         """
         newly_used = used - self._used
         self._used = used
-        refused, reasons = self._new(self._detections)
-        unseen, why_unseen = self._new(self._unseen)
-        _, others = self._new(self._others)
+        refused, reasons = self._new_problems(self._detections)
+        unseen, why_unseen = self._new_problems(self._unseen)
+        _, others = self._new_problems(self._others)
         level = DiagnosticStatus.OK
         text = f'{newly_used} detections used'
         if refused and not newly_used:
@@ -85,7 +85,7 @@ class PerceptionDiagnostics:
             # Not a warning: a robot may have no detector, and boxes that lack data are already
             # errors.
             text += f'; nothing came on {", ".join(silent)}'
-        self._say({**reasons, **others, **({'warning': warning} if warning else {})})
+        self._log_reasons({**reasons, **others, **({'warning': warning} if warning else {})})
         if silent:
             values = {**values, 'nothing came on': ', '.join(silent)}
         counts = {
@@ -116,7 +116,7 @@ class PerceptionDiagnostics:
             findings.append(missing_transform(reasons['no_transform']))
         return findings
 
-    def _new(self, problems: Problems) -> tuple[int, dict[str, str]]:
+    def _new_problems(self, problems: Problems) -> tuple[int, dict[str, str]]:
         """Return the number of new problems since the last report, and reasons by counter."""
         before = self._before.setdefault(id(problems), {})
         new = {
@@ -127,11 +127,11 @@ class PerceptionDiagnostics:
         before.update(problems.counts)
         return sum(new.values()), {counter: problems.reasons[counter] for counter in new}
 
-    def _say(self, reasons: Mapping[str, str]) -> None:
+    def _log_reasons(self, reasons: Mapping[str, str]) -> None:
         now = time.monotonic()
         for counter, reason in reasons.items():
-            if now - self._said.get(counter, -REMINDER_S) >= REMINDER_S:
-                self._said[counter] = now
+            if now - self._logged_at.get(counter, -REMINDER_S) >= REMINDER_S:
+                self._logged_at[counter] = now
                 self._node.get_logger().warning(reason)
 
 

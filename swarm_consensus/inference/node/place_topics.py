@@ -34,8 +34,8 @@ from swarm_consensus.inference.image_topics import (
     is_rectified,
     places_topic,
 )
-from swarm_consensus.inference.node.camera_topic import camera_taker
-from swarm_consensus.inference.node.detection_messages import Things, things_to_serialized
+from swarm_consensus.inference.node.camera_topic import camera_info_callback
+from swarm_consensus.inference.node.detection_messages import DetectedObjects, objects_to_serialized
 from swarm_consensus.inference.node.perception_diagnostics import PerceptionDiagnostics
 from swarm_consensus.inference.node.range_messages import (
     cloud_from_serialized,
@@ -48,9 +48,9 @@ from swarm_consensus.inference.node.validation import heights_from
 from swarm_consensus.inference.places.locating import (
     ImageBoxes,
     LocatedBoxes,
-    Locating,
     LocatingSettings,
     Measured,
+    ObjectLocator,
     RangeSource,
 )
 from swarm_consensus.inference.places.places import Noise
@@ -103,7 +103,7 @@ class PlaceTopics:
         self._readers = READERS.get(settings.way, {})
         picture = values['topic'] or PICTURES[values['input']]
         self._node = node
-        self._locating = Locating(settings)
+        self._locating = ObjectLocator(settings)
         self._destroyed = False
         self._tasks = OrderedTasks()
         # Problems with transforms and calibrations, as opposed to detections.
@@ -126,18 +126,18 @@ class PlaceTopics:
         )
         self._transform_feed = feed_transforms(
             locating.transforms,
-            self._listen,
+            self._subscribe,
             self._problems,
             self._on_transforms,
             resolve=node.resolve_topic_name,
         )
-        self._match(
+        self._subscribe_matching(
             camera_topic,
             (CameraInfo,),
-            camera_taker(self._on_camera, self._problems, is_rectified(picture)),
+            camera_info_callback(self._on_camera, self._problems, is_rectified(picture)),
         )
         if self._readers:
-            self._match(topic, tuple(self._readers), self._on_measurement)
+            self._subscribe_matching(topic, tuple(self._readers), self._on_measurement)
         self._timer = node.create_timer(
             PERIOD_S,
             self._on_timer,
@@ -156,9 +156,9 @@ class PlaceTopics:
         self._node.destroy_lifecycle_publisher(self._publisher)
         self._node.destroy_lifecycle_publisher(self._diagnostics_publisher)
 
-    def expect(self, frame_id: str, stamp_ns: int) -> None:
+    def expect_image(self, frame_id: str, stamp_ns: int) -> None:
         """Retain the data for the image that the model is starting on; thread-safe."""
-        self._in_executor(lambda: self._locating.expect(frame_id, stamp_ns))
+        self._run_in_executor(lambda: self._locating.expect_image(frame_id, stamp_ns))
 
     def locate(
         self,
@@ -189,9 +189,9 @@ class PlaceTopics:
             self._locating.add(found, self._node.get_clock().now().nanoseconds)
             self._step()
 
-        self._in_executor(add)
+        self._run_in_executor(add)
 
-    def _in_executor(self, work: Callable[[], None]) -> None:
+    def _run_in_executor(self, work: Callable[[], None]) -> None:
         def run() -> None:
             # The node may have been cleaned up since the model handed this over.
             if not self._destroyed:
@@ -203,7 +203,7 @@ class PlaceTopics:
 
     # -- in the executor --------------------------------------------------------------------------
 
-    def _listen(
+    def _subscribe(
         self, kind: type, topic: str, callback: Callable[[bytes], None], qos: QoSProfile
     ) -> None:
         self._subscriptions.append(
@@ -212,7 +212,7 @@ class PlaceTopics:
             )
         )
 
-    def _match(
+    def _subscribe_matching(
         self, topic: str, kinds: tuple[type, ...], take: Callable[[type, bytes], None]
     ) -> None:
         self._matched.append(
@@ -220,8 +220,8 @@ class PlaceTopics:
         )
 
     def _on_camera(self, frame: str, camera: Any) -> None:
-        self._locating.know_camera(frame, camera)
-        self._try_again()
+        self._locating.set_camera(frame, camera)
+        self._retry_waiting()
 
     def _on_measurement(self, kind: type, data: bytes) -> None:
         """Keep a depth image, scan or cloud; it is decoded only if an image needs it."""
@@ -233,27 +233,27 @@ class PlaceTopics:
             self._problems.add(error)
             return
         read = self._readers[kind]
-        self._locating.measure(Measured(frame, stamp_ns, lambda: read(data), len(data)))
-        self._try_again()
+        self._locating.add_measurement(Measured(frame, stamp_ns, lambda: read(data), len(data)))
+        self._retry_waiting()
 
     def _on_transforms(self, frames: set[str]) -> None:
-        if frames & self._locating.awaited:
+        if frames & self._locating.awaited_frames:
             self._step()
 
-    def _try_again(self) -> None:
-        if self._locating.waits:
+    def _retry_waiting(self) -> None:
+        if self._locating.has_waiting_boxes:
             self._step()
 
     def _step(self) -> None:
         for found in self._locating.step(self._node.get_clock().now().nanoseconds):
-            self._publisher.publish(things_to_serialized(_things(found)))
+            self._publisher.publish(objects_to_serialized(_things(found)))
 
     def _on_timer(self) -> None:
         for matched in self._matched:
             matched.look_for_publisher()
         locating = self._locating
-        locating.collect()
-        self._try_again()
+        locating.collect_expected_data()
+        self._retry_waiting()
         values = {
             'detections used': locating.taken,
             'transforms': self._node.resolve_topic_name(self._transform_feed.topic),
@@ -264,9 +264,9 @@ class PlaceTopics:
         )
 
 
-def _things(found: LocatedBoxes) -> Things:
+def _things(found: LocatedBoxes) -> DetectedObjects:
     count = len(found.places)
-    return Things(
+    return DetectedObjects(
         found.frame,
         found.stamp_ns,
         [''] * count,

@@ -74,7 +74,7 @@ class Camera:
         return self._focal
 
     @property
-    def angles(self) -> tuple[float, float]:
+    def field_of_view(self) -> tuple[float, float]:
         """Horizontal and vertical field of view in rad; underestimated for wide lenses."""
         across, up = self._focal
         return 2 * math.atan(self.width / 2 / across), 2 * math.atan(self.height / 2 / up)

@@ -48,7 +48,7 @@ class BrownLens:
         if not self._is_ideal:
             # Beyond this radius the image would fold over itself.
             radii = np.linspace(0.0, PLANE_MAX, 2001)
-            bent = self._bend(np.stack([radii, np.zeros_like(radii)], axis=1))[0][:, 0]
+            bent = self._distort(np.stack([radii, np.zeros_like(radii)], axis=1))[0][:, 0]
             self._radius_max = _end_of_growth(radii, bent)
 
     def to_plane(self, directions: Floats) -> Floats:
@@ -57,14 +57,14 @@ class BrownLens:
         if self._is_ideal:
             return plane
         held = np.hypot(plane[:, 0], plane[:, 1]) <= self._radius_max
-        return np.where(held[:, None], self._bend(plane)[0], np.nan)
+        return np.where(held[:, None], self._distort(plane)[0], np.nan)
 
     def to_rays(self, plane: Floats) -> Floats:
-        found = plane if self._is_ideal else self._straighten(plane)
+        found = plane if self._is_ideal else self._undistort(plane)
         rays = np.concatenate([found, np.ones((len(found), 1))], axis=1)
         return np.asarray(rays / np.linalg.norm(rays, axis=1, keepdims=True))
 
-    def _bend(self, plane: Floats) -> tuple[Floats, Floats]:
+    def _distort(self, plane: Floats) -> tuple[Floats, Floats]:
         """Return distorted points, and the derivative of each, shape (n, 2, 2)."""
         k1, k2, p1, p2, k3, k4, k5, k6, s1, s2, s3, s4 = self._coefficients
         x, y = plane.T
@@ -92,22 +92,22 @@ class BrownLens:
         derivative[:, 1, 1] = radial + 2 * y * y * slope + 6 * p1 * y + 2 * p2 * x + prism_y * y
         return bent, derivative
 
-    def _straighten(self, bent: Floats) -> Floats:
-        plane = self._within(bent)
+    def _undistort(self, bent: Floats) -> Floats:
+        plane = self._clamp_radius(bent)
         with np.errstate(all='ignore'):
             for _ in range(NEWTON_STEPS):
-                reached, derivative = self._bend(plane)
+                reached, derivative = self._distort(plane)
                 (a, b), (c, d) = derivative.transpose(1, 2, 0)
                 x, y = (bent - reached).T
                 scale = a * d - b * c
                 step = np.stack([(d * x - b * y) / scale, (a * y - c * x) / scale], axis=1)
-                plane = self._within(plane + step)
+                plane = self._clamp_radius(plane + step)
                 if not (np.abs(step) > TOLERANCE).any():
                     break
-            met = np.abs(self._bend(plane)[0] - bent).max(axis=1) < TOLERANCE
+            met = np.abs(self._distort(plane)[0] - bent).max(axis=1) < TOLERANCE
         return np.where(met[:, None], plane, np.nan)
 
-    def _within(self, plane: Floats) -> Floats:
+    def _clamp_radius(self, plane: Floats) -> Floats:
         """Clamp points to the radius within which the polynomials are valid."""
         radius = np.hypot(plane[:, 0], plane[:, 1])
         return plane * (self._radius_max / np.maximum(radius, self._radius_max))[:, None]
@@ -119,13 +119,13 @@ class FisheyeLens:
     def __init__(self, coefficients: Floats) -> None:
         self._coefficients = coefficients
         angles = np.linspace(0.0, np.pi, 2001)
-        self._angle_max = _end_of_growth(angles, self._bend(angles)[0])
+        self._angle_max = _end_of_growth(angles, self._distort(angles)[0])
 
     def to_plane(self, directions: Floats) -> Floats:
         aside = np.hypot(directions[:, 0], directions[:, 1])
         angle = np.arctan2(aside, directions[:, 2])
         # On the optical axis the radial direction is arbitrary.
-        scale = self._bend(angle)[0] / np.where(aside > 0, aside, 1.0)
+        scale = self._distort(angle)[0] / np.where(aside > 0, aside, 1.0)
         scale = np.where(angle <= self._angle_max, scale, np.nan)
         return np.asarray(directions[:, :2] * scale[:, None])
 
@@ -134,17 +134,17 @@ class FisheyeLens:
         angle = np.minimum(bent, self._angle_max)
         with np.errstate(all='ignore'):
             for _ in range(NEWTON_STEPS):
-                reached, slope = self._bend(angle)
+                reached, slope = self._distort(angle)
                 step = (bent - reached) / slope
                 angle = np.clip(angle + step, 0.0, self._angle_max)
                 if not (np.abs(step) > TOLERANCE).any():
                     break
-            met = np.abs(self._bend(angle)[0] - bent) < TOLERANCE
+            met = np.abs(self._distort(angle)[0] - bent) < TOLERANCE
         angle = np.where(met, angle, np.nan)
         aside = plane * (np.sin(angle) / np.where(bent > 0, bent, 1.0))[:, None]
         return np.concatenate([aside, np.cos(angle)[:, None]], axis=1)
 
-    def _bend(self, angle: Floats) -> tuple[Floats, Floats]:
+    def _distort(self, angle: Floats) -> tuple[Floats, Floats]:
         k1, k2, k3, k4 = self._coefficients
         a2 = angle * angle
         return (

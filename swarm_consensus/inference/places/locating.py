@@ -143,7 +143,7 @@ class LocatedBoxes:
     up: Floats
 
 
-class _MayComeError(PerceptionError):
+class _DataPendingError(PerceptionError):
     """Required data is missing but may still arrive."""
 
 
@@ -172,7 +172,7 @@ class _Waiting:
     awaited: frozenset[str] = frozenset()
 
 
-class Locating:
+class ObjectLocator:
     """
     Locates the objects that a robot's cameras detect.
 
@@ -196,43 +196,43 @@ class Locating:
         self.warning = ''
 
     @property
-    def waits(self) -> bool:
+    def has_waiting_boxes(self) -> bool:
         """Return whether any boxes are waiting for data."""
         return bool(self._waiting)
 
     @property
-    def awaited(self) -> frozenset[str]:
+    def awaited_frames(self) -> frozenset[str]:
         """Frames whose next transform the waiting boxes need."""
         return frozenset().union(*(each.awaited for each in self._waiting))
 
-    def know_camera(self, frame: str, camera: Camera) -> None:
+    def set_camera(self, frame: str, camera: Camera) -> None:
         """Store the calibration of a camera."""
         self._cameras[frame.lstrip('/')] = camera
 
-    def measure(self, measured: Measured) -> None:
+    def add_measurement(self, measured: Measured) -> None:
         """Buffer a depth image, scan or point cloud."""
         kept = self._measured
         if kept and measured.stamp_ns < kept[-1].stamp_ns - RESTART_NS:
             kept.clear()
         kept.append(measured)
-        self.collect()
+        self.collect_expected_data()
         size = sum(each.size for each in kept)
         # Always keep two, regardless of size, so that the nearer one can be chosen.
         while len(kept) > KEPT_MAX or (size > KEPT_BYTES_MAX and len(kept) > 2):
             size -= kept.pop(0).size
 
-    def expect(self, frame: str, stamp_ns: int) -> None:
+    def expect_image(self, frame: str, stamp_ns: int) -> None:
         """Retain the data for the image that the detector is starting on."""
         self._expected = _Context(frame.lstrip('/'), stamp_ns)
-        self.collect()
+        self.collect_expected_data()
 
-    def collect(self) -> None:
+    def collect_expected_data(self) -> None:
         """Collect the data that has arrived for the expected image; call periodically."""
         if self._expected is not None:
             # `step` retries when the boxes arrive, and reports the error then.
             with suppress(PerceptionError):
                 self._find_view(self._expected)
-                self._find_measured(self._expected, patient=True)
+                self._find_measurement(self._expected, patient=True)
 
     def _drop_before(self, stamp_ns: int) -> None:
         while self._measured and self._measured[0].stamp_ns < stamp_ns:
@@ -264,7 +264,7 @@ class Locating:
                 found.append(self._locate(each.boxes, each.context, patient))
             except PerceptionError as error:
                 awaited = error.awaited if isinstance(error, NoTransformError) else frozenset()
-                if patient and (awaited or isinstance(error, _MayComeError)):
+                if patient and (awaited or isinstance(error, _DataPendingError)):
                     each.awaited = awaited
                     self._waiting.append(each)
                 else:
@@ -282,8 +282,8 @@ class Locating:
         scores = []
         labels = []
         if len(boxes.corners):
-            self._find_measured(context, patient)
-            answers = self._answers(boxes, view, context)
+            self._find_measurement(context, patient)
+            answers = self._estimate_places(boxes, view, context)
             for answer, score, label in zip(answers, boxes.scores, boxes.labels, strict=True):
                 if isinstance(answer, PerceptionError):
                     bad = answer.counter.startswith('bad_')
@@ -296,7 +296,9 @@ class Locating:
         self.taken += len(places)
         return LocatedBoxes(boxes.frame, boxes.stamp_ns, places, scores, labels, up)
 
-    def _answers(self, boxes: ImageBoxes, view: CameraView, context: _Context) -> list[Answer]:
+    def _estimate_places(
+        self, boxes: ImageBoxes, view: CameraView, context: _Context
+    ) -> list[Answer]:
         settings = self._settings
         corners = boxes.corners
         noise = settings.noise
@@ -320,7 +322,7 @@ class Locating:
             camera = self._cameras.get(context.frame)
             if camera is None:
                 only = f', only of: {", ".join(self._cameras)}' if self._cameras else ''
-                raise _MayComeError(
+                raise _DataPendingError(
                     'no_camera_info',
                     f'no camera_info of {context.frame or "an image without a frame_id"} came'
                     f'{only} on {self._settings.camera_topic}',
@@ -330,18 +332,18 @@ class Locating:
             context.view = CameraView(camera, pose)
         return context.view
 
-    def _find_measured(self, context: _Context, patient: bool) -> None:
+    def _find_measurement(self, context: _Context, patient: bool) -> None:
         """Fill in the depth image, scan or cloud, if the locating method needs one."""
         if self._settings.way not in MISSING:
             return
         if context.measured is None:
-            context.measured = self._nearest(context.stamp_ns, patient)
+            context.measured = self._nearest_measurement(context.stamp_ns, patient)
         if self._settings.way is RangeSource.DEPTH:
             self._check_registered(context, context.measured)
         elif context.to_level is None:
-            context.to_level = self._then(context, context.measured)
+            context.to_level = self._transform_at_image_time(context, context.measured)
 
-    def _nearest(self, stamp_ns: int, patient: bool) -> Measured:
+    def _nearest_measurement(self, stamp_ns: int, patient: bool) -> Measured:
         """
         Return the measurement closest to a stamp.
 
@@ -350,11 +352,11 @@ class Locating:
         counter, name = MISSING[self._settings.way]
         topic = self._settings.topic
         if not self._measured:
-            raise _MayComeError(counter, f'no {name} of the time of the image came on {topic}')
+            raise _DataPendingError(counter, f'no {name} of the time of the image came on {topic}')
         nearest = min(self._measured, key=lambda each: abs(each.stamp_ns - stamp_ns))
         apart_ns = abs(nearest.stamp_ns - stamp_ns)
         if apart_ns and patient and self._measured[-1].stamp_ns < stamp_ns:
-            raise _MayComeError(counter, f'a later {name} may be closer in time to the image')
+            raise _DataPendingError(counter, f'a later {name} may be closer in time to the image')
         if apart_ns > APART_MAX_NS:
             raise PerceptionError(
                 counter,
@@ -363,7 +365,7 @@ class Locating:
             )
         return nearest
 
-    def _then(self, context: _Context, measured: Measured) -> Transform:
+    def _transform_at_image_time(self, context: _Context, measured: Measured) -> Transform:
         """Return the transform from the measurement to the robot frame at the image time."""
         lookup = self.transforms.lookup
         level = context.level
@@ -396,7 +398,7 @@ class Locating:
             for frame in above:
                 if is_named(frame, name):
                     return (
-                        self._on_ground(frame)
+                        self._ground_frame(frame)
                         if self._settings.way is RangeSource.GROUND
                         else frame
                     )
@@ -407,7 +409,7 @@ class Locating:
             {above[-1]},
         )
 
-    def _on_ground(self, base: str) -> str:
+    def _ground_frame(self, base: str) -> str:
         """Return the frame whose origin is on the floor, and warn if that is an assumption."""
         self.warning = ''
         if is_named(base, 'base_footprint') or self._settings.ground_z:

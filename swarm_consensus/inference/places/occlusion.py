@@ -89,10 +89,10 @@ def examine(
     :param error_px: maximum offset between a box edge and the object's edge in the samples.
     """
     scene = _Scene(samples, box, focal, error_px)
-    weights = {middle: scene.fit(middle)}
+    weights = {middle: scene.surface_likelihood(middle)}
     if weights[middle] < 1.0:
         for other in scene.surfaces(middle):
-            weights[other] = OTHER * scene.fit(other)
+            weights[other] = OTHER * scene.surface_likelihood(other)
     best = max(weights, key=weights.__getitem__)
     if samples.height is None:
         # A scan may have missed the object, or hit only something in front of it.
@@ -100,7 +100,7 @@ def examine(
     rivals = {each: w for each, w in weights.items() if w > RIVAL_MIN * weights[best]}
     variance = sum(w * (each - best) ** 2 for each, w in rivals.items())
     doubt = math.sqrt(variance / sum(rivals.values())) if rivals else 0.0
-    return DepthReading(best, doubt, scene.breadth(best), scene.hidden(best))
+    return DepthReading(best, doubt, scene.covered_width_share(best), scene.occluded_edges(best))
 
 
 class _Scene:
@@ -129,12 +129,12 @@ class _Scene:
             self._edges[:] = True
             self._standing = self._height > _lowest(self._height) + _floor(distance)
 
-    def fit(self, near: float) -> float:
+    def surface_likelihood(self, near: float) -> float:
         """Return the likelihood, at most 1, that the surface at a distance is the object."""
         offset = self._distance - near
         gap = _gap(near)
         body = self._standing & (offset > -gap) & (offset < gap + self._half_width * near)
-        surface = self._off_support(near) & (np.abs(offset) < gap)
+        surface = self._samples_above_support(near) & (np.abs(offset) < gap)
         continues = _present(self._outer, surface)[self._edges]
         if continues.sum() >= min(3, continues.size):
             return 0.0  # the background
@@ -157,7 +157,7 @@ class _Scene:
             found.append(float(left[first + counts[first] // 2]))
         return found[1:]
 
-    def breadth(self, near: float) -> float:
+    def covered_width_share(self, near: float) -> float:
         """Return the fraction of the box width that the object covers at half height."""
         row = self._inside
         if self._height is not None:
@@ -177,12 +177,12 @@ class _Scene:
         right = (last + after.min()) / 2 if after.size else 1.0
         return float(right - left)
 
-    def hidden(self, near: float) -> Flags:
+    def occluded_edges(self, near: float) -> Flags:
         """Return the edges that have something closer than `near` just outside them."""
-        nearer = self._off_support(near) & (self._distance < near - _gap(near))
+        nearer = self._samples_above_support(near) & (self._distance < near - _gap(near))
         return np.asarray(self._edges & _present(self._outer, nearer, HIDING))
 
-    def _off_support(self, near: float) -> Flags:
+    def _samples_above_support(self, near: float) -> Flags:
         """Return the measurements that are not on the floor or on the object's support."""
         itself = self._inside & (np.abs(self._distance - near) < _gap(near))
         if self._height is None or not itself.any():

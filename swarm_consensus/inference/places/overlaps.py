@@ -52,7 +52,7 @@ class Overlaps:
         self._nearer = others & (boxes[:, 3] > boxes[:, 3, None])
         self.hidden: Flags = (inside.all(axis=3) & self._nearer[:, None]).any(axis=2)
 
-    def nearer(self, number: int) -> list[int]:
+    def possible_occluders(self, number: int) -> list[int]:
         """Return the indices of the objects that may be in front of a given one."""
         found: list[int] = np.flatnonzero(self._nearer[number]).tolist()
         return found
@@ -80,7 +80,7 @@ class Distances:
         self._overlaps = Overlaps(boxes)
         self._found: dict[int, float | PerceptionError] = {}
 
-    def of(self, number: int) -> float:
+    def distance_of(self, number: int) -> float:
         """
         Return the distance of one object.
 
@@ -88,7 +88,7 @@ class Distances:
         """
         if number not in self._found:
             try:
-                self._found[number] = self._measured(number)
+                self._found[number] = self._measure_distance(number)
             except PerceptionError as error:
                 self._found[number] = error
         found = self._found[number]
@@ -96,10 +96,10 @@ class Distances:
             raise found
         return found
 
-    def _measured(self, number: int) -> float:
+    def _measure_distance(self, number: int) -> float:
         before: list[Surface] = []
         around: list[Surface] = []
-        for other in self._overlaps.nearer(number):
+        for other in self._overlaps.possible_occluders(number):
             with suppress(PerceptionError):
                 surface = self._surface(other)
                 within = self._overlaps.is_within(number, other)
@@ -112,7 +112,7 @@ class Distances:
 
     def _surface(self, number: int) -> Surface:
         """Return an object's visible surface, assumed half as deep as it is wide."""
-        distance = self.of(number)
+        distance = self.distance_of(number)
         box = self._boxes[number]
         deep = distance * float(box[2] - box[0]) / self._focal / 2.0
         return Surface(box, distance, distance + deep)

@@ -147,7 +147,7 @@ def from_depth(
         corner, across, up = slopes[number]
         slope = corner + across * (x - box[0]) + up * (box[3] - y)
         samples = Samples(x, y, found.distance, found.distance * slope)
-        return examine(samples, box, distances.of(number), camera.focal[0], error_px)
+        return examine(samples, box, distances.distance_of(number), camera.focal[0], error_px)
 
     return _from_depths(view, boxes, read, noise)
 
@@ -177,7 +177,7 @@ def _lidar_reader(view: CameraView, samples: Samples, distances: Distances, nois
 
     def read(number: int, box: Floats) -> DepthReading:
         around = samples.within(surroundings(box, error_px))
-        return examine(around, box, distances.of(number), focal, error_px)
+        return examine(around, box, distances.distance_of(number), focal, error_px)
 
     return read
 
@@ -299,7 +299,7 @@ def from_size(
         return Measure(tall, noise.size * tall)
 
     def distance(seen: Sighting, tall: Floats) -> Floats:
-        low, high = seen.reach()
+        low, high = seen.vertical_extent()
         return np.where(seen.steep, np.nan, tall / (high - low))
 
     return _locate(view, boxes, measure, distance, noise)

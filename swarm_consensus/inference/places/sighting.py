@@ -86,7 +86,7 @@ class Sighting:
             self._width = wide / (1 + wide / 2)
         self.near = np.minimum(thickness * self._width, NEAR_SHARE_MAX)
 
-    def reach(self) -> tuple[Floats, Floats]:
+    def vertical_extent(self) -> tuple[Floats, Floats]:
         """Return the objects' lower and upper ends along `up`, as fractions of distance."""
         low = self.low * (1 + np.sign(self.low) * self.near)
         high = self.high * (1 - np.sign(self.high) * self.near)
@@ -94,14 +94,14 @@ class Sighting:
 
     def centre(self, distance: Floats) -> Floats:
         """Return the object centres, shape (n, 3), from their distances along `ahead`."""
-        low, high = self.reach()
+        low, high = self.vertical_extent()
         direction = self.ahead + self._aside * self._shift[:, None]
         direction = direction + self.up * ((low + high) / 2)[:, None]
         return np.asarray(self.origin + direction * distance[:, None])
 
     def size(self, distance: Floats) -> Floats:
         """Return width, depth (assumed equal to the width) and height, shape (n, 3)."""
-        low, high = self.reach()
+        low, high = self.vertical_extent()
         width = 2 * self._width * distance
         height = np.where(self.steep, width, (high - low) * distance)
         return np.stack([width, width, height], axis=1)

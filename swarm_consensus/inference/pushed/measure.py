@@ -22,7 +22,7 @@ from swarm_consensus.inference.likelihood import as_logits
 from swarm_consensus.inference.loading import Network, load
 from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.node.validation import validate_inference
-from swarm_consensus.inference.trial import HeldOut, load_held_out, objection, score
+from swarm_consensus.inference.trial import HeldOut, load_held_out, rejection_reason, score
 
 # Without a limit from the user, a file may take this long, or SLOWER_MAX times as long as before.
 FAST_S = 0.1
@@ -94,7 +94,7 @@ def _labels_seen(model: Network, values: _Values) -> list[str]:
     if isinstance(model, LoadedModel):
         return [labels[int(as_logits(model.run(), model.spec.output_kind).argmax())]]
     thresholds = Thresholds(values['score_min'], values['overlap_max'], values['detections_max'])
-    boxes = model.read(model.run(), thresholds)
+    boxes = model.decode_boxes(model.run(), thresholds)
     if boxes.refused and not len(boxes.classes):
         raise ModelError(boxes.reason)
     return sorted(labels[number] for number in boxes.classes)
@@ -112,7 +112,7 @@ def _accuracy(model: Network, old_model: Network, original: _Values) -> str:
         truth = np.array([each.spec.labels.index(name) for name in names])
         scores.append(score(each, HeldOut(batch.inputs, truth)))
     new, old = scores
-    if reason := objection(new, old, original['trial_margin']):
+    if reason := rejection_reason(new, old, original['trial_margin']):
         raise ModelError(reason)
     return f'accuracy {new.accuracy:.3f} (now {old.accuracy:.3f})'
 

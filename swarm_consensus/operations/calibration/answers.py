@@ -17,11 +17,11 @@ from swarm_consensus.core.decisions.contradiction import (
 from swarm_consensus.core.decisions.fusion import Floats, design_effect, normalise
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.rule_names import POOLS
-from swarm_consensus.core.decisions.table import BeliefTable, HeldBelief, leading_of
+from swarm_consensus.core.decisions.table import BeliefTable, HeldBelief, best_label_of
 from swarm_consensus.core.decisions.types import Gossip, Level, RobotEvidence, Status
 from swarm_consensus.core.fusion.protocol.robust import trimmed
 from swarm_consensus.features.agreed.protocol.ballots import Ballot
-from swarm_consensus.features.agreed.protocol.rules import Court, judge
+from swarm_consensus.features.agreed.protocol.rules import FaultModel, judge
 from swarm_consensus.operations.calibration.examples import UNKNOWN, Examples, Mask
 from swarm_consensus.operations.calibration.target import CalibrationTarget
 
@@ -90,7 +90,7 @@ def team_answers(
 _Team = dict[str, tuple[float, ...]]
 
 
-def _best_label(policy: Policy, court: Court, team: _Team) -> BestLabel | None:
+def _best_label(policy: Policy, court: FaultModel, team: _Team) -> BestLabel | None:
     if policy.gossip is Gossip.AVERAGING:
         return _by_sums(policy, court, team)
     if policy.gossip is Gossip.ROBUST:
@@ -100,7 +100,7 @@ def _best_label(policy: Policy, court: Court, team: _Team) -> BestLabel | None:
     return _by_table(policy, court, team)
 
 
-def _by_table(policy: Policy, court: Court, team: _Team) -> BestLabel | None:
+def _by_table(policy: Policy, court: FaultModel, team: _Team) -> BestLabel | None:
     table = BeliefTable()
     for robot, belief in team.items():
         evidence = RobotEvidence(
@@ -118,7 +118,7 @@ def _by_table(policy: Policy, court: Court, team: _Team) -> BestLabel | None:
     return None if fused is None else BestLabel(fused.best, fused.confidence, fused.disagreement)
 
 
-def _by_ballots(policy: Policy, court: Court, team: _Team) -> BestLabel | None:
+def _by_ballots(policy: Policy, court: FaultModel, team: _Team) -> BestLabel | None:
     outcome = judge(
         policy,
         robots=list(court.weights),
@@ -126,7 +126,8 @@ def _by_ballots(policy: Policy, court: Court, team: _Team) -> BestLabel | None:
         faults=court.faults,
         lies=court.lies,
         ballots={
-            robot: Ballot(policy.labels_hash, belief).with_check() for robot, belief in team.items()
+            robot: Ballot(policy.labels_hash, belief).with_contradiction_check()
+            for robot, belief in team.items()
         },
         before=None,
         epoch=1,
@@ -136,7 +137,7 @@ def _by_ballots(policy: Policy, court: Court, team: _Team) -> BestLabel | None:
     return BestLabel(policy.labels.index(outcome.choice), outcome.confidence)
 
 
-def _by_sums(policy: Policy, court: Court, team: _Team) -> BestLabel | None:
+def _by_sums(policy: Policy, court: FaultModel, team: _Team) -> BestLabel | None:
     vectors = [
         averages.components(policy.fusion, belief, court.weights[robot])
         for robot, belief in team.items()
@@ -147,7 +148,7 @@ def _by_sums(policy: Policy, court: Court, team: _Team) -> BestLabel | None:
         return None
     probabilities, _ = pooled
     means, mean_square = averages.mean_probabilities(sums, len(policy.labels))
-    return unless_rejected_by_sums(leading_of(probabilities), means, mean_square, policy.labels)
+    return unless_rejected_by_sums(best_label_of(probabilities), means, mean_square, policy.labels)
 
 
 def _by_trimming(policy: Policy, team: _Team) -> BestLabel:
@@ -157,7 +158,7 @@ def _by_trimming(policy: Policy, team: _Team) -> BestLabel:
         trimmed(row, np.delete(rows, own, axis=0), policy.liars) for own, row in enumerate(rows)
     ]
     return unless_rejected(
-        leading_of(normalise(np.mean(estimates, axis=0))),
+        best_label_of(normalise(np.mean(estimates, axis=0))),
         normalise(rows),
         np.ones(len(rows)),
         robots=tuple(team),

@@ -16,7 +16,7 @@ from swarm_consensus.core.node.consensus_settings import policy_from
 from swarm_consensus.core.settings.draft import EntryDraft
 from swarm_consensus.core.settings.problems import listed
 from swarm_consensus.core.settings.swarm import Robot, Swarm
-from swarm_consensus.features.agreed.protocol.rules import Court
+from swarm_consensus.features.agreed.protocol.rules import FaultModel
 from swarm_consensus.features.agreed.settings import AgreedSettings
 from swarm_consensus.inference.likelihood import LikelihoodRule
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
@@ -79,7 +79,7 @@ class CalibrationTarget:
 
     policy: Policy
     robots: tuple[str, ...]
-    court: Court
+    court: FaultModel
     classifiers: tuple[ClassifierEntry, ...]
 
     @property
@@ -111,7 +111,7 @@ def target_of(swarm: Swarm, subject: str | None) -> CalibrationTarget:
     except ValueError as error:
         raise CalibrationError(f'{swarm.file.name}: {error}') from error
     weights = {robot.name: _weight(robot) for robot in swarm.robots}
-    court = Court(weights, agreed.faults, agreed.lies)
+    court = FaultModel(weights, agreed.faults, agreed.lies)
     if policy.level is Level.AGREED:
         policy = replace(policy, quorum=court.quorum(policy))
     return CalibrationTarget(policy, robots, court, _classifiers(swarm, policy))

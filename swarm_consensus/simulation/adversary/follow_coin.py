@@ -17,7 +17,7 @@ from collections.abc import Iterable, Iterator
 
 from swarm_consensus.features.agreed.protocol.coin import coin_name, fixed_coin
 from swarm_consensus.features.agreed.protocol.messages import Statement, StatementKind
-from swarm_consensus.features.agreed.protocol.voice import mask_of
+from swarm_consensus.features.agreed.protocol.statements import mask_of
 from swarm_consensus.simulation.adversary.coin import SHARE_BYTES
 from swarm_consensus.simulation.adversary.robot import SUBJECT
 from swarm_consensus.simulation.adversary.scripted import Scripted

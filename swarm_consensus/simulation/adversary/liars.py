@@ -26,8 +26,8 @@ from swarm_consensus.features.agreed.protocol.messages import (
     StatementKind,
     Vote,
 )
+from swarm_consensus.features.agreed.protocol.statements import mask_of
 from swarm_consensus.features.agreed.protocol.subset import SubsetRules
-from swarm_consensus.features.agreed.protocol.voice import mask_of
 from swarm_consensus.simulation.adversary.coin import Mint
 from swarm_consensus.simulation.adversary.robot import SUBJECT, AgreementRobot, Disk, StepResult
 from swarm_consensus.simulation.adversary.spoil import garbled, oversized
@@ -147,7 +147,7 @@ class Noisy(Liar):
 
     def begin(self, epoch: int) -> Iterable[Sent]:
         """Send random values under this liar's name and the names of others."""
-        cut = self.field.rules[self.me].pieces.cut
+        cut = self.field.rules[self.me].pieces.split
         sent: list[Sent] = []
         for _ in range(3):
             about = self.random.choice([self.me, self.random.randrange(self.robots)])
@@ -162,7 +162,7 @@ class Noisy(Liar):
 
     def _learn(self, epoch: int, about: int, value: bytes) -> None:
         pieces = self.field.rules[self.me].pieces
-        root = pieces.root(pieces.cut(SUBJECT, epoch, about, value)[0])
+        root = pieces.root_hash(pieces.split(SUBJECT, epoch, about, value)[0])
         if root is not None:
             self.field.roots.setdefault((epoch, about), []).append(root)
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from random import Random
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.tolerance import faults_most
+from swarm_consensus.core.decisions.tolerance import tolerable_faults
 from swarm_consensus.simulation.adversary.follow_coin import COIN_FOLLOWER
 from swarm_consensus.simulation.adversary.follow_throws import THROWS_FOLLOWER
 from swarm_consensus.simulation.adversary.liars import LIARS
@@ -76,7 +76,7 @@ def draw(seed: int, wifi: bool = False) -> AdversaryPlan:
     lies = random.random() < LYING_SHARE
     sizes = LYING_SIZES if lies else CRASHING_SIZES
     robots = random.choices([n for n, _ in sizes], [weight for _, weight in sizes])[0]
-    faults = faults_most(robots, lies)
+    faults = tolerable_faults(robots, lies)
     common = lies and random.random() < 0.6
     script = COIN_FOLLOWER if common else THROWS_FOLLOWER
     style = random.choice([*STYLES, script, script])

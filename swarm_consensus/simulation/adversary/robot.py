@@ -18,8 +18,8 @@ from swarm_consensus.features.agreed.protocol.messages import (
     PiecesWanted,
     Statement,
 )
+from swarm_consensus.features.agreed.protocol.statements import members
 from swarm_consensus.features.agreed.protocol.subset import CommonSubset, SubsetRules
-from swarm_consensus.features.agreed.protocol.voice import members
 
 SUBJECT = 'subject'
 
@@ -146,7 +146,7 @@ class AgreementRobot:
         for epoch, instance in self.instances.items():
             if instance.vector is not None:
                 continue
-            for proposer, root, missing, mask in instance.wanted():
+            for proposer, root, missing, mask in instance.missing_pieces():
                 asked = self._asked.get((epoch, proposer), self.me)
                 self._asked[epoch, proposer] = asked + 1
                 holders = members(mask.to_bytes(32, 'little'))
@@ -183,7 +183,7 @@ class AgreementRobot:
             self._say(epoch, step)
             if self._boot:
                 # Messages received before the reboot are lost, and those in flight may be too.
-                step.sends.append((self._others, instance.voice.everything(again=True)))
+                step.sends.append((self._others, instance.statements.full_statement(again=True)))
                 step.sends += [(self._others, piece) for piece in self._own_pieces(instance)]
         return instance
 
@@ -192,12 +192,12 @@ class AgreementRobot:
 
     def _say(self, epoch: int, step: StepResult) -> None:
         instance = self.instances[epoch]
-        if instance.voice.silent:
+        if instance.statements.has_nothing_new:
             return
-        statement = instance.voice.take_new()
+        statement = instance.statements.take_new()
         held: dict[int, bytes] = {}
         for proposer, _ in statement.echoes:
-            value = instance.held(proposer)
+            value = instance.echoed_value(proposer)
             if value is not None:
                 held[proposer] = value
         step.writes.append(Write(statement, held))
@@ -205,6 +205,6 @@ class AgreementRobot:
 
     def _tell_again(self, sender: int, epoch: int, step: StepResult) -> None:
         instance = self.instances[epoch]
-        step.sends.append(((sender,), instance.voice.everything(again=False)))
-        if not instance.holders_of_mine() >> sender & 1:
+        step.sends.append(((sender,), instance.statements.full_statement(again=False)))
+        if not instance.holders_of_own_input() >> sender & 1:
             step.sends += [((sender,), piece) for piece in self._own_pieces(instance)]

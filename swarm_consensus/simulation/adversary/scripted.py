@@ -18,7 +18,7 @@ from swarm_consensus.features.agreed.protocol.messages import (
     Statement,
     StatementKind,
 )
-from swarm_consensus.features.agreed.protocol.voice import mask_of
+from swarm_consensus.features.agreed.protocol.statements import mask_of
 from swarm_consensus.simulation.adversary.coin import Mint
 from swarm_consensus.simulation.adversary.robot import SUBJECT
 from swarm_consensus.simulation.adversary.styles import Flight, Style
@@ -186,8 +186,8 @@ class Scripted(Style):
                 yield from self.take(epoch, early, robot, ('echo', 0, 0))
             return
         rules = self.conspiracy.pieces
-        piece = rules.cut(SUBJECT, epoch, self.target, b'')[0]
-        root = rules.root(piece)
+        piece = rules.split(SUBJECT, epoch, self.target, b'')[0]
+        root = rules.root_hash(piece)
         assert root is not None  # the piece was created by these rules
         link = ((self.target, root),)
         for robot in early:

@@ -25,7 +25,7 @@ from swarm_consensus.features.agreed.protocol.messages import (
     StatementKind,
     Vote,
 )
-from swarm_consensus.features.agreed.protocol.voice import mask_of, members
+from swarm_consensus.features.agreed.protocol.statements import mask_of, members
 
 KINDS_FROM = 64
 CODEC: Codec[Any] = Codec(dict(enumerate(MESSAGE_TYPES, start=KINDS_FROM)))

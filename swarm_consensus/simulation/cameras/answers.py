@@ -142,7 +142,9 @@ class AnswerChecker:
         is_firm = answer.status is Status.DECIDED
         possible = self.history.confidence_max(answer.choice, since_ns, is_firm=is_firm)
         # An agreed guess becomes final by proposals, which count as certain (docs/agreed.md).
-        is_proposed = answer.level is Level.AGREED and answer.proposer and not self._policy.follows
+        is_proposed = (
+            answer.level is Level.AGREED and answer.proposer and not self._policy.is_revisable
+        )
         claimed = self._policy.confidence if is_proposed else answer.confidence
         if claimed > possible + self._surer_max:
             self._fail('age', robot, answer, f'images of that age give at most {possible:.3f}')
@@ -152,7 +154,7 @@ class AnswerChecker:
             self._totals['expiries'] += 1
         if before.expired and not answer.expired:
             self._totals['returns'] += 1
-        is_final = not self._policy.follows and before.status is Status.DECIDED
+        is_final = not self._policy.is_revisable and before.status is Status.DECIDED
         if is_final and answer.revision > before.revision and not self._policy.keep_ns:
             self._fail('finality', robot, answer, f'it replaces {_text(before)}')
 
@@ -180,7 +182,7 @@ class AnswerChecker:
         expected = self._expected[robot]
         status = self._status_of(expected)
         must_decide = status is not None and self._plan.can_decide(self._scene.group_of(robot))
-        if not self._policy.follows:
+        if not self._policy.is_revisable:
             if must_decide:
                 self._check_final(robot, answer)
             return

@@ -101,7 +101,7 @@ class CameraChecker(Observer):
     def _check_epochs(self, now_ns: int, robot: str) -> None:
         # With `revise: never`, epochs repeat until the decision is final (docs/agreed.md).
         is_firm = all(answers.is_firm(robot) for answers in self._answers.values())
-        if not (self._plan.policy.follows or is_firm) or not self._is_at_rest(now_ns, robot):
+        if not (self._plan.policy.is_revisable or is_firm) or not self._is_at_rest(now_ns, robot):
             return
         epochs = sum(epoch for _, epoch, _ in self._probes[robot].settled())
         if epochs != self._epochs.setdefault(robot, epochs):

@@ -166,7 +166,7 @@ def draw(seed: int) -> CameraPlan:
     is_costly = count > 5 or (count > 3 and len(policy.labels) > 10)
     rate_hz_max = 3 if is_costly else 30
     cameras = {f'r{n + 1}': _draw_camera(random, cycle_ns_max, rate_hz_max) for n in range(count)}
-    if policy.follows and policy.evidence_age_max_ns == 2 * SECOND and random.random() < 0.15:
+    if policy.is_revisable and policy.evidence_age_max_ns == 2 * SECOND and random.random() < 0.15:
         period_ms, model_ms = random.choice([(1_000, 1_500), (2_500, 100), (4_000, 500)])
         slow = LiveCamera(period_ms * MILLISECOND, model_ms * MILLISECOND)
         cameras[random.choice(list(cameras))] = slow
@@ -180,7 +180,7 @@ def draw(seed: int) -> CameraPlan:
         slow_ticks=seed % 10 != 0,
         tuned=seed % 7 == 5,
     )
-    if not policy.follows and random.random() < 0.5:
+    if not policy.is_revisable and random.random() < 0.5:
         # A final decision counts a slow robot only if the policy waits for it.
         wait_ns = plan.cycle_ns + SECOND
         plan = replace(plan, policy=replace(policy, settle_ns=wait_ns, deadline_ns=wait_ns))

@@ -479,7 +479,7 @@ class AgreedWords(Invariant):
         probe = robot.probe
         if probe is None or probe.place != piece.proposer:
             return {}
-        return {('input',): probe.pieces.root(piece)}
+        return {('input',): probe.pieces.root_hash(piece)}
 
 
 class CommitRule(Invariant):

@@ -672,8 +672,8 @@ def test_repeated_image_with_a_new_stamp_renews_no_belief(processes, probe, mode
 STALLED_SWITCH = """
 import threading
 from swarm_consensus.inference.node.inference_node import InferenceNode, main
-switch = InferenceNode._switch
-InferenceNode._switch = lambda *arguments: (switch(*arguments), threading.Event().wait())
+switch = InferenceNode._switch_file
+InferenceNode._switch_file = lambda *arguments: (switch(*arguments), threading.Event().wait())
 main()
 """
 

@@ -69,7 +69,7 @@ def agreement_frames(swarm: VirtualSwarm) -> list[SentFrame]:
 
 def settled_epoch(swarm: VirtualSwarm, robot: str, subject: str = 'goal') -> int:
     """Return the newest epoch that a robot has settled."""
-    return swarm.runtime(robot)._agreed.agreement.standing(subject)[0]
+    return swarm.runtime(robot)._agreed.agreement.latest_outcome(subject)[0]
 
 
 def in_force(swarm: VirtualSwarm, robot: str, subject: str = 'goal') -> tuple[int, str]:

@@ -66,7 +66,7 @@ class Liar:
         agreement = self._swarm.runtime('r1')._agreed.agreement
         place = agreement.robots.index(self.robot)
         data = BALLOTS.encode(Ballot(choice=choice, value=value))
-        (piece,) = agreement.config.pieces.cut(subject, epoch, place, data)
+        (piece,) = agreement.config.pieces.split(subject, epoch, place, data)
         return piece
 
 

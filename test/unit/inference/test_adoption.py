@@ -12,7 +12,7 @@ from swarm_testing.onnx_models import linear_model, passing_model, save_model, v
 
 from swarm_consensus.inference.adoption import Adoption
 from swarm_consensus.inference.errors import ModelError
-from swarm_consensus.inference.initializers import Blueprint
+from swarm_consensus.inference.initializers import ModelTemplate
 from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.parameters.architecture import digest
 from swarm_consensus.inference.spec import Spec, spec_from
@@ -47,7 +47,7 @@ def parameters(folder: Path, **arrays) -> str:
 
 
 def test_float_initializers_define_the_model_parameters(path):
-    blueprint = Blueprint(path)
+    blueprint = ModelTemplate(path)
     tensors = blueprint.architecture.tensors
     # The shape tensor of the Reshape is excluded because it holds integers.
     assert [(each.name, each.shape, each.dtype) for each in tensors] == [
@@ -57,7 +57,7 @@ def test_float_initializers_define_the_model_parameters(path):
 
 
 def test_model_with_replaced_parameters_uses_them_for_inference(path):
-    blueprint = Blueprint(path)
+    blueprint = ModelTemplate(path)
     other = RNG.normal(size=18).astype(np.float32)
     content = blueprint.build(other)
     model = LoadedModel(spec_of(path), content)
@@ -65,7 +65,7 @@ def test_model_with_replaced_parameters_uses_them_for_inference(path):
     assert np.allclose(model.run(), INPUTS[0] @ other.reshape(6, 3), rtol=1e-4)
     # The file and the rest of the graph are unchanged.
     assert blueprint.build(other) == content
-    assert np.array_equal(Blueprint(path).vector, WEIGHTS.reshape(-1))
+    assert np.array_equal(ModelTemplate(path).vector, WEIGHTS.reshape(-1))
     graph = onnx.load_from_string(content).graph
     shape = next(each for each in graph.initializer if each.name == 'flat_shape')
     assert numpy_helper.to_array(shape).tolist() == [1, 6]
@@ -84,7 +84,7 @@ def test_parameters_keep_their_type_in_the_model(tmp_path, kind):
         [value('y', [1, 3], kind)],
         [numpy_helper.from_array(np.array([1, 2, 3], dtype), 'w')],
     )
-    model = LoadedModel(spec_of(path), Blueprint(path).build(np.array([2, 4, 8], np.float32)))
+    model = LoadedModel(spec_of(path), ModelTemplate(path).build(np.array([2, 4, 8], np.float32)))
     model.preprocessor.write(np.ones(3, np.float32))
     assert model.run().tolist() == [2, 4, 8]
     assert model.run().dtype == dtype
@@ -96,7 +96,7 @@ def test_external_weight_files_are_embedded_in_the_model(tmp_path, path):
     onnx.save(
         proto, str(outside), save_as_external_data=True, location='weights.bin', size_threshold=0
     )
-    blueprint = Blueprint(outside)
+    blueprint = ModelTemplate(outside)
     assert np.array_equal(blueprint.vector, WEIGHTS.reshape(-1))
     content = blueprint.build(blueprint.vector)
     (tmp_path / 'weights.bin').unlink()
@@ -107,13 +107,13 @@ def test_external_weight_files_are_embedded_in_the_model(tmp_path, path):
 
 def test_model_without_parameters_is_rejected(tmp_path):
     with pytest.raises(ModelError, match='0 floating-point tensors'):
-        Blueprint(passing_model(tmp_path / 'passing.onnx', [1, 3]))
+        ModelTemplate(passing_model(tmp_path / 'passing.onnx', [1, 3]))
 
 
 def test_invalid_model_file_is_rejected(tmp_path):
     (tmp_path / 'no.onnx').write_bytes(b'\xff' * 100)
     with pytest.raises(ModelError, match='cannot be parsed'):
-        Blueprint(tmp_path / 'no.onnx')
+        ModelTemplate(tmp_path / 'no.onnx')
 
 
 # -- evaluation ------------------------------------------------------------------------------------
@@ -163,7 +163,7 @@ def test_missing_held_out_batch_is_reported(tmp_path, path):
 
 def test_accepted_parameters_yield_a_runnable_model(tmp_path, path, held_out):
     adoption = Adoption(spec_of(path), held_out, 0.02)
-    attempt = adoption.attempt(parameters(tmp_path, weights=2 * WEIGHTS))
+    attempt = adoption.evaluate_file(parameters(tmp_path, weights=2 * WEIGHTS))
     assert attempt.model is not None and not attempt.reason
     assert attempt.parameters_hash == digest(2 * WEIGHTS.reshape(-1))
     assert attempt.score is not None and attempt.score.accuracy == 1.0
@@ -173,13 +173,13 @@ def test_accepted_parameters_yield_a_runnable_model(tmp_path, path, held_out):
 
 def test_parameters_that_are_worse_by_more_than_the_margin_are_refused(tmp_path, path, held_out):
     adoption = Adoption(spec_of(path), held_out, 0.02)
-    attempt = adoption.attempt(parameters(tmp_path, weights=-WEIGHTS))
+    attempt = adoption.evaluate_file(parameters(tmp_path, weights=-WEIGHTS))
     assert attempt.model is None
     assert 'on the held-out batch, where the model in use has 1.0000' in attempt.reason
     assert attempt.score is not None and attempt.score.accuracy < 0.5
     # With the maximum margin, any parameters that run are accepted.
     anything = Adoption(spec_of(path), held_out, 1.0)
-    assert anything.attempt(parameters(tmp_path, weights=-WEIGHTS)).model is not None
+    assert anything.evaluate_file(parameters(tmp_path, weights=-WEIGHTS)).model is not None
 
 
 def test_active_parameters_are_the_baseline_and_fill_in_missing_tensors(tmp_path, held_out):
@@ -194,11 +194,11 @@ def test_active_parameters_are_the_baseline_and_fill_in_missing_tensors(tmp_path
         ],
     )
     adoption = Adoption(spec_of(path), held_out, 0.0)
-    better = adoption.attempt(parameters(tmp_path, w=WEIGHTS))
-    adoption.adopted(better)
+    better = adoption.evaluate_file(parameters(tmp_path, w=WEIGHTS))
+    adoption.on_adopted(better)
     # This bias is no worse than the file's zeros, but worse than the parameters in use.
     bias = np.array([9, 0, 0], np.float32)
-    worse = adoption.attempt(parameters(tmp_path, b=bias))
+    worse = adoption.evaluate_file(parameters(tmp_path, b=bias))
     assert worse.model is None and worse.before == better.score
     assert worse.vector is not None
     assert np.array_equal(worse.vector, np.concatenate([WEIGHTS.reshape(-1), bias]))
@@ -217,7 +217,7 @@ def test_active_parameters_are_the_baseline_and_fill_in_missing_tensors(tmp_path
 )
 def test_mismatched_parameters_are_rejected(tmp_path, path, arrays, message):
     adoption = Adoption(spec_of(path), '', 0.02)
-    attempt = adoption.attempt(parameters(tmp_path, **arrays))
+    attempt = adoption.evaluate_file(parameters(tmp_path, **arrays))
     assert attempt.model is None
     with pytest.raises(AssertionError, match=message):
         raise AssertionError(attempt.reason)
@@ -226,7 +226,9 @@ def test_mismatched_parameters_are_rejected(tmp_path, path, arrays, message):
 def test_parameters_that_give_non_finite_outputs_are_rejected(tmp_path, path, held_out):
     adoption = Adoption(spec_of(path), held_out, 1.0)
     # Each weight fits in a float32, but their sums overflow.
-    attempt = adoption.attempt(parameters(tmp_path, weights=np.full((6, 3), 3e38, np.float32)))
+    attempt = adoption.evaluate_file(
+        parameters(tmp_path, weights=np.full((6, 3), 3e38, np.float32))
+    )
     assert attempt.model is None
     assert 'held-out batch: the model answered with nan or infinity' in attempt.reason
 
@@ -234,12 +236,12 @@ def test_parameters_that_give_non_finite_outputs_are_rejected(tmp_path, path, he
 def test_parameters_with_the_wrong_hash_are_rejected(tmp_path, path):
     adoption = Adoption(spec_of(path), '', 0.02)
     file = parameters(tmp_path, weights=2 * WEIGHTS)
-    assert adoption.attempt(file, digest(2 * WEIGHTS.reshape(-1))).model is not None
-    assert 'not ' + 'ab' * 32 in adoption.attempt(file, 'ab' * 32).reason
+    assert adoption.evaluate_file(file, digest(2 * WEIGHTS.reshape(-1))).model is not None
+    assert 'not ' + 'ab' * 32 in adoption.evaluate_file(file, 'ab' * 32).reason
 
 
 def test_missing_or_invalid_parameter_file_is_reported(tmp_path, path):
     adoption = Adoption(spec_of(path), '', 0.02)
-    assert 'cannot be read' in adoption.attempt(str(tmp_path / 'none.npz')).reason
+    assert 'cannot be read' in adoption.evaluate_file(str(tmp_path / 'none.npz')).reason
     (tmp_path / 'text.npz').write_text('weights')
-    assert 'not a .npz file' in adoption.attempt(str(tmp_path / 'text.npz')).reason
+    assert 'not a .npz file' in adoption.evaluate_file(str(tmp_path / 'text.npz')).reason

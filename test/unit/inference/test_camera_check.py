@@ -28,7 +28,7 @@ def faults(scene, noise, *, jpeg=False, may_repeat=False):
             Image.fromarray(image).save(file, 'JPEG')
             image = np.array(Image.open(file))
         check.check(pixels_of(image, Color.RGB), number / 5)
-        found.append(check.lasting)
+        found.append(check.lasting_fault)
     return found
 
 

@@ -209,7 +209,7 @@ def load(path: Path, **parameters: Any) -> Detector:
 def seen(model: Detector, width: int = 2 * SIDE, height: int = 2 * SIDE) -> Boxes:
     """Return the boxes that a detector finds in a blank image."""
     model.preprocessor.write(pixels_of(np.zeros((height, width, 3), np.uint8), Color.RGB))
-    return model.read(model.run(), THRESHOLDS)
+    return model.decode_boxes(model.run(), THRESHOLDS)
 
 
 def check(boxes: Boxes, expected: list[Any], tolerance: float = 0.01) -> None:
@@ -439,7 +439,7 @@ def test_classes_keeps_only_the_named_labels(tmp_path, answers):
     model = detector(tmp_path, answers(), classes=['box', 'cone'])
     seen(model)
     # The ball has a higher score, and must not use up the limit.
-    boxes = model.read(model.run(), Thresholds(0.25, 0.45, 1))
+    boxes = model.decode_boxes(model.run(), Thresholds(0.25, 0.45, 1))
     check(boxes, EXPECTED[1:])
     assert boxes.refused == 0
 

@@ -50,7 +50,7 @@ def load(path: Path, **parameters: object) -> Detector:
 def check(model: Detector) -> None:
     """Check that the model finds a ball in the middle of a white image."""
     model.preprocessor.write(pixels_of(np.full((100, 200, 3), 255, np.uint8), Color.RGB))
-    boxes = model.read(model.run(), Thresholds(0.5, 0.45, 100))
+    boxes = model.decode_boxes(model.run(), Thresholds(0.5, 0.45, 100))
     assert [model.spec.labels[number] for number in boxes.classes] == ['ball']
     np.testing.assert_allclose(boxes.corners, [[80, 30, 120, 70]], atol=0.01)
 

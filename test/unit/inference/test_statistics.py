@@ -7,16 +7,16 @@ import math
 import numpy as np
 import pytest
 
-from swarm_consensus.inference.statistics import Window
+from swarm_consensus.inference.statistics import DurationWindow
 
 
 def test_empty_window_has_nan_quantiles():
-    assert math.isnan(Window().quantiles().p50)
+    assert math.isnan(DurationWindow().quantiles().p50)
 
 
 @pytest.mark.parametrize('count', [1, 7, 8, 9, 100])
 def test_quantiles_use_only_the_most_recent_values(count):
-    window = Window(8)
+    window = DurationWindow(8)
     for value in range(count):
         window.add(float(value))
     held = list(range(max(0, count - 8), count))

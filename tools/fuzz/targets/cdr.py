@@ -41,7 +41,7 @@ from swarm_consensus.features.stations.node.gateway.permission import needs_of
 from swarm_consensus.features.stations.node.gateway.untrusted import read_request
 from swarm_consensus.inference.errors import FrameError
 from swarm_consensus.inference.node import range_messages
-from swarm_consensus.inference.node.detection_messages import Things, things_to_serialized
+from swarm_consensus.inference.node.detection_messages import DetectedObjects, objects_to_serialized
 from swarm_consensus.inference.node.image_messages import pixels_from_serialized
 from swarm_consensus.msg import Belief, Frame
 
@@ -114,8 +114,10 @@ def seeds() -> Iterator[bytes]:
     header = FrameHeader(1, 2, 3, 'robot_1', 'b', 4, 5, 6)
     found.append((Frame, serialized.frame_to_serialized(header, b'batch', b'signature')))
     ones = np.ones((1, 3))
-    things = Things('map', 5, ['a'], ones, np.eye(3)[None], [{'cup': 0.7, 'mug': 0.2}], ones)
-    found.append((Detection3DArray, things_to_serialized(things)))
+    things = DetectedObjects(
+        'map', 5, ['a'], ones, np.eye(3)[None], [{'cup': 0.7, 'mug': 0.2}], ones
+    )
+    found.append((Detection3DArray, objects_to_serialized(things)))
     for number, (kind, _, _) in enumerate(READERS):
         yield from (bytes([number]) + data for each, data in found if each is kind)
     for number, endpoint in enumerate(_SERVICES, len(READERS)):

@@ -44,9 +44,9 @@ from swarm_consensus.core.fusion.protocol.messages import (
     AGE_US_MAX,
     SHARES_MAX,
     WIDTH_MAX,
+    RelayedHeartbeat,
     Share,
     Shares,
-    Sign,
 )
 from swarm_consensus.core.fusion.protocol.neighbours import Neighbours
 
@@ -97,22 +97,22 @@ def partners(neighbours: Neighbours, served: int) -> tuple[str, ...]:
 
     :param served: number of partners that a robot serves per round.
     """
-    me = neighbours.places[neighbours.robot]
-    hears = neighbours.hears()
+    me = neighbours.indexes[neighbours.robot]
+    hears = neighbours.neighbour_masks()
     mutual = [place for place, mask in hears.items() if mask >> me & 1]
     mutual.sort(key=lambda place: edge_weight(me, place))
     kept: list[int] = []
     others: list[int] = []
     lighter = 0
     for place in mutual:
-        closed = _closed(me, place, lighter & hears[place], hears)
+        closed = _is_heaviest_in_triangle(me, place, lighter & hears[place], hears)
         (others if closed else kept).append(place)
         lighter |= 1 << place
     kept += others[: max(0, served - len(kept))]
     return tuple(sorted(neighbours.robots[place] for place in kept))
 
 
-def _closed(me: int, place: int, common: int, hears: dict[int, int]) -> bool:
+def _is_heaviest_in_triangle(me: int, place: int, common: int, hears: dict[int, int]) -> bool:
     """
     Return whether (me, place) is the heaviest edge of some triangle.
 
@@ -174,19 +174,19 @@ class FlowLink:
     """
     One end of a link.
 
-    :ivar mine: this end's session number, from 1; increases within a boot.
-    :ivar theirs: boot and session number of the other end; (0, 0) if unknown.
-    :ivar open: whether the other end knows this session, so that mass can flow.
-    :ivar out: cumulative flow to the partner in this session, mod 2^64.
-    :ivar got: cumulative flow from the partner, as last reported.
+    :ivar session: this end's session number, from 1; increases within a boot.
+    :ivar peer_session: boot and session number of the other end; (0, 0) if unknown.
+    :ivar is_open: whether the other end knows this session, so that mass can flow.
+    :ivar outflow: cumulative flow to the partner in this session, mod 2^64.
+    :ivar inflow: cumulative flow from the partner, as last reported.
     :ivar sequence: sequence number of the message that reported `got`.
     """
 
-    mine: int
-    out: Mass
-    got: Mass
-    theirs: tuple[int, int] = (0, 0)
-    open: bool = False
+    session: int
+    outflow: Mass
+    inflow: Mass
+    peer_session: tuple[int, int] = (0, 0)
+    is_open: bool = False
     sequence: int = 0
 
 
@@ -212,7 +212,7 @@ class Averaging:
     ) -> None:
         self.config = config
         self._neighbours = neighbours
-        self._place = neighbours.places[neighbours.robot]
+        self._place = neighbours.indexes[neighbours.robot]
         self._size = config.width + 2
         self._input: Mass = np.zeros(self._size, dtype=np.int64)
         self.mass: Mass = np.zeros(self._size, dtype=np.int64)
@@ -229,7 +229,7 @@ class Averaging:
         self._changes = -1
         self._quiet_rounds = 0
         self._unsettled_rounds = 0
-        self._root: Sign = (self._place, config.incarnation, now)
+        self._root: RelayedHeartbeat = (self._place, config.incarnation, now)
         # Sender and time of the last new heartbeat from another root, which may be gone by now.
         self._sign_of = -1
         self._sign_at = now
@@ -241,7 +241,7 @@ class Averaging:
         self._window = (self._place, -1)
         self._oldest: int | None = None
         self._oldest_before: int | None = None
-        self._put_root()
+        self._update_root_mass()
 
     # -- queries -----------------------------------------------------------------------------------
 
@@ -275,7 +275,7 @@ class Averaging:
 
     # -- inputs -----------------------------------------------------------------------------------
 
-    def put(self, vector: NDArray[np.float64] | None, age_us: int = 0) -> None:
+    def set_input(self, vector: NDArray[np.float64] | None, age_us: int = 0) -> None:
         """
         Set this robot's input; the difference is added to its mass.
 
@@ -295,14 +295,14 @@ class Averaging:
     def receive(self, sender: str, message: Shares) -> None:
         """Process shares from a neighbour."""
         neighbours = self._neighbours
-        if message.roster != neighbours.roster or sender not in neighbours.places:
+        if message.roster != neighbours.roster or sender not in neighbours.indexes:
             self.dropped['OTHER_ROSTER'] += 1
             return
-        neighbours.heard(sender, self._now)
+        neighbours.on_message(sender, self._now)
         self._hear_root(message)
         for share in message.shares:
             if share[0] == self._place:
-                self._take(sender, message, share)
+                self._on_share(sender, message, share)
 
     def pass_time(self, ticks: int) -> None:
         """Advance time by `ticks`."""
@@ -310,39 +310,39 @@ class Averaging:
 
     # -- links ------------------------------------------------------------------------------------
 
-    def _open(self, robot: str) -> FlowLink:
+    def _open_link(self, robot: str) -> FlowLink:
         zero: Mass = np.zeros(self._size, dtype=np.int64)
         link = self.links[robot] = FlowLink(next(self._sessions), zero, zero.copy())
         return link
 
-    def _drop(self, robot: str) -> None:
+    def _drop_link(self, robot: str) -> None:
         """Drop the link to a partner and reverse its flows."""
-        self._take_back(self.links.pop(robot))
+        self._reverse_flows(self.links.pop(robot))
 
-    def _take_back(self, link: FlowLink) -> None:
-        self.mass += link.out - link.got
-        link.out, link.got = np.zeros_like(link.out), np.zeros_like(link.got)
-        link.open = False
+    def _reverse_flows(self, link: FlowLink) -> None:
+        self.mass += link.outflow - link.inflow
+        link.outflow, link.inflow = np.zeros_like(link.outflow), np.zeros_like(link.inflow)
+        link.is_open = False
         link.sequence = 0
 
-    def _take(self, sender: str, message: Shares, share: Share) -> None:
+    def _on_share(self, sender: str, message: Shares, share: Share) -> None:
         _, session, my_boot, my_session, flows = share
-        if not self._neighbours.is_near(sender):
+        if not self._neighbours.is_in_range(sender):
             return
         theirs = (message.incarnation, session)
         link = self.links.get(sender)
-        if link is not None and theirs < link.theirs:
+        if link is not None and theirs < link.peer_session:
             return
         if link is None:
-            link = self._open(sender)
-        if theirs > link.theirs:
+            link = self._open_link(sender)
+        if theirs > link.peer_session:
             # The partner started a new session and has forgotten earlier flows. This end keeps its
             # session number, or both ends would restart forever.
-            self._take_back(link)
-            link.theirs = theirs
-        if (my_boot, my_session) != (self.config.incarnation, link.mine):
+            self._reverse_flows(link)
+            link.peer_session = theirs
+        if (my_boot, my_session) != (self.config.incarnation, link.session):
             return
-        link.open = True
+        link.is_open = True
         if message.sequence <= link.sequence:
             return
         if len(flows) != self._size:
@@ -350,14 +350,14 @@ class Averaging:
             return
         link.sequence = message.sequence
         told: Mass = np.array(flows, dtype=np.int64)
-        self.mass += told - link.got
-        link.got = told
+        self.mass += told - link.inflow
+        link.inflow = told
 
-    def _choose(self) -> None:
+    def _update_links(self) -> None:
         """Open links to new partners once the neighbourhood is stable; drop unreachable ones."""
         neighbours = self._neighbours
-        for robot in [each for each in self.links if not neighbours.is_near(each)]:
-            self._drop(robot)
+        for robot in [each for each in self.links if not neighbours.is_in_range(each)]:
+            self._drop_link(robot)
         if neighbours.changes != self._changes:
             self._changes = neighbours.changes
             self._quiet_rounds = 0
@@ -371,12 +371,12 @@ class Averaging:
                 self._partners_of = self._changes
                 self._unsettled_rounds = 0
         for robot in self._partners:
-            if robot not in self.links and neighbours.is_near(robot):
-                self._open(robot)
+            if robot not in self.links and neighbours.is_in_range(robot):
+                self._open_link(robot)
 
     # -- root and oldest input ---------------------------------------------------------------------
 
-    def _put_root(self) -> None:
+    def _update_root_mass(self) -> None:
         """Set the `root` component to 1 at the root and 0 elsewhere."""
         wanted = ROOT_UNIT if self._root[0] == self._place else 0
         self.mass[-1] += wanted - int(self._input[-1])
@@ -390,7 +390,7 @@ class Averaging:
             if place < current[0] or (place == current[0] and newest > current[1:]):
                 self._root = message.root
                 self._note_sign(place)
-                self._put_root()
+                self._update_root_mass()
                 self._advance()
         if (place, message.epoch) == self._window and message.oldest_us >= 0:
             born = self._now - message.oldest_us // self.config.tick_us
@@ -427,7 +427,7 @@ class Averaging:
                 self._gone_roots.popitem(last=False)
         # A root's heartbeat counter is the number of ticks since its boot.
         self._root = (self._place, self.config.incarnation, self._now)
-        self._put_root()
+        self._update_root_mass()
         self._advance()
 
     # -- output ------------------------------------------------------------------------------------
@@ -438,25 +438,27 @@ class Averaging:
             return None
         self._round_due = self._now + self.config.round_ticks
         self.rounds += 1
-        self._choose()
+        self._update_links()
         self._keep_root()
         if self._born is not None:
             self._oldest = self._born if self._oldest is None else min(self._oldest, self._born)
         if not self.links:
             return None
         served = list(self.links)[: self.config.shares_max]
-        flowing = [self.links[robot] for robot in served if self.links[robot].open]
+        flowing = [self.links[robot] for robot in served if self.links[robot].is_open]
         if flowing:
             part = self.mass // (len(flowing) + 1)
             for link in flowing:
-                link.out += part
+                link.outflow += part
             self.mass -= part * len(flowing)
-        places = self._neighbours.places
+        places = self._neighbours.indexes
         shares: list[Share] = []
         for robot in served:
             link = self.links[robot]
             self.links.move_to_end(robot)
-            shares.append((places[robot], link.mine, *link.theirs, tuple(link.out.tolist())))
+            shares.append(
+                (places[robot], link.session, *link.peer_session, tuple(link.outflow.tolist()))
+            )
         self._sequence += 1
         oldest = -1
         if self._oldest is not None:

@@ -65,7 +65,7 @@ Version = tuple[int, int]
 # (topic, digest of the items held for it)
 TopicDigest = tuple[str, int]
 # (robot index, boot, heartbeat counter)
-Sign = tuple[RobotIndex, Incarnation, int]
+RelayedHeartbeat = tuple[RobotIndex, Incarnation, int]
 
 
 @value
@@ -88,7 +88,7 @@ class Hello:
     beat: int
     heard: Annotated[bytes, Bounds(length_max=ROBOTS_MAX // 8)]
     digests: Annotated[tuple[TopicDigest, ...], Bounds(length_max=DIGESTS_MAX)] = ()
-    signs: Annotated[tuple[Sign, ...], Bounds(length_max=SIGNS_MAX)] = ()
+    signs: Annotated[tuple[RelayedHeartbeat, ...], Bounds(length_max=SIGNS_MAX)] = ()
 
 
 @value
@@ -143,7 +143,7 @@ class Shares:
     roster: int
     incarnation: Incarnation
     sequence: int
-    root: Sign
+    root: RelayedHeartbeat
     epoch: int
     oldest_us: Annotated[int, Bounds(minimum=-1, maximum=AGE_US_MAX)]
     shares: Annotated[tuple[Share, ...], Bounds(length_max=SHARES_MAX)]

@@ -12,7 +12,12 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 import hashlib
 
-from swarm_consensus.core.fusion.protocol.messages import ROBOTS_MAX, SIGNS_MAX, Hello, Sign
+from swarm_consensus.core.fusion.protocol.messages import (
+    ROBOTS_MAX,
+    SIGNS_MAX,
+    Hello,
+    RelayedHeartbeat,
+)
 
 
 def roster_hash(robots: Sequence[str]) -> int:
@@ -37,7 +42,7 @@ class _Neighbour:
 
 
 @dataclass(slots=True)
-class _Signs:
+class _Heartbeat:
     """
     The newest heartbeat of another robot.
 
@@ -68,7 +73,7 @@ class Neighbours:
             raise ValueError(f'{len(robots)} robots; evidence gossip supports at most {ROBOTS_MAX}')
         self.robot = robot
         self.robots = tuple(sorted(robots))
-        self.places = {name: place for place, name in enumerate(self.robots)}
+        self.indexes = {name: place for place, name in enumerate(self.robots)}
         self.roster = roster_hash(self.robots)
         self._named_mask = (1 << len(self.robots)) - 1
         self.join(robot)
@@ -82,30 +87,30 @@ class Neighbours:
         # for.
         self._common = 0
         self._common_at = -1
-        self._signs: dict[str, _Signs] = {}
+        self._heartbeats: dict[str, _Heartbeat] = {}
         # Cached set of reachable robots, and its expiry tick unless a robot appears.
-        self._there: frozenset[str] = frozenset()
-        self._there_until = -1
+        self._reachable: frozenset[str] = frozenset()
+        self._reachable_until = -1
 
     def join(self, robot: str) -> None:
         """Assign an index to a robot that has none."""
-        if robot not in self.places:
-            taken = set(self.places.values())
-            self.places[robot] = next(n for n in range(len(taken) + 1) if n not in taken)
+        if robot not in self.indexes:
+            taken = set(self.indexes.values())
+            self.indexes[robot] = next(n for n in range(len(taken) + 1) if n not in taken)
 
     def leave(self, robot: str) -> None:
         """Remove a guest robot."""
-        place = self.places.get(robot, 0)
+        place = self.indexes.get(robot, 0)
         if robot == self.robot or place < len(self.robots):
             return
-        del self.places[robot]
-        self._signs.pop(robot, None)
-        self._there_until = -1
+        del self.indexes[robot]
+        self._heartbeats.pop(robot, None)
+        self._reachable_until = -1
         if self._near.pop(robot, None) is not None:
             self._near_mask &= ~(1 << place)
             self.changes += 1
 
-    def greeted(self, sender: str, hello: Hello, now: int) -> bool:
+    def on_hello(self, sender: str, hello: Hello, now: int) -> bool:
         """
         Process a hello.
 
@@ -113,71 +118,71 @@ class Neighbours:
         """
         same = hello.roster == self.roster
         heard = int.from_bytes(hello.heard, 'little') & self._named_mask
-        hears = heard | 1 << self.places[sender] if same else 0
+        hears = heard | 1 << self.indexes[sender] if same else 0
         before = self._near.get(sender)
         new = before is None
         if before is None or before.hears != hears:
             self.changes += 1
         self._near[sender] = _Neighbour(now, hears)
-        self._near_mask |= 1 << self.places[sender]
-        self.sign(sender, hello.incarnation, hello.beat, now)
+        self._near_mask |= 1 << self.indexes[sender]
+        self.on_heartbeat(sender, hello.incarnation, hello.beat, now)
         if same:
             for place, incarnation, beat in hello.signs:
                 # Ignore relayed heartbeats of neighbours; direct ones are more recent.
                 if place < len(self.robots) and not self._near_mask >> place & 1:
-                    self.sign(self.robots[place], incarnation, beat, now)
+                    self.on_heartbeat(self.robots[place], incarnation, beat, now)
         return new
 
-    def sign(self, robot: str, incarnation: int, beat: int, now: int) -> None:
+    def on_heartbeat(self, robot: str, incarnation: int, beat: int, now: int) -> None:
         """Record another robot's heartbeat, direct or relayed."""
-        if robot == self.robot or robot not in self.places:
+        if robot == self.robot or robot not in self.indexes:
             return
-        before = self._signs.get(robot)
+        before = self._heartbeats.get(robot)
         if before is None:
-            self._signs[robot] = _Signs(incarnation, beat, now)
+            self._heartbeats[robot] = _Heartbeat(incarnation, beat, now)
         elif (incarnation, beat) > (before.incarnation, before.beat):
             before.incarnation = incarnation
             before.beat = beat
             before.at = now
         else:
             return
-        self._is_there(robot)
+        self._invalidate_reachable(robot)
 
-    def touch(self, robot: str, now: int) -> None:
+    def on_data(self, robot: str, now: int) -> None:
         """Record that new data from a robot has arrived by any route."""
         if robot != self.robot:
-            self._signs.setdefault(robot, _Signs(0, 0, now)).at = now
-            self._is_there(robot)
+            self._heartbeats.setdefault(robot, _Heartbeat(0, 0, now)).at = now
+            self._invalidate_reachable(robot)
 
-    def silence(self, robot: str, now: int) -> int | None:
+    def silence_ticks(self, robot: str, now: int) -> int | None:
         """Return the ticks since a robot's last heartbeat or data; None if there was none."""
-        signs = self._signs.get(robot)
+        signs = self._heartbeats.get(robot)
         return None if signs is None else now - signs.at
 
-    def _is_there(self, robot: str) -> None:
-        if robot not in self._there:
-            self._there_until = -1
+    def _invalidate_reachable(self, robot: str) -> None:
+        if robot not in self._reachable:
+            self._reachable_until = -1
 
     def expire(self, now: int) -> bool:
         """Remove neighbours that have timed out; return whether there were any."""
         silent = [n for n, each in self._near.items() if now - each.at > self._near_ticks]
         for name in silent:
             del self._near[name]
-            self._near_mask &= ~(1 << self.places[name])
+            self._near_mask &= ~(1 << self.indexes[name])
             self.changes += 1
         return bool(silent)
 
-    def heard(self, sender: str, now: int) -> None:
+    def on_message(self, sender: str, now: int) -> None:
         """Refresh a neighbour on any message other than a hello."""
         if sender in self._near:
             self._near[sender].at = now
 
-    def is_near(self, robot: str) -> bool:
+    def is_in_range(self, robot: str) -> bool:
         """Return whether a robot is in radio range."""
         return robot in self._near
 
     @property
-    def near(self) -> frozenset[str]:
+    def in_range(self) -> frozenset[str]:
         """Return the robots in radio range."""
         return frozenset(self._near)
 
@@ -188,22 +193,22 @@ class Neighbours:
 
     def reachable(self, now: int) -> frozenset[str]:
         """Return this robot and all robots with a recent heartbeat, direct or relayed."""
-        if now > self._there_until:
+        if now > self._reachable_until:
             # The set stays valid until the oldest heartbeat expires or a robot appears.
             far = self._far_ticks
-            there = {robot: s.at for robot, s in self._signs.items() if now - s.at <= far}
-            self._there_until = min(there.values(), default=now) + far
-            self._there = frozenset((*there, self.robot))
-        return self._there
+            there = {robot: s.at for robot, s in self._heartbeats.items() if now - s.at <= far}
+            self._reachable_until = min(there.values(), default=now) + far
+            self._reachable = frozenset((*there, self.robot))
+        return self._reachable
 
     def mask(self) -> bytes:
         """Return the neighbours as the shortest possible mask."""
         mask = self._near_mask & self._named_mask
         return mask.to_bytes((mask.bit_length() + 7) // 8, 'little')
 
-    def deaf_to(self, speaker: str) -> Iterator[str]:
+    def out_of_range_of(self, speaker: str) -> Iterator[str]:
         """Yield the neighbours, other than `speaker`, that are not known to hear it."""
-        bit = 1 << self.places[speaker]
+        bit = 1 << self.indexes[speaker]
         if self._common_at != self.changes:
             self._common, self._common_at = -1, self.changes
             for each in self._near.values():
@@ -215,36 +220,36 @@ class Neighbours:
             if name != speaker and not each.hears & bit:
                 yield name
 
-    def hearing(self, speaker: str) -> Iterator[str]:
+    def in_range_of(self, speaker: str) -> Iterator[str]:
         """Yield the neighbours known to hear `speaker`, including it if it is a neighbour."""
-        bit = 1 << self.places[speaker]
+        bit = 1 << self.indexes[speaker]
         for name, each in self._near.items():
             if name == speaker or each.hears & bit:
                 yield name
 
-    def hears(self) -> dict[int, int]:
+    def neighbour_masks(self) -> dict[int, int]:
         """Return each non-guest neighbour's mask of heard robots, by index."""
         return {
             place: each.hears
             for name, each in self._near.items()
-            if (place := self.places[name]) < len(self.robots)
+            if (place := self.indexes[name]) < len(self.robots)
         }
 
-    def signs_to_tell(self, now: int) -> tuple[Sign, ...]:
+    def heartbeats_to_relay(self, now: int) -> tuple[RelayedHeartbeat, ...]:
         """Return the unrelayed heartbeats of robots that some neighbour cannot hear."""
         everybody_hears = -1
         for each in self._near.values():
             everybody_hears &= each.hears
         news = [
             (signs.told_at, place, signs)
-            for robot, signs in self._signs.items()
+            for robot, signs in self._heartbeats.items()
             if (signs.incarnation, signs.beat) > signs.told
-            and (place := self.places[robot]) < len(self.robots)
+            and (place := self.indexes[robot]) < len(self.robots)
             and not everybody_hears >> place & 1
         ]
         # Longest waiting first, because in a large swarm they do not all fit into one hello.
         news.sort(key=lambda each: each[:2])
-        told: list[Sign] = []
+        told: list[RelayedHeartbeat] = []
         for _, place, signs in news[:SIGNS_MAX]:
             signs.told = (signs.incarnation, signs.beat)
             signs.told_at = now

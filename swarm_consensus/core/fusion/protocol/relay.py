@@ -38,7 +38,7 @@ from swarm_consensus.core.fusion.protocol.messages import (
     Version,
 )
 from swarm_consensus.core.fusion.protocol.neighbours import Neighbours
-from swarm_consensus.core.fusion.protocol.relay_records import Known, RelayConfig, RelayTopic
+from swarm_consensus.core.fusion.protocol.relay_records import KnownItem, RelayConfig, RelayTopic
 
 # Special results of `admit`, which otherwise returns an item's lifetime in ticks.
 FOR_EVER = 2**62
@@ -78,7 +78,7 @@ class Relay:
         self._config = config
         self._random = random
         self._admit = admit
-        self._vouch = vouch
+        self._verify = vouch
         self._wants = wants
         self.neighbours = Neighbours(
             config.robot, config.robots, config.near_ticks, config.far_ticks
@@ -90,10 +90,10 @@ class Relay:
         self._pending: set[tuple[str, str]] = set()
         self._vectors: set[str] = set()
         # (expiry tick, topic, origin, version) of items with a limited lifetime.
-        self._ends: list[tuple[int, str, str, Version]] = []
+        self._expiries: list[tuple[int, str, str, Version]] = []
         self._live = 0
         self._own: Version = (config.incarnation, 0)
-        self._out: list[FusionSend] = []
+        self._outbox: list[FusionSend] = []
         self._now = 0
         self._beat = 0
         self._hello_due = random.randrange(config.hello_ticks)
@@ -108,17 +108,17 @@ class Relay:
         return self._now
 
     @property
-    def has_relays(self) -> bool:
+    def has_items_to_relay(self) -> bool:
         """Return whether items are waiting to be relayed."""
         return bool(self._pending)
 
-    def held(self, topic: str) -> dict[str, RelayItem]:
+    def live_items(self, topic: str) -> dict[str, RelayItem]:
         """Return a topic's live items with their current age, by robot."""
         found = self._topics.get(topic)
         if found is None:
             return {}
         return {
-            origin: self._aged(each)
+            origin: self._with_current_age(each)
             for origin, each in found.known.items()
             if each.item is not None
         }
@@ -128,12 +128,12 @@ class Relay:
         found = self._topics.get(topic)
         return 0 if found is None else found.digest
 
-    def vector(self, topic: str) -> Vector:
+    def version_vector(self, topic: str) -> Vector:
         """Return a topic's version vector, to which peers respond with newer items."""
         known = self._topics[topic].known if topic in self._topics else {}
         return Vector(topic, tuple((origin, *known[origin].version) for origin in sorted(known)))
 
-    def _compared(self, topic: str) -> bool:
+    def _compares_digests(self, topic: str) -> bool:
         return self.for_voters is None or not self.for_voters(topic)
 
     def reachable(self) -> frozenset[str]:
@@ -151,7 +151,7 @@ class Relay:
 
     # -- inputs -----------------------------------------------------------------------------------
 
-    def put(self, item: RelayItem, life: int = FOR_EVER) -> None:
+    def publish(self, item: RelayItem, life: int = FOR_EVER) -> None:
         """
         Publish an item and broadcast it to the neighbours immediately.
 
@@ -160,22 +160,22 @@ class Relay:
         :param life: lifetime in ticks.
         """
         self._own = max(self._own, item.version)
-        known = self._keep(item, life)
+        known = self._store_item(item, life)
         known.vouched = True
         known.relayed = self._now
-        self._out.append(FusionSend(Items((item,)), f'item {item.topic}'))
+        self._outbox.append(FusionSend(Items((item,)), f'item {item.topic}'))
 
     def receive(self, sender: str, message: RelayMessage) -> None:
         """Process a message received directly from the neighbour `sender`."""
-        if sender not in self.neighbours.places or sender == self._config.robot:
+        if sender not in self.neighbours.indexes or sender == self._config.robot:
             self.dropped['STRANGER'] += 1
         elif isinstance(message, Items):
             for item in message.items:
-                self._take(sender, item)
+                self._on_item(sender, item)
         elif isinstance(message, Vector):
-            self._compare(sender, message)
+            self._on_vector(sender, message)
         else:
-            self._greet(sender, message)
+            self._on_hello(sender, message)
 
     def resync(self, robot: str, ticks: int) -> None:
         """Resend the items of the last ticks, during which a robot, possibly this one, was away."""
@@ -185,12 +185,14 @@ class Relay:
                 if known.item is None or known.came < self._now - ticks:
                     continue
                 if robot == me == origin:
-                    self._out.append(FusionSend(Items((self._aged(known),)), f'item {topic}'))
-                elif robot not in (me, origin) and robot in self.neighbours.places:
+                    self._outbox.append(
+                        FusionSend(Items((self._with_current_age(known),)), f'item {topic}')
+                    )
+                elif robot not in (me, origin) and robot in self.neighbours.indexes:
                     # In a small swarm the robot asks every origin, in a large one its neighbours.
-                    if origin == me if self.for_voters is None else self._compared(topic):
+                    if origin == me if self.for_voters is None else self._compares_digests(topic):
                         known.due = self._now
-                        self._needs(topic, origin, known, (robot,))
+                        self._schedule_relay(topic, origin, known, (robot,))
 
     def pass_time(self, ticks: int) -> None:
         """Advance time by `ticks`."""
@@ -201,7 +203,7 @@ class Relay:
         found = self._topics.get(topic)
         if found is not None:
             for origin, known in found.known.items():
-                self._end(topic, found, origin, known)
+                self._expire_item(topic, found, origin, known)
 
     def set_present(self, present: Collection[str]) -> None:
         """
@@ -217,16 +219,16 @@ class Relay:
         self._present = new
         for topic, found in self._topics.items():
             for origin in gone & found.known.keys():
-                self._end(topic, found, origin, found.known[origin])
+                self._expire_item(topic, found, origin, found.known[origin])
             for origin in back & found.known.keys():
                 if found.known[origin].item is None:
                     del found.known[origin]
 
     # -- push -------------------------------------------------------------------------------------
 
-    def _take(self, sender: str, item: RelayItem) -> None:
+    def _on_item(self, sender: str, item: RelayItem) -> None:
         origin = item.origin
-        if origin not in self.neighbours.places:
+        if origin not in self.neighbours.indexes:
             self.dropped['STRANGER'] += 1
             return
         if origin == self._config.robot and item.incarnation >= self._config.incarnation:
@@ -240,36 +242,36 @@ class Relay:
         known = None if found is None else found.known.get(origin)
         if known is not None and item.version <= known.version:
             if item.version == known.version:
-                self._heard_again(item.topic, known, origin, sender)
+                self._on_duplicate(item.topic, known, origin, sender)
             elif known.item is not None:
-                self._needs(item.topic, origin, known, (sender,))
+                self._schedule_relay(item.topic, origin, known, (sender,))
             return
-        if origin != sender and not self._vouch(item):
+        if origin != sender and not self._verify(item):
             self.dropped['FORGED'] += 1
             return
         life = self._admit(item)
         if life == REFUSED:
             return
         # A new item shows that its origin is present.
-        self.neighbours.touch(origin, self._now)
+        self.neighbours.on_data(origin, self._now)
         self._present |= {origin}
-        known = self._keep(item, life)
+        known = self._store_item(item, life)
         known.vouched = origin != sender
         if known.item is not None and self.for_voters is None:
-            others = (n for n in self.neighbours.deaf_to(sender) if n != origin)
-            self._needs(item.topic, origin, known, others)
+            others = (n for n in self.neighbours.out_of_range_of(sender) if n != origin)
+            self._schedule_relay(item.topic, origin, known, others)
 
-    def _keep(self, item: RelayItem, life: int) -> Known:
+    def _store_item(self, item: RelayItem, life: int) -> KnownItem:
         """Store an item, replacing its predecessor."""
-        found = self._open(item.topic)
+        found = self._open_topic(item.topic)
         self._topics.move_to_end(item.topic)
         before = found.known.get(item.origin)
-        known = found.known[item.origin] = Known(item.version, None, self._now)
+        known = found.known[item.origin] = KnownItem(item.version, None, self._now)
         if before is not None:
             known.relayed = before.relayed
             # Keep the due tick, so that a frequently replaced item is still relayed eventually.
             known.due = before.due
-            self._end(item.topic, found, item.origin, before)
+            self._expire_item(item.topic, found, item.origin, before)
         if life > 0:
             known.item = item
             found.digest ^= item_hash(item.origin, item.version)
@@ -277,25 +279,25 @@ class Relay:
             self._live += 1
             if life < FOR_EVER:
                 end = (self._now + life, item.topic, item.origin, item.version)
-                heapq.heappush(self._ends, end)
+                heapq.heappush(self._expiries, end)
             self._hello_due = min(self._hello_due, self._now + self.hello_ticks)
         return known
 
-    def _end(self, topic: str, found: RelayTopic, origin: str, known: Known) -> None:
+    def _expire_item(self, topic: str, found: RelayTopic, origin: str, known: KnownItem) -> None:
         """Expire an item but keep its version."""
-        self._satisfied(topic, origin, known)
+        self._cancel_relay(topic, origin, known)
         if known.item is not None:
             found.digest ^= item_hash(origin, known.version)
             found.live -= 1
             self._live -= 1
             known.item = None
 
-    def _satisfied(self, topic: str, origin: str, known: Known) -> None:
+    def _cancel_relay(self, topic: str, origin: str, known: KnownItem) -> None:
         known.needy.clear()
         known.due = -1
         self._pending.discard((topic, origin))
 
-    def _open(self, topic: str) -> RelayTopic:
+    def _open_topic(self, topic: str) -> RelayTopic:
         """Return a topic, creating it if needed; topics without live items are evicted first."""
         found = self._topics.get(topic)
         if found is not None:
@@ -309,7 +311,9 @@ class Relay:
         found = self._topics[topic] = RelayTopic()
         return found
 
-    def _needs(self, topic: str, origin: str, known: Known, robots: Iterable[str]) -> None:
+    def _schedule_relay(
+        self, topic: str, origin: str, known: KnownItem, robots: Iterable[str]
+    ) -> None:
         """Record that neighbours appear to lack an item."""
         known.needy.update(robots)
         known.needy.discard(origin)
@@ -317,18 +321,18 @@ class Relay:
         if known.needy and place not in self._pending:
             self._pending.add(place)
             if known.due < 0:
-                delay = self._random.randint(0, self._window)
+                delay = self._random.randint(0, self._jitter_ticks)
                 known.due = max(self._now + delay, known.relayed + self._config.relay_ticks)
 
-    def _heard_again(self, topic: str, known: Known, origin: str, speaker: str) -> None:
+    def _on_duplicate(self, topic: str, known: KnownItem, origin: str, speaker: str) -> None:
         """Record an overheard broadcast of an item, which covers the sender's neighbours."""
         if known.needy and self.for_voters is None:
-            known.needy.difference_update(self.neighbours.hearing(speaker))
+            known.needy.difference_update(self.neighbours.in_range_of(speaker))
             if not known.needy:
-                self._satisfied(topic, origin, known)
+                self._cancel_relay(topic, origin, known)
 
     @property
-    def _window(self) -> int:
+    def _jitter_ticks(self) -> int:
         """Jitter window in ticks for messages that several robots could send."""
         others = self.neighbours.count
         if others <= 2:
@@ -337,30 +341,36 @@ class Relay:
 
     # -- anti-entropy -----------------------------------------------------------------------------
 
-    def _greet(self, sender: str, hello: Hello) -> None:
-        if self.neighbours.greeted(sender, hello, self._now):
+    def _on_hello(self, sender: str, hello: Hello) -> None:
+        if self.neighbours.on_hello(sender, hello, self._now):
             # Send a hello soon, so that the new neighbour knows it is heard.
-            soon = self._now + self._random.randint(1, 1 + self._window)
+            soon = self._now + self._random.randint(1, 1 + self._jitter_ticks)
             self._hello_due = min(self._hello_due, soon)
         for topic, digest in hello.digests:
             found = self._topics.get(topic)
             if found is None and not self._wants(topic):
                 continue
             if digest != (0 if found is None else found.digest):
-                self._want_vector(topic)
+                self._schedule_vector(topic)
 
-    def _want_vector(self, topic: str) -> None:
-        found = self._open(topic)
+    def _schedule_vector(self, topic: str) -> None:
+        found = self._open_topic(topic)
         if found.vector_due < 0:
             earliest = found.vector_sent + self.hello_ticks
-            found.vector_due = max(self._now + self._random.randint(0, self._window), earliest)
+            found.vector_due = max(
+                self._now + self._random.randint(0, self._jitter_ticks), earliest
+            )
             self._vectors.add(topic)
 
-    def _compare(self, sender: str, vector: Vector) -> None:
+    def _on_vector(self, sender: str, vector: Vector) -> None:
         found = self._topics.get(vector.topic)
         if found is None:
-            if vector.entries and self._wants(vector.topic) and self._compared(vector.topic):
-                self._want_vector(vector.topic)
+            if (
+                vector.entries
+                and self._wants(vector.topic)
+                and self._compares_digests(vector.topic)
+            ):
+                self._schedule_vector(vector.topic)
             return
         theirs = {origin: (incarnation, seq) for origin, incarnation, seq in vector.entries}
         equal = len(theirs) == len(found.known)
@@ -370,22 +380,22 @@ class Relay:
             if known.item is None:
                 continue
             if version < known.version:
-                self._needs(vector.topic, origin, known, (sender,))
+                self._schedule_relay(vector.topic, origin, known, (sender,))
             elif sender in known.needy:
                 known.needy.discard(sender)
                 if not known.needy:
-                    self._satisfied(vector.topic, origin, known)
+                    self._cancel_relay(vector.topic, origin, known)
         if equal:
             # Another robot already sent an identical vector, so suppress ours.
             found.vector_due = -1
             self._vectors.discard(vector.topic)
-        elif self._lacks(found, theirs) and self._compared(vector.topic):
-            self._want_vector(vector.topic)
+        elif self._lacks_items(found, theirs) and self._compares_digests(vector.topic):
+            self._schedule_vector(vector.topic)
 
-    def _lacks(self, found: RelayTopic, theirs: dict[str, Version]) -> bool:
+    def _lacks_items(self, found: RelayTopic, theirs: dict[str, Version]) -> bool:
         for origin, version in theirs.items():
             known = found.known.get(origin)
-            if origin in self.neighbours.places and (known is None or known.version < version):
+            if origin in self.neighbours.indexes and (known is None or known.version < version):
                 return True
         return False
 
@@ -398,27 +408,27 @@ class Relay:
         :param hold: whether the radio is congested; deferrable messages such as relays are then
             held.
         """
-        while self._ends and self._ends[0][0] <= self._now:
-            _, topic, origin, version = heapq.heappop(self._ends)
+        while self._expiries and self._expiries[0][0] <= self._now:
+            _, topic, origin, version = heapq.heappop(self._expiries)
             found = self._topics.get(topic)
             if found is not None and origin in found.known:
                 known = found.known[origin]
                 if known.version == version:
-                    self._end(topic, found, origin, known)
+                    self._expire_item(topic, found, origin, known)
         if self._pending and not hold:
-            self._say_again()
+            self._relay_due_items()
         for topic in () if hold else sorted(self._vectors):
             if self._topics[topic].vector_due <= self._now:
                 self._send_vector(topic)
         if self._hello_due <= self._now:
             self._send_hello()
-        if not self._out:
+        if not self._outbox:
             return None
-        effects = FusionEffects(tuple(self._out))
-        self._out = []
+        effects = FusionEffects(tuple(self._outbox))
+        self._outbox = []
         return effects
 
-    def _say_again(self) -> None:
+    def _relay_due_items(self) -> None:
         """Relay as many due items as fit into one message; the rest wait for the next tick."""
         room = self._config.batch_bytes_max
         batch: list[RelayItem] = []
@@ -429,13 +439,13 @@ class Relay:
             if (known := self._topics[topic].known[origin]).due <= self._now
         ]
         for _, topic, origin, known in sorted(due, key=lambda each: each[:3]):
-            if not known.vouched and not self._vouch(known.item):  # type: ignore[arg-type]
+            if not known.vouched and not self._verify(known.item):  # type: ignore[arg-type]
                 # The item came directly from its origin but lacks a valid signature for relaying.
                 self.dropped['FORGED'] += 1
-                self._satisfied(topic, origin, known)
+                self._cancel_relay(topic, origin, known)
                 continue
             known.vouched = True
-            item = self._aged(known)
+            item = self._with_current_age(known)
             size = _ITEM_OVERHEAD_BYTES + len(item.body) + len(item.signature)
             size += 4 * (len(item.origin) + len(item.topic))
             if batch and (size > room or len(batch) == ITEMS_MAX):
@@ -444,12 +454,12 @@ class Relay:
             batch.append(item)
             needy |= known.needy
             known.relayed = self._now
-            self._satisfied(topic, origin, known)
+            self._cancel_relay(topic, origin, known)
         if batch:
             to = () if self.for_voters is None else tuple(sorted(needy))
-            self._out.append(FusionSend(Items(tuple(batch)), to=to))
+            self._outbox.append(FusionSend(Items(tuple(batch)), to=to))
 
-    def _aged(self, known: Known) -> RelayItem:
+    def _with_current_age(self, known: KnownItem) -> RelayItem:
         """Return an item with the time spent here added, rounded up to whole ticks."""
         item = known.item
         assert item is not None
@@ -465,7 +475,7 @@ class Relay:
         found.vector_due = -1
         found.vector_sent = self._now
         self._vectors.discard(topic)
-        self._out.append(FusionSend(self.vector(topic), f'vector {topic}'))
+        self._outbox.append(FusionSend(self.version_vector(topic), f'vector {topic}'))
         if not found.known:
             del self._topics[topic]
 
@@ -478,15 +488,17 @@ class Relay:
             beat=self._beat,
             heard=self.neighbours.mask(),
             digests=self._digests(),
-            signs=() if self.for_voters else self.neighbours.signs_to_tell(self._now),
+            signs=() if self.for_voters else self.neighbours.heartbeats_to_relay(self._now),
         )
-        self._out.append(FusionSend(hello, 'hello'))
+        self._outbox.append(FusionSend(hello, 'hello'))
         ticks = self.hello_ticks if self._live else max(self.hello_ticks, self._config.idle_ticks)
         self._hello_due = self._now + ticks
 
     def _digests(self) -> tuple[tuple[str, int], ...]:
         """Return the digests of the next batch of topics, in rotation."""
-        names = sorted(n for n, each in self._topics.items() if each.live and self._compared(n))
+        names = sorted(
+            n for n, each in self._topics.items() if each.live and self._compares_digests(n)
+        )
         if len(names) > DIGESTS_MAX:
             first = next((n for n, name in enumerate(names) if name > self._next_topic), 0)
             names = (names[first:] + names[:first])[:DIGESTS_MAX]

@@ -52,7 +52,7 @@ class RelayConfig:
 
 
 @dataclass(slots=True)
-class Known:
+class KnownItem:
     """
     One robot's newest item on one topic.
 
@@ -81,7 +81,7 @@ class RelayTopic:
     :ivar vector_sent: tick at which the last vector was sent.
     """
 
-    known: dict[str, Known] = field(default_factory=dict)
+    known: dict[str, KnownItem] = field(default_factory=dict)
     digest: int = 0
     live: int = 0
     vector_due: int = -1

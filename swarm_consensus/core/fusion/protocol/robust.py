@@ -63,7 +63,7 @@ class RobustConfig:
 
 
 @dataclass(slots=True)
-class _Said:
+class _PeerEstimate:
     version: tuple[int, int]
     values: Floats
     at: int
@@ -90,7 +90,7 @@ def trimmed(own: Floats, others: Floats, liars: int) -> Floats:
     return np.asarray(total / (kept.sum(axis=0) + 1), dtype=np.float64)
 
 
-class Robust:
+class RobustEstimator:
     """
     The robust estimate of one topic at one robot.
 
@@ -109,12 +109,12 @@ class Robust:
         self.values: Floats | None = None
         self.rounds = 0
         self.dropped: Counter[str] = Counter()
-        self._said: dict[str, _Said] = {}
+        self._peer_estimates: dict[str, _PeerEstimate] = {}
         self._now = now
         self._round_due = now + random.randrange(config.round_ticks)
         self._sequence = 0
 
-    def put(self, values: Sequence[float] | Floats | None) -> None:
+    def set_input(self, values: Sequence[float] | Floats | None) -> None:
         """Set this robot's evidence, one value per label, or None if it has none."""
         self._input = None if values is None else np.array(values, dtype=np.float64)
         if self.values is None:
@@ -125,13 +125,13 @@ class Robust:
         if len(message.values) != self.config.labels:
             self.dropped['WRONG_WIDTH'] += 1
             return
-        if not self._neighbours.is_near(sender):
+        if not self._neighbours.is_in_range(sender):
             return
         version = (message.incarnation, message.sequence)
-        before = self._said.get(sender)
+        before = self._peer_estimates.get(sender)
         if before is None or version > before.version:
             values = np.array(message.values, dtype=np.float64)
-            self._said[sender] = _Said(version, values, self._now)
+            self._peer_estimates[sender] = _PeerEstimate(version, values, self._now)
 
     def pass_time(self, ticks: int) -> None:
         """Advance time by `ticks`."""
@@ -160,11 +160,11 @@ class Robust:
         stale = self._now - self.config.stale_ticks
         for robot in [
             name
-            for name, said in self._said.items()
-            if said.at < stale or not self._neighbours.is_near(name)
+            for name, said in self._peer_estimates.items()
+            if said.at < stale or not self._neighbours.is_in_range(name)
         ]:
-            del self._said[robot]
-        heard = [said.values for said in self._said.values()]
+            del self._peer_estimates[robot]
+        heard = [said.values for said in self._peer_estimates.values()]
         others = np.array(heard, dtype=np.float64).reshape(-1, self.config.labels)
         if self.values is None:
             if len(heard) > 2 * self.config.liars:

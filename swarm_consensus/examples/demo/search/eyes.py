@@ -78,7 +78,7 @@ class Eyes:
         objects = self._locate(physics, robot, pose)
         positions = np.array([each.place.position for each in objects]).reshape(-1, 3)
         covariances = np.array([each.place.covariance for each in objects]).reshape(-1, 3, 3)
-        horizontal, vertical = self._camera.angles
+        horizontal, vertical = self._camera.field_of_view
         return Detections(
             stamp_ns=stamp_ns,
             positions=positions,
@@ -101,7 +101,7 @@ class Eyes:
         noise = self._random.normal(0.0, self._noise, image.shape)
         image = np.clip(image * self._gain + noise, 0.0, 255.0).astype(np.uint8)
         self._detector.preprocessor.write(pixels_of(image, Color.RGB))
-        boxes = self._detector.read(self._detector.run(), THRESHOLDS)
+        boxes = self._detector.decode_boxes(self._detector.run(), THRESHOLDS)
         view = CameraView(self._camera, pose)
         depth = DepthPicture(physics.depth(robot), 1.0)
         places = from_depth(view, boxes.corners.astype(np.float64), depth, Noise())

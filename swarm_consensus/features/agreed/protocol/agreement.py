@@ -7,7 +7,7 @@ caller passes in messages, gives each opened instance this robot's input, and ex
 resends its statements and asks its peers to do the same, with exponential backoff.
 
 Settled instances are retained for peers for a while (settled.py), missed epochs are caught up
-(catch_up.py), and lagging peers are informed (telling.py). A census forgets the subjects that no
+(catch_up.py), and lagging peers are informed (responder.py). A census forgets the subjects that no
 robot needs (census.py). All retained state is bounded.
 """
 
@@ -51,16 +51,16 @@ from swarm_consensus.features.agreed.protocol.messages import (
     StandingsWanted,
     Statement,
 )
-from swarm_consensus.features.agreed.protocol.pending import Pending
-from swarm_consensus.features.agreed.protocol.settled import Settled
+from swarm_consensus.features.agreed.protocol.pending import PendingEffects
+from swarm_consensus.features.agreed.protocol.responder import CatchUpResponder
+from swarm_consensus.features.agreed.protocol.running import RunningInstances
+from swarm_consensus.features.agreed.protocol.settled import SettledInstances
 from swarm_consensus.features.agreed.protocol.subject import (
     SubjectEpochs,
     SubjectTable,
     standing_hash,
 )
 from swarm_consensus.features.agreed.protocol.subset import SubsetRules
-from swarm_consensus.features.agreed.protocol.telling import Telling
-from swarm_consensus.features.agreed.protocol.under_way import UnderWay
 
 
 class Agreement:
@@ -88,25 +88,25 @@ class Agreement:
         self.config = config
         self.robots = tuple(sorted(config.robots))
         self._me = self.robots.index(config.robot)
-        self._places = {robot: place for place, robot in enumerate(self.robots)}
+        self._indexes = {robot: place for place, robot in enumerate(self.robots)}
         self._mask_bytes = (len(self.robots) + 7) // 8
         self._serves = serves
         self._censuses = census_names(config.roots)
         self._now = 0
         self._subjects = SubjectTable(config.subjects_max)
         rules = SubsetRules(self.robots, self._me, config.thresholds, config.pieces, coin)
-        self._under_way = UnderWay(config, rules, self._subjects, random)
+        self._running = RunningInstances(config, rules, self._subjects, random)
         self._touched: dict[tuple[str, int], Instance] = {}
-        self._pending = Pending()
+        self._pending = PendingEffects()
         # Subjects that have advanced; their next epoch may already be decided.
-        self._gone_on: dict[str, SubjectEpochs] = {}
+        self._advanced: dict[str, SubjectEpochs] = {}
         self._muted: set[int] = set()
         self.dropped: Counter[str] = Counter()
         self.standing_hash = 0
-        self._settled = Settled(config, self._me, self._subjects, self._pending)
+        self._settled = SettledInstances(config, self._me, self._subjects, self._pending)
         post = self._pending.post
         self._catch_up = CatchUp(config, self.robots, self._me, self._subjects, post)
-        self._telling = Telling(self.robots, self._subjects, config.resend_ticks, post)
+        self._responder = CatchUpResponder(self.robots, self._subjects, config.resend_ticks, post)
         self._restore(self._without_forgotten(tuple(restored)))
 
     def _without_forgotten(self, restored: Collection[Kept]) -> Iterator[Kept]:
@@ -115,7 +115,9 @@ class Agreement:
             if isinstance(kept, SubjectKept) and is_census(kept.subject):
                 self._subjects.apply_census(kept.subject, kept.outcome)
         for kept in restored:
-            if isinstance(kept, SubjectKept) and kept.epoch <= self._subjects.base(kept.subject):
+            if isinstance(kept, SubjectKept) and kept.epoch <= self._subjects.base_epoch(
+                kept.subject
+            ):
                 self._pending.drop(kept.key)
             else:
                 yield kept
@@ -138,17 +140,19 @@ class Agreement:
             where = statement.subject, statement.epoch
             subject = self._subjects.open(where[0])
             held = inputs.pop(where, {})
-            instance = self._under_way.make(subject, where[1], self._me, self._now, statement, held)
-            instance.restored(held)
+            instance = self._running.create_instance(
+                subject, where[1], self._me, self._now, statement, held
+            )
+            instance.mark_inputs_stored(held)
             if where[1] <= subject.settled:
                 self._settled.add(subject, instance)
             else:
-                self._under_way.add(instance)
+                self._running.add(instance)
                 if not instance.subset.proposed and not is_census(subject.name):
                     self._pending.opened.append(InstanceOpened(*where))
             self._touched[where] = instance
         for subject in self._subjects:
-            self._open_up_to(subject, subject.newest, self._me)
+            self._open_up_to(subject, subject.newest_epoch, self._me)
         for subject_name, epoch in inputs:
             # The echo that promised to hold these inputs was never sent.
             for proposer in inputs[subject_name, epoch]:
@@ -157,27 +161,27 @@ class Agreement:
     # -- caller interface --------------------------------------------------------------------------
 
     @property
-    def recovering(self) -> bool:
+    def is_recovering(self) -> bool:
         """Whether this robot lost its state and must still stay silent in some epoch."""
-        return self._catch_up.recovering
+        return self._catch_up.is_recovering
 
-    def free_epoch(self, subject: str) -> int | None:
+    def next_free_epoch(self, subject: str) -> int | None:
         """Return the next epoch that accepts this robot's input, or None if none does now."""
         record = self._subjects.get(subject)
-        settled = self._subjects.settled(subject)
-        for epoch in range(settled + 1, settled + 1 + self._window(subject)):
+        settled = self._subjects.settled_epoch(subject)
+        for epoch in range(settled + 1, settled + 1 + self._concurrent_epochs_max(subject)):
             instance = None if record is None else record.live.get(epoch)
-            if self._catch_up.mute(subject, epoch):
+            if self._catch_up.must_stay_silent(subject, epoch):
                 continue
             if instance is None:
-                if self._under_way.awaits_census(subject):
+                if self._running.awaits_census(subject):
                     return None
-                return None if self._under_way.is_full(subject) else epoch
+                return None if self._running.is_full(subject) else epoch
             if not instance.subset.proposed and instance.subset.vector is None:
                 return epoch
         return None
 
-    def _window(self, subject: str) -> int:
+    def _concurrent_epochs_max(self, subject: str) -> int:
         # A ballot of a census is a promise about the lives that its previous epoch gave.
         return 1 if is_census(subject) else self.config.window
 
@@ -188,21 +192,19 @@ class Agreement:
         :raises AgreementInvariantError: the epoch is not open, already has this robot's input, or
             the value is too long.
         """
-        instance = self._under_way.get((subject, epoch))
-        if instance is None and epoch != self.free_epoch(subject):
+        instance = self._running.get((subject, epoch))
+        if instance is None and epoch != self.next_free_epoch(subject):
             raise AgreementInvariantError(f'{subject}/{epoch} is not open to inputs of this robot')
         if len(value) > self.config.value_bytes_max:
             raise AgreementInvariantError(f'an input of {len(value)} bytes is too large')
         if instance is None:
-            instance = self._under_way.open(
-                self._subjects.open(subject), epoch, self._me, self._now
-            )
+            instance = self._running.open(self._subjects.open(subject), epoch, self._me, self._now)
         pieces = instance.subset.propose(value)
         # An input is also a promise, so persist it with its statement before sending it.
         instance.flush(self._pending, self._now)
         for piece in pieces:
             self._pending.post((), piece)
-        instance.progressed(self._now)
+        instance.on_progress(self._now)
         self._touched[subject, epoch] = instance
 
     def settle(self, subject: str, epoch: int, outcome: bytes) -> None:
@@ -212,51 +214,56 @@ class Agreement:
         :raises AgreementInvariantError: the epoch is not the next one, or the outcome is too long.
         """
         record = self._subjects.get(subject)
-        instance = self._under_way.get((subject, epoch))
-        if record is None or epoch != record.settled + 1 or instance is None or not instance.told:
+        instance = self._running.get((subject, epoch))
+        if (
+            record is None
+            or epoch != record.settled + 1
+            or instance is None
+            or not instance.is_delivered
+        ):
             raise AgreementInvariantError(f'{subject}/{epoch} is not the one that was decided')
         if len(outcome) > self.config.outcome_bytes_max:
             raise AgreementInvariantError(f'an outcome of {len(outcome)} bytes is too large')
-        self._now_settled(record, epoch, outcome, ((epoch, digest(outcome)),))
-        self._gone_on[record.name] = record
+        self._record_outcome(record, epoch, outcome, ((epoch, digest(outcome)),))
+        self._advanced[record.name] = record
 
     def vote_in_census(self, census: str, unused: Collection[str]) -> bool:
         """Vote to keep all but these subjects; return False if the census takes no ballot now."""
-        epoch = self.free_epoch(census)
+        epoch = self.next_free_epoch(census)
         if epoch is None:
             return False
         keys = {
             subject_key(record.name)
-            for record in self._subjects.shard(census)
-            if record.name not in unused or record.newest > record.settled
+            for record in self._subjects.subjects_in_census(census)
+            if record.name not in unused or record.newest_epoch > record.settled
         }
-        self._under_way.listed[census] = keys
+        self._running.listed[census] = keys
         self.propose(census, epoch, census_ballot(keys, self.config.value_bytes_max))
         return True
 
     @property
     def running_censuses(self) -> dict[str, bool]:
         """Return the running censuses, each with whether it has this robot's ballot."""
-        return {name: census.subset.proposed for name, census in self._under_way.censuses.items()}
+        return {name: census.subset.proposed for name, census in self._running.censuses.items()}
 
     def has_room(self, subject: str) -> bool:
         """Return whether a subject is stored already, or fits within `subjects_max`."""
-        return self._subjects.room(subject)
+        return self._subjects.has_room(subject)
 
     @property
     def subject_count(self) -> int:
         """Return the number of stored subjects."""
         return self._subjects.count
 
-    def returned(self) -> None:
+    def on_reconnected(self) -> None:
         """Start catching up after this robot or a peer was unreachable."""
-        self._catch_up.look_around(self._now)
+        self._catch_up.request_standings(self._now)
 
     def resend(self) -> None:
         """Retransmit the stalled instances now, because a robot has missed their messages."""
-        for (name, epoch), instance in self._under_way.items():
-            if instance.stalled(self._now):
-                self._say_again(name, epoch, instance)
+        for (name, epoch), instance in self._running.items():
+            if instance.is_stalled(self._now):
+                self._retransmit(name, epoch, instance)
 
     def mute(self, robot: str) -> None:
         """
@@ -264,11 +271,11 @@ class Agreement:
 
         :raises AgreementInvariantError: the robot is this one or is not in the swarm.
         """
-        if self._places.get(robot, self._me) == self._me:
+        if self._indexes.get(robot, self._me) == self._me:
             raise AgreementInvariantError(f"'{robot}' is not another robot of the swarm")
-        self._muted.add(self._places[robot])
+        self._muted.add(self._indexes[robot])
 
-    def heard_of(self, robots: Collection[str]) -> int:
+    def count_unmuted(self, robots: Collection[str]) -> int:
         """Return how many of the given robots are not muted."""
         return len(robots) - sum(self.robots[place] in robots for place in self._muted)
 
@@ -281,10 +288,10 @@ class Agreement:
         pairs = zip(self.robots, instance.subset.inputs, strict=True)
         return {robot: value for robot, value in pairs if value is not None}
 
-    def standing(self, subject: str) -> tuple[int, bytes]:
+    def latest_outcome(self, subject: str) -> tuple[int, bytes]:
         """Return the newest settled or forgotten epoch, or 0, and its outcome, or b''."""
         record = self._subjects.get(subject)
-        return self._subjects.settled(subject), b'' if record is None else record.outcome
+        return self._subjects.settled_epoch(subject), b'' if record is None else record.outcome
 
     @property
     def settled_subjects(self) -> tuple[str, ...]:
@@ -293,13 +300,13 @@ class Agreement:
         return tuple(sorted(name for name in names if not is_census(name)))
 
     @property
-    def under_way(self) -> int:
+    def running_count(self) -> int:
         """Return the number of instances in progress."""
-        return len(self._under_way)
+        return len(self._running)
 
     def lacks_input(self, subject: str, epoch: int) -> bool:
         """Return whether an opened instance is still waiting for this robot's input."""
-        instance = self._under_way.get((subject, epoch))
+        instance = self._running.get((subject, epoch))
         if instance is None or instance.subset.proposed:
             return False
         return instance.subset.vector is None
@@ -314,25 +321,25 @@ class Agreement:
         :param witness: transferable proof that the sender sent the message; None if there is no
             proof.
         """
-        place = self._places.get(sender)
+        place = self._indexes.get(sender)
         if place is None or place == self._me or place in self._muted:
             self.dropped['MUTED' if place in self._muted else 'STRANGER'] += 1
         elif isinstance(message, Standings):
-            self._catch_up.standings(place, message, self._now)
+            self._catch_up.on_standings(place, message, self._now)
         elif isinstance(message, StandingsWanted):
-            self._telling.standings(place, message)
+            self._responder.on_standings_wanted(place, message)
         elif not self._serves(message.subject) and message.subject not in self._censuses:
             self.dropped['NOT_AGREED'] += 1
         elif isinstance(message, (Statement, Piece)):
-            self._about_instance(place, message, witness)
+            self._on_instance_message(place, message, witness)
         elif isinstance(message, PiecesWanted):
-            self._telling.pieces_wanted(place, message, self._now)
+            self._responder.on_pieces_wanted(place, message, self._now)
         elif isinstance(message, OutcomeWanted):
-            self._telling.outcome_wanted(place, message, self._now)
+            self._responder.on_outcome_wanted(place, message, self._now)
         else:
-            self._outcome_told(place, message)
+            self._on_outcome(place, message)
 
-    def _about_instance(self, place: int, message: Statement | Piece, witness: object) -> None:
+    def _on_instance_message(self, place: int, message: Statement | Piece, witness: object) -> None:
         if isinstance(message, Statement) and any(
             len(mask) > self._mask_bytes for _, _, _, mask in message.votes
         ):
@@ -342,7 +349,7 @@ class Agreement:
         epoch = message.epoch
         record = self._subjects.get(message.subject)
         if record is None or epoch not in record.live:
-            record = self._join(place, message)
+            record = self._join_instance(place, message)
             if record is None:
                 return
         instance = record.live[epoch]
@@ -351,60 +358,72 @@ class Agreement:
         else:
             consistent = instance.subset.receive(place, message)
             if message.settled:
-                consistent &= instance.hear_settled(place, message.settled)
+                consistent &= instance.on_peer_settled(place, message.settled)
         if not consistent:
             self.dropped['CONTRADICTION'] += 1
-            proof = instance.accuse(place, message, witness)
+            proof = instance.prove_contradiction(place, message, witness)
             if proof is not None:
                 self._pending.contradictions.append(proof)
         else:
-            instance.remember(place, message, witness)
+            instance.keep_as_evidence(place, message, witness)
         self._touched[message.subject, epoch] = instance
         if isinstance(message, Statement) and message.again:
-            self._telling.answer(place, record, instance, message, self._pending, self._now)
-        self._settled.heed(record, instance)
+            self._responder.resend_statements(
+                place, record, instance, message, self._pending, self._now
+            )
+        self._settled.remove_if_unneeded(record, instance)
 
-    def _join(self, place: int, message: Statement | Piece) -> SubjectEpochs | None:
+    def _join_instance(self, place: int, message: Statement | Piece) -> SubjectEpochs | None:
         """Open the instance that a message refers to; return None if it cannot be opened now."""
         name = message.subject
         epoch = message.epoch
         record = self._subjects.get(name)
-        settled = self._subjects.settled(name)
+        settled = self._subjects.settled_epoch(name)
         if life_of(epoch) != life_of(settled):
-            self._compare_census(place, name, epoch)
+            self._on_census_mismatch(place, name, epoch)
         if epoch <= settled:
             if record is None or not isinstance(message, Statement) or not message.again:
                 return None
             if epoch in record.missed and not message.settled:
-                return self._help(record, epoch, place)
-            self._telling.over(place, record, message, self._now)
+                return self._join_missed_instance(record, epoch, place)
+            self._responder.on_removed_instance(place, record, message, self._now)
             return None
-        if epoch > settled + self._window(name):
+        if epoch > settled + self._concurrent_epochs_max(name):
             # The sender's open epoch implies that it has settled earlier ones.
-            self._catch_up.behind(place, name, epoch - self._window(name), self._now)
+            self._catch_up.on_peer_ahead(
+                place, name, epoch - self._concurrent_epochs_max(name), self._now
+            )
             return None
-        if not self._catch_up.mute(name, epoch) and not self._under_way.awaits_census(name):
-            full = self._under_way.is_full(name, epoch - settled)
-            if is_census(name) or (not full and not self._under_way.alone(place)):
+        if not self._catch_up.must_stay_silent(name, epoch) and not self._running.awaits_census(
+            name
+        ):
+            full = self._running.is_full(name, epoch - settled)
+            if is_census(name) or (not full and not self._running.has_used_open_quota(place)):
                 record = self._subjects.open(name)
                 self._open_up_to(record, epoch, place)
                 return record
-            self.dropped['INSTANCES_FULL' if self._subjects.room(name) else 'SUBJECTS_FULL'] += 1
+            self.dropped[
+                'INSTANCES_FULL' if self._subjects.has_room(name) else 'SUBJECTS_FULL'
+            ] += 1
         if isinstance(message, Statement) and message.settled:
-            self._catch_up.behind(place, name, epoch, self._now)
+            self._catch_up.on_peer_ahead(place, name, epoch, self._now)
         return None
 
-    def _compare_census(self, place: int, subject: str, epoch: int) -> None:
+    def _on_census_mismatch(self, place: int, subject: str, epoch: int) -> None:
         """Handle an epoch of another life: its sender or this robot has missed a census."""
         census = census_of(subject)
         if census not in self._censuses:
             return
-        if life_of(epoch) > self._subjects.settled(census):
-            self._catch_up.behind(place, census, life_of(epoch), self._now)
+        if life_of(epoch) > self._subjects.settled_epoch(census):
+            self._catch_up.on_peer_ahead(place, census, life_of(epoch), self._now)
         else:
-            self._telling.outcome_wanted(place, OutcomeWanted(census, life_of(epoch)), self._now)
+            self._responder.on_outcome_wanted(
+                place, OutcomeWanted(census, life_of(epoch)), self._now
+            )
 
-    def _help(self, record: SubjectEpochs, epoch: int, opener: int) -> SubjectEpochs:
+    def _join_missed_instance(
+        self, record: SubjectEpochs, epoch: int, opener: int
+    ) -> SubjectEpochs:
         """
         Join an instance whose outcome this robot learned without taking part.
 
@@ -413,8 +432,8 @@ class Agreement:
         faulty. Our own input is not needed, because an honest robot has already finished.
         """
         record.missed = tuple(each for each in record.missed if each != epoch)
-        self._pending.keep(record.kept())
-        instance = self._under_way.make(record, epoch, opener, self._now)
+        self._pending.store(record.to_record())
+        instance = self._running.create_instance(record, epoch, opener, self._now)
         self._settled.add(record, instance)
         return record
 
@@ -426,29 +445,29 @@ class Agreement:
         them too.
         """
         for each in range(record.settled + 1, epoch + 1):
-            if each not in record.live and not self._catch_up.mute(record.name, each):
-                self._under_way.open(record, each, opener, self._now)
+            if each not in record.live and not self._catch_up.must_stay_silent(record.name, each):
+                self._running.open(record, each, opener, self._now)
                 if not is_census(record.name):
                     self._pending.opened.append(InstanceOpened(record.name, each))
 
-    def _outcome_told(self, place: int, told: OutcomeNotification) -> None:
+    def _on_outcome(self, place: int, told: OutcomeNotification) -> None:
         record = self._subjects.get(told.subject)
         newest = told.recent[-1][0] if told.recent else 0
         for epoch, instance in () if record is None else tuple(record.live.items()):
             if record is not None and epoch <= newest:
                 # The sender may have reached a newer epoch without finishing this one.
-                instance.passed |= 1 << place
-                self._settled.heed(record, instance)
-        caught_up = self._catch_up.told(place, told, self._now)
-        if caught_up is not None and not self._subjects.room(told.subject):
+                instance.settled_peers |= 1 << place
+                self._settled.remove_if_unneeded(record, instance)
+        caught_up = self._catch_up.on_outcome(place, told, self._now)
+        if caught_up is not None and not self._subjects.has_room(told.subject):
             self.dropped['SUBJECTS_FULL'] += 1
         elif caught_up is not None:
             record = self._subjects.open(told.subject)
             epoch = caught_up.epoch
-            self._now_settled(record, epoch, caught_up.outcome, caught_up.recent)
+            self._record_outcome(record, epoch, caught_up.outcome, caught_up.recent)
             if not is_census(record.name):
                 self._pending.caught_up.append(CaughtUp(record.name, epoch, caught_up.outcome))
-            self._gone_on[record.name] = record
+            self._advanced[record.name] = record
 
     # -- time -----------------------------------------------------------------------------------
 
@@ -456,35 +475,35 @@ class Agreement:
         """Advance time by one tick."""
         self._now += 1
         self._pending.tick()
-        self._telling.tick()
+        self._responder.tick()
         self._settled.tick(self._now)
-        for (name, epoch), instance in self._under_way.items():
+        for (name, epoch), instance in self._running.items():
             if self._now % self.config.resend_ticks == 0:
-                instance.pull(self._pending, self._muted)
-            if instance.due(self._now):
-                self._say_again(name, epoch, instance)
+                instance.request_missing_values(self._pending, self._muted)
+            if instance.poll_retransmission(self._now):
+                self._retransmit(name, epoch, instance)
         self._catch_up.tick(self._now)
 
-    def _say_again(self, name: str, epoch: int, instance: Instance) -> None:
+    def _retransmit(self, name: str, epoch: int, instance: Instance) -> None:
         instance.flush(self._pending, self._now)
-        self._pending.post((), instance.subset.voice.everything(True))
-        for piece in instance.offer():
+        self._pending.post((), instance.subset.statements.full_statement(True))
+        for piece in instance.next_own_piece():
             self._pending.post((), piece)
         record = self._subjects[name]
         if epoch > record.settled + 1 and record.settled + 1 not in record.live:
             # This robot is silent in the next epoch and needs its outcome from the peers.
-            self._catch_up.behind(self._me, name, record.settled + 1, self._now)
+            self._catch_up.on_peer_ahead(self._me, name, record.settled + 1, self._now)
 
     @property
-    def idle(self) -> bool:
+    def is_idle(self) -> bool:
         """Whether no timer-driven work is pending."""
-        waits = self._under_way or not self._pending.idle
-        return not waits and self._catch_up.idle and self._settled.idle
+        waits = self._running or not self._pending.is_idle
+        return not waits and self._catch_up.is_idle and self._settled.is_idle
 
     # -- effects -----------------------------------------------------------------------------------
 
     @property
-    def waiting(self) -> bool:
+    def has_unsent_statements(self) -> bool:
         """Whether there are new statements that `take_effects` has not returned yet."""
         return bool(self._touched)
 
@@ -499,37 +518,43 @@ class Agreement:
         touched = self._touched
         self._touched = {}
         for name, epoch in touched:
-            if (name, epoch) in self._under_way:
-                self._hand_out(self._subjects[name])
+            if (name, epoch) in self._running:
+                self._emit_decided(self._subjects[name])
         for where, instance in touched.items():
-            voice = instance.subset.voice
-            if voice.silent or not (where in self._under_way or where in self._settled):
+            statements = instance.subset.statements
+            if statements.has_nothing_new or not (where in self._running or where in self._settled):
                 continue
-            if hold and (hold_ripe or not voice.ripe):
+            if hold and (hold_ripe or not statements.is_batch_complete):
                 self._touched[where] = instance
             else:
                 instance.flush(self._pending, self._now)
         # Do this last, since the subjects may have caught up further in the meantime.
-        gone_on = self._gone_on
-        self._gone_on = {}
+        gone_on = self._advanced
+        self._advanced = {}
         for record in gone_on.values():
-            self._hand_out(record)
+            self._emit_decided(record)
         return self._pending.take()
 
-    def _hand_out(self, record: SubjectEpochs) -> None:
+    def _emit_decided(self, record: SubjectEpochs) -> None:
         """Emit the next decided vector, once, when all earlier epochs are settled."""
         instance = record.live.get(record.settled + 1)
-        if instance is not None and instance.subset.vector is not None and not instance.told:
-            instance.told = True
+        if (
+            instance is not None
+            and instance.subset.vector is not None
+            and not instance.is_delivered
+        ):
+            instance.is_delivered = True
             decided = Decided(record.name, record.settled + 1, instance.subset.vector)
             if is_census(record.name):
                 before = self._subjects.census(record.name)
-                after = before.after(decided.epoch, decided.vector, self.config.outcome_bytes_max)
+                after = before.next_outcome(
+                    decided.epoch, decided.vector, self.config.outcome_bytes_max
+                )
                 self.settle(record.name, decided.epoch, after.encode())
             else:
                 self._pending.decided.append(decided)
 
-    def _now_settled(
+    def _record_outcome(
         self,
         record: SubjectEpochs,
         epoch: int,
@@ -540,7 +565,7 @@ class Agreement:
         missed = tuple(
             each
             for each in range(oldest, epoch + 1)
-            if each not in record.live and not self._catch_up.mute(record.name, each)
+            if each not in record.live and not self._catch_up.must_stay_silent(record.name, each)
         )
         before = record.settled
         self.standing_hash ^= standing_hash(record.name, record.outcome_epoch)
@@ -549,14 +574,14 @@ class Agreement:
         record.missed = tuple(
             each for each in (*record.missed, *missed) if each > epoch - self.config.window
         )
-        self._pending.keep(record.kept())
+        self._pending.store(record.to_record())
         for old, instance in tuple(record.live.items()):
             if old > epoch:
                 continue
             if old > before:
-                self._under_way.remove(record.name, old)
+                self._running.remove(record.name, old)
                 self._settled.add(record, instance)
-            self._settled.heed(record, instance)
+            self._settled.remove_if_unneeded(record, instance)
         if is_census(record.name):
             for removed in self._subjects.apply_census(record.name, outcome):
                 self._forget(removed)
@@ -565,7 +590,7 @@ class Agreement:
         """Delete a subject, in the same write as the census that removed it."""
         self.standing_hash ^= standing_hash(record.name, record.outcome_epoch)
         for epoch in record.live:
-            self._under_way.remove(record.name, epoch)
+            self._running.remove(record.name, epoch)
         self._settled.discard(record)
-        self._pending.drop(record.kept().key)
+        self._pending.drop(record.to_record().key)
         self._pending.forget(record.name)

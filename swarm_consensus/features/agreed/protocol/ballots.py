@@ -45,23 +45,25 @@ class Ballot:
     request_id: str = ''
 
     @property
-    def proposes(self) -> bool:
+    def has_proposal(self) -> bool:
         """Return whether the ballot contains a proposal."""
         return bool(self.choice or self.value)
 
     @property
-    def enables_check(self) -> bool:
+    def enables_contradiction_check(self) -> bool:
         """Return whether the ballot has the mark ALL_CHECK_CONTRADICTIONS."""
-        return self.expected_revision == ALL_CHECK_CONTRADICTIONS and not self.proposes
+        return self.expected_revision == ALL_CHECK_CONTRADICTIONS and not self.has_proposal
 
-    def with_check(self) -> Ballot:
+    def with_contradiction_check(self) -> Ballot:
         """Return the ballot with that mark, if it has no proposal."""
-        return self if self.proposes else replace(self, expected_revision=ALL_CHECK_CONTRADICTIONS)
+        return (
+            self if self.has_proposal else replace(self, expected_revision=ALL_CHECK_CONTRADICTIONS)
+        )
 
     @property
-    def spoke(self) -> bool:
+    def has_content(self) -> bool:
         """Return whether the ballot contains evidence or a proposal."""
-        return bool(self.log_likelihood) or self.proposes
+        return bool(self.log_likelihood) or self.has_proposal
 
 
 @value
@@ -128,7 +130,7 @@ class EpochOutcome:
         """Return the request IDs of the ballots, in robot order."""
         return tuple([end.request_id for end in self.requests])
 
-    def end_of(self, robot: str, request_id: str) -> RequestEnd | None:
+    def request_result(self, robot: str, request_id: str) -> RequestEnd | None:
         """Return the result of a robot's request, or None if it was not in this epoch."""
         for end in self.requests:
             if end.robot == robot and end.request_id == request_id:

@@ -26,7 +26,7 @@ from swarm_consensus.features.agreed.protocol.coin import fixed_coin
 from swarm_consensus.features.agreed.protocol.messages import StatementKind
 from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes
 from swarm_consensus.features.agreed.protocol.rounds import ROUNDS_AHEAD, Rounds
-from swarm_consensus.features.agreed.protocol.voice import Voice
+from swarm_consensus.features.agreed.protocol.statements import OwnStatements
 
 BOTH = 3
 
@@ -75,30 +75,30 @@ class BinaryAgreement(Rounds[_Round]):
         thresholds: QuorumSizes,
         me: int,
         proposer: int,
-        voice: Voice,
+        statements: OwnStatements,
         coin: RoundCoin,
         *,
         confirm: bool = True,
         fixed: Callable[[int], int | None] = fixed_coin,
     ) -> None:
-        super().__init__(thresholds, me, proposer, voice, _Round)
+        super().__init__(thresholds, me, proposer, statements, _Round)
         self._coin = coin
         self._confirm = confirm
         self._fixed = fixed
-        self._recall()
+        self._restore_votes()
 
     def receive_share(self, sender: int, round_: int, share: bytes) -> None:
         """Store a coin share; it is validated when the coin is needed."""
-        if self.over or not self.round <= round_ <= self.round + ROUNDS_AHEAD:
+        if self.is_finished or not self.round <= round_ <= self.round + ROUNDS_AHEAD:
             return
-        at = self._at(round_)
+        at = self._round_state(round_)
         if sender not in at.valid and not at.refused >> sender & 1:
             at.shares.setdefault(sender, share)
             if round_ == self.round:
                 self._advance()
 
-    def _note_word(self, round_: int, kind: StatementKind, value: int, bit: int) -> bool:
-        at = self._at(round_)
+    def _record_round_vote(self, round_: int, kind: StatementKind, value: int, bit: int) -> bool:
+        at = self._round_state(round_)
         if kind is StatementKind.SUPPORT and value <= 1:
             at.support[value] |= bit
         elif kind is StatementKind.AUX and value <= 1:
@@ -116,37 +116,38 @@ class BinaryAgreement(Rounds[_Round]):
 
     # -- the rules ------------------------------------------------------------------------------
 
-    def _begin(self, side: int) -> None:
-        self._say(StatementKind.SUPPORT, self.round, side)
+    def _begin_round(self, side: int) -> None:
+        self._cast_vote(StatementKind.SUPPORT, self.round, side)
 
-    def _support_again(self, round_: int, kind: StatementKind) -> None:
-        self._relay(round_, self._rounds[round_])
+    def _relay_late_support(self, round_: int, kind: StatementKind) -> None:
+        self._relay_support(round_, self._rounds[round_])
 
-    def _relay(self, round_: int, at: _Round) -> None:
+    def _relay_support(self, round_: int, at: _Round) -> None:
         """Relay any side that at least one honest robot supports."""
         for side in (0, 1):
             if (
                 not at.support[side] >> self._me & 1
-                and (at.support[side] | self._ended[side]).bit_count() >= self._thresholds.honest
+                and (at.support[side] | self._ended[side]).bit_count()
+                >= self._thresholds.one_honest
             ):
-                self._say(StatementKind.SUPPORT, round_, side)
+                self._cast_vote(StatementKind.SUPPORT, round_, side)
 
     def _advance(self) -> None:
-        self._hear_the_end()
-        while not (self._through or self.over):
-            at = self._at(self.round)
-            self._relay(self.round, at)
-            self._look(at)
+        self._adopt_peer_decision()
+        while not (self._through or self.is_finished):
+            at = self._round_state(self.round)
+            self._relay_support(self.round, at)
+            self._update_possible_sides(at)
             if not at.saw:
                 return
             coin = self._fixed(self.round)
             saw = at.saw
             if coin is None:
                 if self._confirm:
-                    saw = self._confirmed(at)
+                    saw = self._confirm_sides(at)
                     if not saw:
                         return
-                coin = self._throw(at)
+                coin = self._flip_coin(at)
                 if coin is None:
                     return
             if saw == BOTH:
@@ -157,16 +158,16 @@ class BinaryAgreement(Rounds[_Round]):
                     self._decide(side)
                     return
             self.round += 1
-            self._begin(side)
+            self._begin_round(side)
 
-    def _look(self, at: _Round) -> None:
+    def _update_possible_sides(self, at: _Round) -> None:
         """Determine which sides are possible, and which have enough AUX messages."""
         for side in (0, 1):
             supporters = (at.support[side] | self._ended[side]).bit_count()
             if supporters >= self._thresholds.honest_majority:
                 at.possible |= 1 << side
                 if not (at.aux[0] | at.aux[1]) >> self._me & 1:
-                    self._say(StatementKind.AUX, self.round, side)
+                    self._cast_vote(StatementKind.AUX, self.round, side)
         if at.saw:
             return
         spoke = at.aux[0] | at.aux[1]
@@ -174,32 +175,34 @@ class BinaryAgreement(Rounds[_Round]):
             (at.aux[side] | self._ended[side] & ~spoke) if at.possible >> side & 1 else 0
             for side in (0, 1)
         ]
-        at.saw = self._enough(held[0], held[1], 0)
+        at.saw = self._sides_with_quorum(held[0], held[1], 0)
 
-    def _confirmed(self, at: _Round) -> int:
+    def _confirm_sides(self, at: _Round) -> int:
         """Send CONF; return the union of the sides that n - f robots saw, or 0."""
         if not (at.conf[1] | at.conf[2] | at.conf[3]) >> self._me & 1:
-            self._say(StatementKind.CONF, self.round, at.saw)
+            self._cast_vote(StatementKind.CONF, self.round, at.saw)
         spoke = at.conf[1] | at.conf[2] | at.conf[3]
         alone = [
             (at.conf[1 << side] | self._ended[side] & ~spoke) if at.possible >> side & 1 else 0
             for side in (0, 1)
         ]
-        return self._enough(alone[0], alone[1], at.conf[BOTH] if at.possible == BOTH else 0)
+        return self._sides_with_quorum(
+            alone[0], alone[1], at.conf[BOTH] if at.possible == BOTH else 0
+        )
 
-    def _enough(self, zero: int, one: int, both: int) -> int:
+    def _sides_with_quorum(self, zero: int, one: int, both: int) -> int:
         """Return the sides backed by n - f robots, a single one if it suffices; else 0."""
-        heard = self._thresholds.heard
+        heard = self._thresholds.responsive
         if zero.bit_count() >= heard:
             return 1
         if one.bit_count() >= heard:
             return 2
         return BOTH if (zero | one | both).bit_count() >= heard else 0
 
-    def _throw(self, at: _Round) -> int | None:
+    def _flip_coin(self, at: _Round) -> int | None:
         """Send our coin share; return the coin's value once there are enough shares."""
         if share := self._coin.share(self.round):
-            self._voice.share(self._proposer, self.round, share)
+            self._statements.share(self._proposer, self.round, share)
             at.valid[self._me] = share
         while len(at.valid) < self._coin.threshold and at.shares:
             sender = next(iter(at.shares))

@@ -24,7 +24,7 @@ from hashlib import blake2b
 from swarm_consensus.core.base.values import value
 from swarm_consensus.features.agreed.protocol.messages import DIGEST_BYTES, PIECES_MAX, Piece
 from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes
-from swarm_consensus.features.agreed.protocol.voice import Voice
+from swarm_consensus.features.agreed.protocol.statements import OwnStatements
 
 
 def digest(data: bytes) -> bytes:
@@ -61,7 +61,7 @@ class PieceRules:
         """Return the number of pieces of a value; an empty value has one."""
         return max(1, -(-size // self.piece_bytes))
 
-    def cut(self, subject: str, epoch: int, proposer: int, value: bytes) -> tuple[Piece, ...]:
+    def split(self, subject: str, epoch: int, proposer: int, value: bytes) -> tuple[Piece, ...]:
         """Return the pieces of a value, in order."""
         step = self.piece_bytes
         parts = [value[at : at + step] for at in range(0, max(len(value), 1), step)]
@@ -71,7 +71,7 @@ class PieceRules:
             for index, part in enumerate(parts)
         )
 
-    def root(self, piece: Piece) -> bytes | None:
+    def root_hash(self, piece: Piece) -> bytes | None:
         """Return the hash of the value that a piece belongs to, or None if it is invalid."""
         count = self.count(piece.size)
         if piece.size > self.value_bytes_max or piece.index >= count:
@@ -119,22 +119,27 @@ class ReliableBroadcast:
 
     :param me: index of this robot.
     :param proposer: index of the robot that broadcasts the value.
-    :param voice: records and sends this robot's statements.
+    :param statements: records and sends this robot's statements.
     :ivar delivered: the value, once every honest robot is certain to receive it.
     :ivar held: the value that this robot echoed; it must be persisted with the echo.
     """
 
     def __init__(
-        self, thresholds: QuorumSizes, me: int, proposer: int, voice: Voice, rules: PieceRules
+        self,
+        thresholds: QuorumSizes,
+        me: int,
+        proposer: int,
+        statements: OwnStatements,
+        rules: PieceRules,
     ) -> None:
         self._thresholds = thresholds
         self._me = me
         self._proposer = proposer
-        self._voice = voice
+        self._statements = statements
         self._rules = rules
         # Only these values of a proposer matter: the one it sent us, those with enough echoes (each
         # robot echoes once), and the one that honest robots are ready for.
-        self._roots_max = 2 + thresholds.robots // thresholds.honest
+        self._roots_max = 2 + thresholds.robots // thresholds.one_honest
         self._values: dict[bytes, _Held] = {}
         self._offered: bytes | None = None
         self._echoes: dict[int, bytes] = {}
@@ -145,8 +150,8 @@ class ReliableBroadcast:
         self.delivered_root = b''
         self.held: bytes | None = None
         for said, masks, by_robot in (
-            (voice.echoed(proposer), self._echoed, self._echoes),
-            (voice.was_ready(proposer), self._ready, self._readies),
+            (statements.echoed_hash(proposer), self._echoed, self._echoes),
+            (statements.ready_hash(proposer), self._ready, self._readies),
         ):
             if said is not None:
                 by_robot[me] = said
@@ -155,9 +160,9 @@ class ReliableBroadcast:
     def restore(self, pieces: tuple[Piece, ...]) -> None:
         """Restore the value that this robot held before a reboot."""
         for piece in pieces:
-            root = self._rules.root(piece)
+            root = self._rules.root_hash(piece)
             if root is not None:
-                self._keep(root, piece)
+                self._store_piece(root, piece)
                 if self._me == self._proposer:
                     self._offered = root
         self._advance()
@@ -172,7 +177,7 @@ class ReliableBroadcast:
         """
         if self.delivered is not None:
             return True
-        root = self._rules.root(piece)
+        root = self._rules.root_hash(piece)
         if root is None:
             return True
         if sender == self._proposer:
@@ -180,22 +185,22 @@ class ReliableBroadcast:
                 self._offered = root
             elif self._offered != root:
                 return False
-        elif not self._attested(root):
+        elif not self._is_attested(root):
             # Accept a value only from the proposer, or if enough robots attest to it.
             return True
-        self._keep(root, piece)
+        self._store_piece(root, piece)
         self._advance()
         return True
 
     def receive_echo(self, sender: int, root: bytes) -> bool:
         """Process an echo; return False if the sender echoed another value before."""
-        return self._hear(sender, root, self._echoes, self._echoed)
+        return self._record_vote(sender, root, self._echoes, self._echoed)
 
     def receive_ready(self, sender: int, root: bytes) -> bool:
         """Process a ready; return False if the sender was ready for another value before."""
-        return self._hear(sender, root, self._readies, self._ready)
+        return self._record_vote(sender, root, self._readies, self._ready)
 
-    def _hear(
+    def _record_vote(
         self, sender: int, root: bytes, by_robot: dict[int, bytes], masks: dict[bytes, int]
     ) -> bool:
         before = by_robot.setdefault(sender, root)
@@ -208,7 +213,7 @@ class ReliableBroadcast:
 
     # -- held and missing pieces -------------------------------------------------------------------
 
-    def wanted(self) -> tuple[bytes, tuple[int, ...], int] | None:
+    def missing_pieces(self) -> tuple[bytes, tuple[int, ...], int] | None:
         """
         Return (hash, missing pieces, holder mask) of an attested but incomplete value.
 
@@ -219,11 +224,12 @@ class ReliableBroadcast:
         roots = [
             root
             for root in sorted(self._echoed.keys() | self._ready.keys())
-            if self._attested(root) and ((held := self._values.get(root)) is None or held.missing)
+            if self._is_attested(root)
+            and ((held := self._values.get(root)) is None or held.missing)
         ]
         if not roots:
             return None
-        root = max(roots, key=self._certainty)
+        root = max(roots, key=self._availability_rank)
         held = self._values.get(root)
         missing = (
             ()
@@ -249,35 +255,35 @@ class ReliableBroadcast:
     @property
     def echoed_by(self) -> int:
         """Mask of the robots that hold the value this robot echoed."""
-        root = self._voice.echoed(self._proposer)
+        root = self._statements.echoed_hash(self._proposer)
         return 0 if root is None else self._echoed.get(root, 0)
 
     @property
-    def begun(self) -> bool:
+    def has_proposer_value(self) -> bool:
         """Whether a value has been received from the proposer."""
         return self._offered is not None
 
     # -- the rules ------------------------------------------------------------------------------
 
-    def _attested(self, root: bytes) -> bool:
+    def _is_attested(self, root: bytes) -> bool:
         """Return whether the proposer or at least one honest robot attests to this value."""
-        honest = self._thresholds.honest
+        honest = self._thresholds.one_honest
         return (
             self._offered == root
             or self._echoed.get(root, 0).bit_count() >= honest
             or self._ready.get(root, 0).bit_count() >= honest
         )
 
-    def _certainty(self, root: bytes) -> tuple[bool, int]:
+    def _availability_rank(self, root: bytes) -> tuple[bool, int]:
         """
         Rank how surely responsive robots hold a value; the best is requested first.
 
         No other robot may hold a value that only its proposer attests to.
         """
-        ready = self._ready.get(root, 0).bit_count() >= self._thresholds.honest
+        ready = self._ready.get(root, 0).bit_count() >= self._thresholds.one_honest
         return ready, self._echoed.get(root, 0).bit_count()
 
-    def _keep(self, root: bytes, piece: Piece) -> None:
+    def _store_piece(self, root: bytes, piece: Piece) -> None:
         held = self._values.get(root)
         if held is None:
             if len(self._values) >= self._roots_max:
@@ -286,23 +292,23 @@ class ReliableBroadcast:
         held.add(piece)
 
     def _advance(self) -> None:
-        mine = self._voice.echoed(self._proposer)
+        mine = self._statements.echoed_hash(self._proposer)
         for root, held in self._values.items():
             if held.missing:
                 continue
-            if mine is None and self._attested(root):
-                mine = self._voice.echo(self._proposer, root)
+            if mine is None and self._is_attested(root):
+                mine = self._statements.echo(self._proposer, root)
                 self._echoes[self._me] = mine
                 self._echoed[mine] = self._echoed.get(mine, 0) | 1 << self._me
             if mine == root and self.held is None:
                 self.held = held.value
         if self._thresholds.lies:
-            self._get_ready()
+            self._send_ready_if_due()
             votes = self._ready
             needed = self._thresholds.honest_majority
         else:
             votes = self._echoed
-            needed = self._thresholds.lasting
+            needed = self._thresholds.one_surviving
         for root, mask in votes.items():
             if mask.bit_count() >= needed:
                 complete = self._values.get(root)
@@ -311,15 +317,15 @@ class ReliableBroadcast:
                     self.delivered_root = root
                     return
 
-    def _get_ready(self) -> None:
-        if self._voice.was_ready(self._proposer) is not None:
+    def _send_ready_if_due(self) -> None:
+        if self._statements.ready_hash(self._proposer) is not None:
             return
         for root in sorted(self._echoed.keys() | self._ready.keys()):
             if (
                 self._echoed.get(root, 0).bit_count() >= self._thresholds.echo
-                or self._ready.get(root, 0).bit_count() >= self._thresholds.honest
+                or self._ready.get(root, 0).bit_count() >= self._thresholds.one_honest
             ):
-                said = self._voice.ready(self._proposer, root)
+                said = self._statements.ready(self._proposer, root)
                 self._readies[self._me] = said
                 self._ready[said] = self._ready.get(said, 0) | 1 << self._me
                 return

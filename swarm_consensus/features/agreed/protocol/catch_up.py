@@ -28,8 +28,8 @@ from swarm_consensus.features.agreed.protocol.messages import (
     Standings,
     StandingsWanted,
 )
+from swarm_consensus.features.agreed.protocol.responder import Post
 from swarm_consensus.features.agreed.protocol.subject import SubjectTable
-from swarm_consensus.features.agreed.protocol.telling import Post
 
 # Maximum subjects queried per tick, and queries per subject: a faulty robot may name nonexistent
 # ones.
@@ -44,10 +44,10 @@ TOLD_BYTES_MAX = 1 << 20
 STANDINGS_TIMES_MAX = 4
 
 
-class _Wanted:
+class _WantedOutcome:
     """A subject in which a peer claims, perhaps falsely, that this robot is behind."""
 
-    __slots__ = ('claimed_by', 'due', 'epoch', 'heard', 'times', 'told')
+    __slots__ = ('claimed_by', 'due', 'epoch', 'heard', 'times', 'reports')
 
     def __init__(self, claimed_by: int, epoch: int, due: int) -> None:
         self.claimed_by = claimed_by
@@ -55,22 +55,22 @@ class _Wanted:
         self.due = due
         self.heard = 1 << claimed_by
         self.times = 0
-        self.told: dict[int, OutcomeNotification] = {}
+        self.reports: dict[int, OutcomeNotification] = {}
 
-    def hear(self, place: int, epoch: int, due: int) -> None:
+    def record_claim(self, place: int, epoch: int, due: int) -> None:
         """Record a robot's claim."""
         self.epoch = max(self.epoch, epoch)
         if not self.heard >> place & 1:
             self.heard |= 1 << place
-            self.hope(due)
+            self.reset_retries(due)
 
-    def hope(self, due: int) -> None:
+    def reset_retries(self, due: int) -> None:
         """Reset the retries; this happens once per robot that claims or reports the subject."""
         self.due = min(self.due, due)
         self.times = 0
 
 
-class _Asked:
+class _StandingsRequest:
     """A robot that was asked for its standings."""
 
     __slots__ = ('after', 'due', 'named', 'times')
@@ -83,7 +83,7 @@ class _Asked:
 
 
 @value
-class Certain:
+class ConfirmedOutcome:
     """
     An outcome confirmed by f + 1 robots.
 
@@ -120,10 +120,10 @@ class CatchUp:
         self._others = tuple(place for place in range(len(robots)) if place != me)
         self._subjects = subjects
         self._post = post
-        self._wanted: dict[str, _Wanted] = {}
+        self._wanted: dict[str, _WantedOutcome] = {}
         self._claims: Counter[int] = Counter()
-        self._told_bytes: Counter[int] = Counter()
-        self._asked: dict[int, _Asked] = {}
+        self._report_bytes: Counter[int] = Counter()
+        self._asked: dict[int, _StandingsRequest] = {}
         self._next = me
         self._answered: set[int] = set()
         # Last epoch, by subject, in which a robot that lost its state stays silent.
@@ -131,45 +131,45 @@ class CatchUp:
         self.listening = config.lost and bool(self._others)
 
     @property
-    def idle(self) -> bool:
+    def is_idle(self) -> bool:
         """Whether no timer-driven work is pending."""
         return not self._wanted and not self._asked
 
-    def mute(self, subject: str, epoch: int) -> bool:
+    def must_stay_silent(self, subject: str, epoch: int) -> bool:
         """Return whether this robot may have voted in an epoch before losing its state."""
         if self._silent_to and (census := census_of(subject)) in self._silent_to:
             # Standings omit forgotten subjects; only the census tells which epochs those used.
-            if self._subjects.settled(census) < self._silent_to[census]:
+            if self._subjects.settled_epoch(census) < self._silent_to[census]:
                 return True
         return self.listening or epoch <= self._silent_to.get(subject, 0)
 
     @property
-    def recovering(self) -> bool:
+    def is_recovering(self) -> bool:
         """Whether this robot must still stay silent in any epoch."""
         if self.listening:
             return True
         for name, epoch in tuple(self._silent_to.items()):
-            if self._subjects.settled(name) >= epoch:
+            if self._subjects.settled_epoch(name) >= epoch:
                 del self._silent_to[name]
         return bool(self._silent_to)
 
     # -- standings ------------------------------------------------------------------------------
 
-    def look_around(self, now: int) -> None:
+    def request_standings(self, now: int) -> None:
         """Request standings from f + 1 robots, or from all if this one lost its state."""
         self._answered.clear()
-        wanted = len(self._others) if self.listening else self._thresholds.honest
+        wanted = len(self._others) if self.listening else self._thresholds.one_honest
         for _ in range(min(wanted, len(self._others))):
-            self._ask_another(now)
+            self._ask_next_peer(now)
 
-    def _ask_another(self, now: int) -> None:
+    def _ask_next_peer(self, now: int) -> None:
         for _ in self._others:
             self._next = (self._next + 1) % len(self._robots)
             if self._next in self._others and self._next not in self._asked:
-                self._asked[self._next] = _Asked(now)
+                self._asked[self._next] = _StandingsRequest(now)
                 return
 
-    def standings(self, place: int, page: Standings, now: int) -> None:
+    def on_standings(self, place: int, page: Standings, now: int) -> None:
         """Process a requested page of a robot's standings."""
         asked = self._asked.get(place)
         if asked is None or page.after != asked.after:
@@ -181,8 +181,8 @@ class CatchUp:
             del self._asked[place]
             return
         for name, settled, newest in page.standings:
-            if settled > self._subjects.settled(name):
-                self._want(place, name, settled, now)
+            if settled > self._subjects.settled_epoch(name):
+                self._want_outcome(place, name, settled, now)
             if self.listening:
                 # A faulty robot can keep this one silent in a subject, but cannot make it
                 # contradict itself: having lost its disk, it counts as faulty in the instances that
@@ -192,7 +192,7 @@ class CatchUp:
                 if newest > settled:
                     # The peers will settle this epoch without this robot, and none will send a
                     # claim.
-                    self._want(self._me, name, newest, now + self._config.resend_ticks)
+                    self._want_outcome(self._me, name, newest, now + self._config.resend_ticks)
         if page.more and page.standings and page.standings[-1][0] > asked.after:
             asked.after = page.standings[-1][0]
             asked.due = now
@@ -200,84 +200,86 @@ class CatchUp:
             return
         del self._asked[place]
         self._answered.add(place)
-        if self.listening and len(self._answered) >= self._thresholds.heard:
+        if self.listening and len(self._answered) >= self._thresholds.responsive:
             self.listening = False
 
     # -- outcomes -------------------------------------------------------------------------------
 
-    def behind(self, place: int, name: str, epoch: int, now: int) -> None:
+    def on_peer_ahead(self, place: int, name: str, epoch: int, now: int) -> None:
         """Record a robot's claim that an epoch is settled that is not settled here."""
         # Delay the query, since the epoch may be about to settle here too.
-        self._want(place, name, epoch, now + self._config.resend_ticks)
+        self._want_outcome(place, name, epoch, now + self._config.resend_ticks)
 
-    def _want(self, place: int, name: str, epoch: int, due: int) -> None:
+    def _want_outcome(self, place: int, name: str, epoch: int, due: int) -> None:
         wanted = self._wanted.get(name)
         if wanted is not None:
-            wanted.hear(place, epoch, due)
+            wanted.record_claim(place, epoch, due)
         elif self._claims[place] < CLAIMS_MAX:
             self._claims[place] += 1
-            self._wanted[name] = _Wanted(place, epoch, due)
+            self._wanted[name] = _WantedOutcome(place, epoch, due)
 
-    def _want_no_more(self, name: str) -> None:
+    def _cancel_request(self, name: str) -> None:
         wanted = self._wanted.pop(name)
         self._claims[wanted.claimed_by] -= 1
-        self._forget_told(wanted)
+        self._drop_reports(wanted)
 
-    def _forget_told(self, wanted: _Wanted) -> None:
-        for place, told in wanted.told.items():
-            self._told_bytes[place] -= len(told.outcome)
-        wanted.told.clear()
+    def _drop_reports(self, wanted: _WantedOutcome) -> None:
+        for place, told in wanted.reports.items():
+            self._report_bytes[place] -= len(told.outcome)
+        wanted.reports.clear()
 
-    def told(self, place: int, told: OutcomeNotification, now: int) -> Certain | None:
+    def on_outcome(
+        self, place: int, told: OutcomeNotification, now: int
+    ) -> ConfirmedOutcome | None:
         """
         Process another robot's report of a subject's outcome.
 
         :returns: a confirmed outcome newer than ours, or None if there is none yet.
         """
         name = told.subject
-        settled = self._subjects.settled(name)
+        settled = self._subjects.settled_epoch(name)
         if not told.recent or told.recent[-1][0] <= settled:
             return None
         if digest(told.outcome) != told.recent[-1][1]:
             return None
         if self._subjects.get(name) is not None or is_census(name):
-            self.behind(place, name, told.recent[-1][0], now)
+            self.on_peer_ahead(place, name, told.recent[-1][0], now)
         wanted = self._wanted.get(name)
         if wanted is None:
             return None
-        first = place not in wanted.told
-        if not self._note(wanted, place, told):
+        first = place not in wanted.reports
+        if not self._store_report(wanted, place, told):
             return None
         if first:
-            wanted.hope(now + self._config.resend_ticks)
+            wanted.reset_retries(now + self._config.resend_ticks)
         said: dict[tuple[int, bytes], set[int]] = {}
-        for robot, each in wanted.told.items():
+        for robot, each in wanted.reports.items():
             for epoch, outcome in each.recent:
                 said.setdefault((epoch, outcome), set()).add(robot)
-        certain = [key for key, by in said.items() if len(by) >= self._thresholds.honest]
+        certain = [key for key, by in said.items() if len(by) >= self._thresholds.one_honest]
         new = sorted(key for key in certain if key[0] > settled)
         # The newest confirmed epoch is some robot's latest, so its report has the full outcome.
         for count in range(len(new), 0, -1):
             epoch = new[count - 1][0]
-            for each in wanted.told.values():
+            for each in wanted.reports.values():
                 if each.recent[-1] == new[count - 1]:
-                    found = Certain(epoch, each.outcome, tuple(new[:count]))
+                    found = ConfirmedOutcome(epoch, each.outcome, tuple(new[:count]))
                     if epoch >= wanted.epoch:
-                        self._want_no_more(name)
+                        self._cancel_request(name)
                     else:
-                        self._forget_told(wanted)
+                        self._drop_reports(wanted)
                     return found
         return None
 
-    def _note(self, wanted: _Wanted, place: int, told: OutcomeNotification) -> bool:
+    def _store_report(self, wanted: _WantedOutcome, place: int, told: OutcomeNotification) -> bool:
         """Store a robot's report; return False if that would exceed its quota."""
-        before = wanted.told.get(place)
+        before = wanted.reports.get(place)
         spared = 0 if before is None else len(before.outcome)
-        total = self._told_bytes[place] - spared + len(told.outcome)
+        total = self._report_bytes[place] - spared + len(told.outcome)
         if total > max(TOLD_BYTES_MAX, self._config.outcome_bytes_max):
             return False
-        self._told_bytes[place] = total
-        wanted.told[place] = told
+        self._report_bytes[place] = total
+        wanted.reports[place] = told
         return True
 
     # -- time -----------------------------------------------------------------------------------
@@ -289,26 +291,26 @@ class CatchUp:
                 continue
             if asked.times >= STANDINGS_TIMES_MAX and not self.listening:
                 del self._asked[place]
-                if len(self._answered) + len(self._asked) < self._thresholds.honest:
-                    self._ask_another(now)
+                if len(self._answered) + len(self._asked) < self._thresholds.one_honest:
+                    self._ask_next_peer(now)
                 continue
-            asked.due = now + self._wait(asked.times)
+            asked.due = now + self._backoff_ticks(asked.times)
             asked.times += 1
             self._post((self._robots[place],), StandingsWanted(asked.after))
         count = 0
         for name, wanted in tuple(self._wanted.items()):
             if now < wanted.due:
                 continue
-            settled = self._subjects.settled(name)
+            settled = self._subjects.settled_epoch(name)
             if wanted.times >= ASKED_TIMES_MAX or settled >= wanted.epoch:
-                self._want_no_more(name)
+                self._cancel_request(name)
                 continue
-            wanted.due = now + self._wait(wanted.times)
+            wanted.due = now + self._backoff_ticks(wanted.times)
             wanted.times += 1
             self._post((), OutcomeWanted(name, settled))
             count += 1
             if count >= ASKED_A_TICK_MAX:
                 return
 
-    def _wait(self, times: int) -> int:
+    def _backoff_ticks(self, times: int) -> int:
         return self._config.resend_ticks * min(1 << times, BACKOFF_MAX)

@@ -93,7 +93,9 @@ class CensusOutcome:
         """Return the life of the subject with this key."""
         return self.listed.get(key, self.unlisted)
 
-    def after(self, epoch: int, vector: Iterable[bytes | None], bytes_max: int) -> CensusOutcome:
+    def next_outcome(
+        self, epoch: int, vector: Iterable[bytes | None], bytes_max: int
+    ) -> CensusOutcome:
         """Return the outcome of the next epoch. If the lists do not fit, nothing is forgotten."""
         ballots = [ballot for ballot in vector if ballot is not None]
         if any(len(ballot) % _NUMBER.size for ballot in ballots):

@@ -2,7 +2,7 @@
 The effects of one agreement step, as an immutable batch to execute in field order.
 
 1. Persist `keep` atomically, after all earlier batches. It records this robot's binding statements
-   (voice.py) and promises, so nothing in `send` may be sent before that.
+   (statements.py) and promises, so nothing in `send` may be sent before that.
 2. Send the messages in `send`.
 3. Report `forgotten`, `opened`, `caught_up`, `decided` and `contradictions`; decisions follow and
    build on the caught-up epochs. Answer each `Decided` by calling `Agreement.settle` with the

@@ -33,7 +33,7 @@ from swarm_consensus.features.agreed.protocol.coin import fixed_coin
 from swarm_consensus.features.agreed.protocol.messages import StatementKind
 from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes
 from swarm_consensus.features.agreed.protocol.rounds import Rounds
-from swarm_consensus.features.agreed.protocol.voice import Voice
+from swarm_consensus.features.agreed.protocol.statements import OwnStatements
 
 NEITHER = 2
 
@@ -49,7 +49,7 @@ class _Half:
         self.held = [0] * values
 
     @property
-    def spoke(self) -> int:
+    def voters(self) -> int:
         """Mask of the robots that have voted for any value."""
         spoke = 0
         for held in self.held:
@@ -81,111 +81,118 @@ class GradedAgreement(Rounds[_Round]):
     """
 
     def __init__(
-        self, thresholds: QuorumSizes, me: int, proposer: int, voice: Voice, random: Random
+        self,
+        thresholds: QuorumSizes,
+        me: int,
+        proposer: int,
+        statements: OwnStatements,
+        random: Random,
     ) -> None:
-        super().__init__(thresholds, me, proposer, voice, _Round)
+        super().__init__(thresholds, me, proposer, statements, _Round)
         self._random = random
-        self._recall()
+        self._restore_votes()
 
     def receive_share(self, sender: int, round_: int, share: bytes) -> None:
         """Ignore the share; this protocol has no common coin."""
 
-    def _note_word(self, round_: int, kind: StatementKind, value: int, bit: int) -> bool:
+    def _record_round_vote(self, round_: int, kind: StatementKind, value: int, bit: int) -> bool:
         if kind is StatementKind.CONF:
             return False
-        at = self._at(round_)
+        at = self._round_state(round_)
         half = at.first if kind in _FIRST else at.second
         if value >= len(half.held):
             return False
         if kind in _SUPPORTS:
             half.support[value] |= bit
             return True
-        if half.spoke & bit and not half.held[value] & bit:
+        if half.voters & bit and not half.held[value] & bit:
             return False
         half.held[value] |= bit
         return True
 
     # -- the rules ------------------------------------------------------------------------------
 
-    def _begin(self, side: int) -> None:
-        self._say(
+    def _begin_round(self, side: int) -> None:
+        self._cast_vote(
             StatementKind.SUPPORT if self._thresholds.lies else StatementKind.AUX, self.round, side
         )
 
-    def _support_again(self, round_: int, kind: StatementKind) -> None:
+    def _relay_late_support(self, round_: int, kind: StatementKind) -> None:
         at = self._rounds[round_]
-        self._relay(round_, kind, at.first if kind is StatementKind.SUPPORT else at.second)
+        self._relay_support(round_, kind, at.first if kind is StatementKind.SUPPORT else at.second)
 
-    def _ended_for(self, value: int) -> int:
+    def _robots_decided_for(self, value: int) -> int:
         return 0 if value == NEITHER else self._ended[value]
 
-    def _relay(self, round_: int, kind: StatementKind, half: _Half) -> None:
+    def _relay_support(self, round_: int, kind: StatementKind, half: _Half) -> None:
         """Relay any value that at least one honest robot supports."""
         for value in range(len(half.support)):
-            supporters = half.support[value] | self._ended_for(value)
+            supporters = half.support[value] | self._robots_decided_for(value)
             if (
                 not half.support[value] >> self._me & 1
-                and supporters.bit_count() >= self._thresholds.honest
+                and supporters.bit_count() >= self._thresholds.one_honest
             ):
-                self._say(kind, round_, value)
+                self._cast_vote(kind, round_, value)
 
-    def _filter(self, kind: StatementKind, half: _Half) -> None:
+    def _vote_for_supported(self, kind: StatementKind, half: _Half) -> None:
         """Mark values with enough honest support as possible, and vote for the first."""
         if not self._thresholds.lies:
             half.possible = [True] * len(half.possible)
             return
-        self._relay(self.round, kind, half)
+        self._relay_support(self.round, kind, half)
         for value in range(len(half.support)):
-            supporters = half.support[value] | self._ended_for(value)
+            supporters = half.support[value] | self._robots_decided_for(value)
             if supporters.bit_count() >= self._thresholds.honest_majority:
                 half.possible[value] = True
-                if not half.spoke >> self._me & 1:
-                    self._say(_SUPPORTS[kind], self.round, value)
+                if not half.voters >> self._me & 1:
+                    self._cast_vote(_SUPPORTS[kind], self.round, value)
 
-    def _held(self, half: _Half) -> list[int]:
+    def _voters_by_value(self, half: _Half) -> list[int]:
         """Return the mask of voters for each value, counting only possible values."""
-        spoke = half.spoke
+        spoke = half.voters
         return [
-            held | self._ended_for(value) & ~spoke if half.possible[value] else 0
+            held | self._robots_decided_for(value) & ~spoke if half.possible[value] else 0
             for value, held in enumerate(half.held)
         ]
 
     def _advance(self) -> None:
-        self._hear_the_end()
-        while not (self._through or self.over):
-            at = self._at(self.round)
-            self._filter(StatementKind.SUPPORT, at.first)
+        self._adopt_peer_decision()
+        while not (self._through or self.is_finished):
+            at = self._round_state(self.round)
+            self._vote_for_supported(StatementKind.SUPPORT, at.first)
             if at.came_out is None:
-                at.came_out = self._first_half(at.first)
+                at.came_out = self._first_half_result(at.first)
                 if at.came_out is None:
                     return
                 kind = StatementKind.SUPPORT_GRADE if self._thresholds.lies else StatementKind.GRADE
-                self._say(kind, self.round, at.came_out)
-            self._filter(StatementKind.SUPPORT_GRADE, at.second)
-            if not self._second_half(at.second):
+                self._cast_vote(kind, self.round, at.came_out)
+            self._vote_for_supported(StatementKind.SUPPORT_GRADE, at.second)
+            if not self._finish_second_half(at.second):
                 return
 
-    def _first_half(self, half: _Half) -> int | None:
+    def _first_half_result(self, half: _Half) -> int | None:
         """Return the result of the first half, or None if too few robots have voted."""
-        zero, one = self._held(half)
-        if (zero | one).bit_count() < self._thresholds.heard:
+        zero, one = self._voters_by_value(half)
+        if (zero | one).bit_count() < self._thresholds.responsive:
             return None
-        if not half.spoke >> self._me & 1:
+        if not half.voters >> self._me & 1:
             # This robot has no input yet (crash mode only; Byzantine mode votes for a filtered
             # value). Peers may need our vote, because a crashed robot's vote reaches only some of
             # them.
             return None
-        needed = self._thresholds.heard if self._thresholds.lies else self._thresholds.majority
+        needed = self._thresholds.responsive if self._thresholds.lies else self._thresholds.majority
         if zero.bit_count() >= needed:
             return 0
         return 1 if one.bit_count() >= needed else NEITHER
 
-    def _second_half(self, half: _Half) -> bool:
+    def _finish_second_half(self, half: _Half) -> bool:
         """Finish the round if enough robots have voted; return whether it finished."""
-        zero, one, neither = self._held(half)
-        if (zero | one | neither).bit_count() < self._thresholds.heard:
+        zero, one, neither = self._voters_by_value(half)
+        if (zero | one | neither).bit_count() < self._thresholds.responsive:
             return False
-        needed = self._thresholds.heard if self._thresholds.lies else self._thresholds.lasting
+        needed = (
+            self._thresholds.responsive if self._thresholds.lies else self._thresholds.one_surviving
+        )
         for side, held in ((0, zero), (1, one)):
             if held.bit_count() >= needed:
                 self._decide(side)
@@ -198,5 +205,5 @@ class GradedAgreement(Rounds[_Round]):
             coin = fixed_coin(self.round)
             side = self._random.getrandbits(1) if coin is None else coin
         self.round += 1
-        self._begin(side)
+        self._begin_round(side)
         return True

@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterable
 from swarm_consensus.features.agreed.protocol.config import BACKOFF_MAX, AgreementConfig
 from swarm_consensus.features.agreed.protocol.effects import Contradiction, InputKept, SaidKept
 from swarm_consensus.features.agreed.protocol.messages import Piece, PiecesWanted, Statement
-from swarm_consensus.features.agreed.protocol.pending import Pending
+from swarm_consensus.features.agreed.protocol.pending import PendingEffects
 from swarm_consensus.features.agreed.protocol.slots import Slot, contradiction, slots
 from swarm_consensus.features.agreed.protocol.subset import CommonSubset, SubsetRules
 
@@ -16,7 +16,7 @@ from swarm_consensus.features.agreed.protocol.subset import CommonSubset, Subset
 EVIDENCE_MAX = 32
 
 
-class _Heard:
+class _PeerMessages:
     """One robot's messages that can be used as evidence."""
 
     __slots__ = ('messages', 'slots')
@@ -32,9 +32,9 @@ class Instance:
 
     :param subset: protocol state for the subject and epoch.
     :param opener: index of the robot that sent the first message.
-    :ivar passed: mask of the robots that reported settling this instance or a newer one.
+    :ivar settled_peers: mask of the robots that reported settling this instance or a newer one.
     :ivar accused: mask of the robots whose contradiction has been reported.
-    :ivar told: whether the vector has been delivered.
+    :ivar is_delivered: whether the vector has been delivered.
     :ivar budgeted: copy of `AgreementConfig.budgeted`.
     """
 
@@ -52,18 +52,18 @@ class Instance:
         self.subject = subject
         self.epoch = epoch
         self.opener = opener
-        self.passed = 0
+        self.settled_peers = 0
         self.accused = 0
-        self.told = False
+        self.is_delivered = False
         self.repetitions = 0
         self._repeated = False
         self.budgeted = config.budgeted
         self._rules = rules
         self._resend_ticks = self._wait = config.resend_ticks
         self._due = now + self._wait
-        self._heard: dict[int, _Heard] = {}
+        self._evidence: dict[int, _PeerMessages] = {}
         self._outcomes: dict[int, bytes] = {}
-        self._kept: set[int] = set()
+        self._stored_inputs: set[int] = set()
         self._answered: dict[int, int] = {}
         self._all_answered = now
         self._pulled: dict[int, int] = {}
@@ -71,7 +71,7 @@ class Instance:
 
     # -- time -----------------------------------------------------------------------------------
 
-    def progressed(self, now: int) -> None:
+    def on_progress(self, now: int) -> None:
         """Restart the retransmission timer after this robot made progress."""
         if not self.budgeted:
             self._wait = self._resend_ticks
@@ -82,7 +82,7 @@ class Instance:
         self._repeated = False
         self._due = now + self._wait
 
-    def due(self, now: int) -> bool:
+    def poll_retransmission(self, now: int) -> bool:
         """Return whether a full retransmission is due, and back off if so."""
         if now < self._due:
             return False
@@ -93,7 +93,7 @@ class Instance:
         self._repeated = True
         return True
 
-    def stalled(self, now: int) -> bool:
+    def is_stalled(self, now: int) -> bool:
         """Return whether this robot has had nothing new to send for at least a whole tick."""
         return self._wait > self._resend_ticks or now > self._due - self._wait + 1
 
@@ -114,7 +114,7 @@ class Instance:
         self._answered[robot] = now + max(1, self._resend_ticks // 2)
         return True
 
-    def pull(self, pending: Pending, muted: Collection[int]) -> None:
+    def request_missing_values(self, pending: PendingEffects, muted: Collection[int]) -> None:
         """
         Request confirmed but missing values, from a different holder each time.
 
@@ -123,7 +123,7 @@ class Instance:
         :param muted: robots whose messages are ignored.
         """
         me = self._rules.me
-        for proposer, root, indexes, mask in self.subset.wanted():
+        for proposer, root, indexes, mask in self.subset.missing_pieces():
             holders = [
                 place
                 for place in range(len(self._rules.robots))
@@ -136,7 +136,7 @@ class Instance:
                 wanted = PiecesWanted(self.subject, self.epoch, proposer, root, indexes)
                 pending.post((self._rules.robots[place],), wanted)
 
-    def offer(self) -> tuple[Piece, ...]:
+    def next_own_piece(self) -> tuple[Piece, ...]:
         """
         Return a piece of this robot's input for peers that may lack it; () if all have it.
 
@@ -144,7 +144,7 @@ class Instance:
         piece.
         """
         everybody = (1 << len(self._rules.robots)) - 1
-        if self.subset.holders_of_mine() == everybody:
+        if self.subset.holders_of_own_input() == everybody:
             return ()
         pieces = self.subset.own_pieces()
         self._offers += 1
@@ -152,49 +152,49 @@ class Instance:
 
     # -- persistence -------------------------------------------------------------------------------
 
-    def flush(self, pending: Pending, now: int, end: bool = False) -> None:
+    def flush(self, pending: PendingEffects, now: int, end: bool = False) -> None:
         """
         Persist and send new statements.
 
         :param end: whether to also announce completion, which is not urgent and is batched on
             ticks.
         """
-        voice = self.subset.voice
-        if voice.silent and not (end and voice.settled_untold):
+        statements = self.subset.statements
+        if statements.has_nothing_new and not (end and statements.has_unsent_completion):
             return
-        if not voice.silent:
-            self.progressed(now)
-        if voice.binds:
-            self._keep(pending)
-        pending.post((), voice.take_new(end))
+        if not statements.has_nothing_new:
+            self.on_progress(now)
+        if statements.needs_persisting:
+            self._persist(pending)
+        pending.post((), statements.take_new(end))
 
-    def _keep(self, pending: Pending) -> None:
+    def _persist(self, pending: PendingEffects) -> None:
         """Persist the state that must be durable before new statements are sent."""
-        statement = self.subset.voice.everything(False)
-        pending.keep(SaidKept(statement))
+        statement = self.subset.statements.full_statement(False)
+        pending.store(SaidKept(statement))
         for proposer, _ in statement.echoes:
-            value = self.subset.held(proposer)
-            if proposer not in self._kept and value is not None:
-                self._kept.add(proposer)
-                pending.keep(InputKept(self.subject, self.epoch, proposer, value))
+            value = self.subset.echoed_value(proposer)
+            if proposer not in self._stored_inputs and value is not None:
+                self._stored_inputs.add(proposer)
+                pending.store(InputKept(self.subject, self.epoch, proposer, value))
 
-    def restored(self, proposers: Iterable[int]) -> None:
+    def mark_inputs_stored(self, proposers: Iterable[int]) -> None:
         """Record which inputs are already on disk."""
-        self._kept.update(proposers)
+        self._stored_inputs.update(proposers)
 
     @property
-    def kept(self) -> frozenset[int]:
+    def stored_inputs(self) -> frozenset[int]:
         """Proposers whose inputs are on disk."""
-        return frozenset(self._kept)
+        return frozenset(self._stored_inputs)
 
     # -- evidence -------------------------------------------------------------------------------
 
-    def hear_settled(self, sender: int, outcome: bytes) -> bool:
+    def on_peer_settled(self, sender: int, outcome: bytes) -> bool:
         """Record that a robot has settled; return False if it reported another outcome before."""
-        self.passed |= 1 << sender
+        self.settled_peers |= 1 << sender
         return self._outcomes.setdefault(sender, outcome) == outcome
 
-    def remember(self, sender: int, message: Statement | Piece, witness: object) -> None:
+    def keep_as_evidence(self, sender: int, message: Statement | Piece, witness: object) -> None:
         """Keep a message as evidence if it has a witness and new content."""
         if witness is None:
             return
@@ -202,28 +202,28 @@ class Instance:
             said: set[Slot] = {('piece',)} if message.proposer == sender else set()
         else:
             said = {slot for slot, _ in slots(message)}
-        heard = self._heard.setdefault(sender, _Heard())
+        heard = self._evidence.setdefault(sender, _PeerMessages())
         if not said <= heard.slots and len(heard.messages) < EVIDENCE_MAX:
             heard.slots |= said
             heard.messages.append((message, witness))
 
-    def evidence(
+    def find_contradicted(
         self, sender: int, message: Statement | Piece
     ) -> tuple[Statement | Piece, object] | None:
         """Return a stored message from the same robot that the new one contradicts, if any."""
-        heard = self._heard.get(sender)
+        heard = self._evidence.get(sender)
         for earlier, witness in () if heard is None else heard.messages:
             if contradiction(earlier, message, sender, self._rules.pieces):
                 return earlier, witness
         return None
 
-    def accuse(
+    def prove_contradiction(
         self, sender: int, message: Statement | Piece, witness: object
     ) -> Contradiction | None:
         """Return proof of a robot's contradiction once, or None if there is no proof."""
         if witness is None or self.accused >> sender & 1:
             return None
-        first = self.evidence(sender, message)
+        first = self.find_contradicted(sender, message)
         if first is None:
             return None
         self.accused |= 1 << sender

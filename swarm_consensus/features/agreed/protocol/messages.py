@@ -44,7 +44,7 @@ class StatementKind(IntEnum):
     END = 6  # TERM: this value is decided; counts in every round without another vote
 
     @property
-    def repeats(self) -> bool:
+    def allows_several_values(self) -> bool:
         """Whether an honest robot may send this kind with several values in one round."""
         return self in (StatementKind.SUPPORT, StatementKind.SUPPORT_GRADE)
 

@@ -14,7 +14,7 @@ from swarm_consensus.features.agreed.protocol.effects import (
 from swarm_consensus.features.agreed.protocol.messages import Message
 
 
-class Pending:
+class PendingEffects:
     """
     Pending effects; each list becomes the Effects field of the same name.
 
@@ -37,7 +37,7 @@ class Pending:
         self.decided: list[Decided] = []
         self.contradictions: list[Contradiction] = []
 
-    def keep(self, kept: Kept) -> None:
+    def store(self, kept: Kept) -> None:
         """Queue a record for storage, replacing any with the same key."""
         self._keep[kept.key] = kept
 
@@ -58,7 +58,7 @@ class Pending:
         self._drop_now = bool(self._drop)
 
     @property
-    def idle(self) -> bool:
+    def is_idle(self) -> bool:
         """Whether no deletions are waiting for a tick."""
         return not self._drop
 

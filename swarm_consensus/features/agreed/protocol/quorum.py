@@ -33,17 +33,17 @@ class QuorumSizes:
             raise AgreementConfigError(problem)
 
     @property
-    def heard(self) -> int:
+    def responsive(self) -> int:
         """Number of robots that can safely be waited for: n - f."""
         return self.robots - self.faults
 
     @property
-    def honest(self) -> int:
+    def one_honest(self) -> int:
         """Number of senders that includes at least one honest robot."""
         return self.faults + 1 if self.lies else 1
 
     @property
-    def lasting(self) -> int:
+    def one_surviving(self) -> int:
         """Number of holders that includes at least one surviving robot: f + 1."""
         return self.faults + 1
 

@@ -15,13 +15,13 @@ from typing import Generic, TypeVar
 
 from swarm_consensus.features.agreed.protocol.messages import StatementKind
 from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes
-from swarm_consensus.features.agreed.protocol.voice import Voice
+from swarm_consensus.features.agreed.protocol.statements import OwnStatements
 
 # Votes more than this many rounds ahead are ignored and received again after catching up. This
 # bounds the memory that a Byzantine robot can consume.
 ROUNDS_AHEAD = 64
 
-_SUPPORTS = frozenset(kind for kind in StatementKind if kind.repeats)
+_SUPPORTS = frozenset(kind for kind in StatementKind if kind.allows_several_values)
 
 RoundT = TypeVar('RoundT')
 
@@ -32,10 +32,11 @@ class Rounds(ABC, Generic[RoundT]):
 
     :param me: index of this robot.
     :param proposer: index of the proposer whose value is voted on; identifies the agreement.
-    :param voice: sends this robot's votes; `_recall` restores those from before a reboot.
+    :param statements: sends this robot's votes; `_recall` restores those from before a reboot.
     :param round_type: factory for the per-round state.
     :ivar decision: 0 or 1 once decided.
-    :ivar over: whether all honest robots are sure to decide without further help from this one.
+    :ivar is_finished: whether all honest robots are sure to decide without further help from this
+        one.
     :ivar round: the current round, from 0.
     :ivar refused_shares: number of invalid coin shares received.
     """
@@ -45,28 +46,28 @@ class Rounds(ABC, Generic[RoundT]):
         thresholds: QuorumSizes,
         me: int,
         proposer: int,
-        voice: Voice,
+        statements: OwnStatements,
         round_type: type[RoundT],
     ) -> None:
         self._thresholds = thresholds
         self._me = me
         self._proposer = proposer
-        self._voice = voice
+        self._statements = statements
         self._round_type = round_type
         self._rounds: dict[int, RoundT] = {}
         self._ended = [0, 0]
         # Whether a round's rule decided locally; only support is sent after that.
         self._through = False
         self.decision: int | None = None
-        self.over = False
+        self.is_finished = False
         self.proposed = False
         self.round = 0
         self.refused_shares = 0
 
-    def _recall(self) -> None:
+    def _restore_votes(self) -> None:
         """Restore the votes from before a reboot; call this last in the constructor."""
-        for kind, round_, value in tuple(self._voice.votes(self._proposer)):
-            self._note(self._me, kind, round_, value)
+        for kind, round_, value in tuple(self._statements.votes(self._proposer)):
+            self._record_vote(self._me, kind, round_, value)
             if kind is StatementKind.END:
                 self.decision = value
         self._advance()
@@ -78,8 +79,8 @@ class Rounds(ABC, Generic[RoundT]):
         if self.proposed:
             return
         self.proposed = True
-        if not self.over and self.round == 0:
-            self._begin(side)
+        if not self.is_finished and self.round == 0:
+            self._begin_round(side)
             self._advance()
 
     def receive(self, sender: int, kind: StatementKind, round_: int, value: int) -> bool:
@@ -88,15 +89,15 @@ class Rounds(ABC, Generic[RoundT]):
 
         :returns: False if the vote contradicts an earlier one from that robot.
         """
-        if self.over or round_ > self.round + ROUNDS_AHEAD:
+        if self.is_finished or round_ > self.round + ROUNDS_AHEAD:
             return True
-        if not self._note(sender, kind, round_, value):
+        if not self._record_vote(sender, kind, round_, value):
             return False
         if kind is StatementKind.END or (round_ == self.round and not self._through):
             self._advance()
         elif kind in _SUPPORTS and round_ <= self.round:
             # A peer may still be in that round and need support from all robots.
-            self._support_again(round_, kind)
+            self._relay_late_support(round_, kind)
         return True
 
     @abstractmethod
@@ -105,66 +106,66 @@ class Rounds(ABC, Generic[RoundT]):
 
     # -- received votes ----------------------------------------------------------------------------
 
-    def _at(self, round_: int) -> RoundT:
+    def _round_state(self, round_: int) -> RoundT:
         at = self._rounds.get(round_)
         if at is None:
             at = self._rounds[round_] = self._round_type()
         return at
 
-    def _note(self, sender: int, kind: StatementKind, round_: int, value: int) -> bool:
+    def _record_vote(self, sender: int, kind: StatementKind, round_: int, value: int) -> bool:
         """Record a robot's vote; return False if it contradicts an earlier one."""
         bit = 1 << sender
         if kind is not StatementKind.END:
-            return self._note_word(round_, kind, value, bit)
+            return self._record_round_vote(round_, kind, value, bit)
         if value > 1 or self._ended[1 - value] & bit:
             return False
         self._ended[value] |= bit
         return True
 
     @abstractmethod
-    def _note_word(self, round_: int, kind: StatementKind, value: int, bit: int) -> bool:
+    def _record_round_vote(self, round_: int, kind: StatementKind, value: int, bit: int) -> bool:
         """Record a vote in a round; return False if it contradicts an earlier one."""
 
-    def _say(self, kind: StatementKind, round_: int, value: int) -> int:
+    def _cast_vote(self, kind: StatementKind, round_: int, value: int) -> int:
         """Cast a vote unless its slot is already filled; return the slot's value."""
-        said = self._voice.vote(kind, self._proposer, round_, value)
-        self._note(self._me, kind, round_, said)
+        said = self._statements.vote(kind, self._proposer, round_, value)
+        self._record_vote(self._me, kind, round_, said)
         return said
 
     # -- the rules ------------------------------------------------------------------------------
 
     @abstractmethod
-    def _begin(self, side: int) -> None:
+    def _begin_round(self, side: int) -> None:
         """Start a round with the given value."""
 
     @abstractmethod
-    def _support_again(self, round_: int, kind: StatementKind) -> None:
+    def _relay_late_support(self, round_: int, kind: StatementKind) -> None:
         """Relay honest support in a round that has already started."""
 
     @abstractmethod
     def _advance(self) -> None:
         """Advance as far as the received votes allow."""
 
-    def _hear_the_end(self) -> None:
+    def _adopt_peer_decision(self) -> None:
         """Adopt an honest robot's decision, and finish once all are sure to receive it."""
-        honest = self._thresholds.honest
+        honest = self._thresholds.one_honest
         # Without Byzantine faults, END is sent to all robots and one is enough for each.
         sure = self._thresholds.honest_majority if self._thresholds.lies else honest
         for side in (0, 1):
             ended = self._ended[side].bit_count()
             if self.decision is None and ended >= honest:
-                self._end(side)
+                self._announce_decision(side)
                 ended = self._ended[side].bit_count()
             if ended >= sure:
-                self.over = True
+                self.is_finished = True
                 self._rounds.clear()
 
     def _decide(self, side: int) -> None:
         """Decide by the rule of this round."""
         self._through = True
-        self._end(side)
-        self._hear_the_end()
+        self._announce_decision(side)
+        self._adopt_peer_decision()
 
-    def _end(self, side: int) -> None:
+    def _announce_decision(self, side: int) -> None:
         """Record the decision and send END."""
-        self.decision = self._say(StatementKind.END, 0, side)
+        self.decision = self._cast_vote(StatementKind.END, 0, side)

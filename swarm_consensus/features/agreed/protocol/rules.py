@@ -46,7 +46,7 @@ _DOUBLE_BYTES = 8
 
 
 @value
-class Court:
+class FaultModel:
     """
     The voting robots and the fault model; identical on every robot.
 
@@ -62,22 +62,22 @@ class Court:
     may_have_old_robots: bool = True
 
     @property
-    def honest(self) -> int:
+    def one_honest(self) -> int:
         """Return the number of robots needed to include at least one honest robot."""
         return self.faults + 1 if self.lies else 1
 
-    def support(self, policy: Policy) -> int:
+    def required_support(self, policy: Policy) -> int:
         """Return how many robots must support a proposal."""
-        return policy.support or self.honest
+        return policy.support or self.one_honest
 
     def quorum(self, policy: Policy) -> int:
         """Return how many robots must vote when votes are pooled."""
         if self.lies and policy.fusion in MIDDLES:
             # With fewer votes, the median could come from a liar.
             return max(policy.quorum, 2 * self.faults + 1)
-        return max(policy.quorum, self.honest)
+        return max(policy.quorum, self.one_honest)
 
-    def trim(self, count: int) -> int:
+    def trim_count(self, count: int) -> int:
         """Return how many of `count` votes the trimmed mean leaves out on each side."""
         return min(self.faults, (count - 1) // 2)
 
@@ -93,12 +93,12 @@ class _Vote:
     value: bytes
 
     @property
-    def proposes(self) -> bool:
+    def has_proposal(self) -> bool:
         return bool(self.choice or self.value)
 
 
 @value
-class _Finding:
+class _Tally:
     """Result of evaluating the votes; without voters, it only explains the failure."""
 
     reason: str = ''
@@ -135,32 +135,36 @@ def judge(
     """
     if len(weights) not in (0, len(robots)):
         raise ValueError(f'{len(weights)} weights for {len(robots)} robots; give one each, or none')
-    court = Court(dict(zip(robots, weights or [1.0] * len(robots), strict=True)), faults, lies)
+    fault_model = FaultModel(
+        dict(zip(robots, weights or [1.0] * len(robots), strict=True)), faults, lies
+    )
     before = before or EpochOutcome(epoch=0)
     given = {robot: ballots.get(robot) for robot in sorted(robots)}
     cast = {robot: ballot for robot, ballot in given.items() if ballot is not None}
-    marks = sum(ballot.enables_check for ballot in cast.values())
+    marks = sum(ballot.enables_contradiction_check for ballot in cast.values())
     # Older releases do not judge by a policy with `correlation` (core/runtime_types/profile.py).
-    if marks >= court.honest or policy.is_correlated:
-        court = replace(court, may_have_old_robots=False)
-    objections = {robot: _objection(policy, ballot, before) for robot, ballot in cast.items()}
+    if marks >= fault_model.one_honest or policy.is_correlated:
+        fault_model = replace(fault_model, may_have_old_robots=False)
+    objections = {
+        robot: _proposal_problem(policy, ballot, before) for robot, ballot in cast.items()
+    }
     votes = [
         vote
         for robot, ballot in cast.items()
-        if (vote := _vote(policy, court, robot, ballot, not objections[robot], before))
+        if (vote := _valid_vote(policy, fault_model, robot, ballot, not objections[robot], before))
     ]
-    late = sum(ballot.late for ballot in cast.values()) >= court.honest
-    finding = _find(policy, court, votes, late, before, epoch)
-    if not finding.voters and (refused := sum(map(bool, objections.values()))):
-        plus = f'{finding.reason}; the proposals of {refused} more do not count'
-        finding = replace(finding, reason=plus)
-    finding = replace(finding, reason=finding.reason[:REASON_CHARACTERS_MAX])
-    after = _after(policy, before, epoch, finding)
+    late = sum(ballot.late for ballot in cast.values()) >= fault_model.one_honest
+    tally = _tally_votes(policy, fault_model, votes, late, before, epoch)
+    if not tally.voters and (refused := sum(map(bool, objections.values()))):
+        plus = f'{tally.reason}; the proposals of {refused} more do not count'
+        tally = replace(tally, reason=plus)
+    tally = replace(tally, reason=tally.reason[:REASON_CHARACTERS_MAX])
+    after = _outcome_of(policy, before, epoch, tally)
     ends = [
         RequestEnd(
             robot,
             ballot.request_id,
-            *_end(policy, robot, ballot, objections[robot], finding, after),
+            *_request_result(policy, robot, ballot, objections[robot], tally, after),
         )
         for robot, ballot in cast.items()
         if ballot.request_id
@@ -171,9 +175,9 @@ def judge(
 # -- from ballots to votes ------------------------------------------------------------------------
 
 
-def _objection(policy: Policy, ballot: Ballot, before: EpochOutcome) -> str:
+def _proposal_problem(policy: Policy, ballot: Ballot, before: EpochOutcome) -> str:
     """Return why a proposal does not count, or '' if it is valid or absent."""
-    if not ballot.proposes:
+    if not ballot.has_proposal:
         return 'the proposal is empty' if ballot.request_id else ''
     if ballot.expected_revision not in (ANY_REVISION, before.revision):
         return (
@@ -187,11 +191,16 @@ def _objection(policy: Policy, ballot: Ballot, before: EpochOutcome) -> str:
     return ''
 
 
-def _vote(
-    policy: Policy, court: Court, robot: str, ballot: Ballot, proposed: bool, before: EpochOutcome
+def _valid_vote(
+    policy: Policy,
+    fault_model: FaultModel,
+    robot: str,
+    ballot: Ballot,
+    proposed: bool,
+    before: EpochOutcome,
 ) -> _Vote | None:
     """Return the valid part of a ballot, or None for an abstention."""
-    proposed = proposed and ballot.proposes
+    proposed = proposed and ballot.has_proposal
     choice, value = (ballot.choice, ballot.value) if proposed else ('', b'')
     row: Row = ()
     if proposed and policy.labels:
@@ -200,7 +209,7 @@ def _vote(
         row = bounded(ballot.log_likelihood)
     if not row and not proposed:
         return None
-    return _Vote(robot, court.weights[robot], row, choice, value)
+    return _Vote(robot, fault_model.weights[robot], row, choice, value)
 
 
 def _evidence_counts(policy: Policy, ballot: Ballot, before: EpochOutcome) -> bool:
@@ -229,24 +238,29 @@ def _numbers(value: bytes) -> tuple[float, ...]:
 # -- from votes to a finding ----------------------------------------------------------------------
 
 
-def _find(
-    policy: Policy, court: Court, votes: list[_Vote], late: bool, before: EpochOutcome, epoch: int
-) -> _Finding:
+def _tally_votes(
+    policy: Policy,
+    fault_model: FaultModel,
+    votes: list[_Vote],
+    late: bool,
+    before: EpochOutcome,
+    epoch: int,
+) -> _Tally:
     if not policy.labels and not is_entry_point(policy.fusion):
         if policy.fusion not in MIDDLES:
-            return _counted(policy, court, votes)
-        votes = _alike(votes)
-    need = court.quorum(policy)
+            return _count_proposals(policy, fault_model, votes)
+        votes = _of_commonest_length(votes)
+    need = fault_model.quorum(policy)
     if len(votes) < need:
-        return _Finding(_too_few(policy, before, len(votes), need))
+        return _Tally(_too_few_reason(policy, before, len(votes), need))
     if is_entry_point(policy.fusion):
-        return _by_user(policy, court, votes, late, before, epoch)
+        return _apply_user_rule(policy, fault_model, votes, late, before, epoch)
     if policy.labels:
-        return _pooled(policy, court, votes, late)
-    return _between(policy, court, votes)
+        return _pool_votes(policy, fault_model, votes, late)
+    return _middle_of_numbers(policy, fault_model, votes)
 
 
-def _too_few(policy: Policy, before: EpochOutcome, count: int, need: int) -> str:
+def _too_few_reason(policy: Policy, before: EpochOutcome, count: int, need: int) -> str:
     if policy.labels and before.revision and not policy.revise:
         # Explain that evidence was ignored, or users would suspect the network.
         return (
@@ -261,26 +275,26 @@ def _robots(count: int, one: str, many: str) -> str:
     return f'1 robot {one}' if count == 1 else f'{count} robots {many}'
 
 
-def _counted(policy: Policy, court: Court, votes: list[_Vote]) -> _Finding:
+def _count_proposals(policy: Policy, fault_model: FaultModel, votes: list[_Vote]) -> _Tally:
     """Count proposals of the same choice and value, by robots or by their weights."""
     behind: dict[tuple[str, bytes], list[_Vote]] = {}
     for vote in votes:
         behind.setdefault((vote.choice, vote.value), []).append(vote)
     if not behind:
-        return _Finding('no robot has proposed anything')
+        return _Tally('no robot has proposed anything')
     weighed = policy.fusion == 'weighted_plurality'
 
     def weight(group: Iterable[_Vote]) -> float:
         return math.fsum([vote.weight if weighed else 1.0 for vote in group])
 
-    need = court.support(policy)
+    need = fault_model.required_support(policy)
     backed = {what: group for what, group in behind.items() if len(group) >= need}
     if not backed:
         most = max(map(len, behind.values()))
-        return _Finding(f'{_robots(most, "stands", "stand")} behind the same proposal, {need} must')
+        return _Tally(f'{_robots(most, "stands", "stand")} behind the same proposal, {need} must')
     winner = min(backed, key=lambda what: (-weight(backed[what]), what))
     group = backed[winner]
-    return _Finding(
+    return _Tally(
         status=Status.DECIDED,
         choice=winner[0],
         value=winner[1],
@@ -290,17 +304,21 @@ def _counted(policy: Policy, court: Court, votes: list[_Vote]) -> _Finding:
     )
 
 
-def _pooled(policy: Policy, court: Court, votes: list[_Vote], late: bool) -> _Finding:
+def _pool_votes(policy: Policy, fault_model: FaultModel, votes: list[_Vote], late: bool) -> _Tally:
     """Pool votes over labels."""
     rows = [vote.row for vote in votes]
     weights = [vote.weight for vote in votes]
-    probabilities = pool(policy.fusion, rows, weights, court.trim(len(votes)), policy.correlation)
+    probabilities = pool(
+        policy.fusion, rows, weights, fault_model.trim_count(len(votes)), policy.correlation
+    )
     index = first_best(probabilities)
     best = BestLabel(index, probabilities[index])
     is_unanimous = not any(row[index] for row in rows)
     # A proposal is meant to overrule the evidence, but liars alone must not switch the check off.
-    is_proposed = sum(vote.choice == policy.labels[index] for vote in votes) >= court.honest
-    if not (is_unanimous or is_proposed or court.may_have_old_robots):
+    is_proposed = (
+        sum(vote.choice == policy.labels[index] for vote in votes) >= fault_model.one_honest
+    )
+    if not (is_unanimous or is_proposed or fault_model.may_have_old_robots):
         is_weighted = policy.fusion in (*POOLS, 'weighted_plurality')
         best = unless_rejected(
             best,
@@ -310,9 +328,9 @@ def _pooled(policy: Policy, court: Court, votes: list[_Vote], late: bool) -> _Fi
             labels=policy.labels,
             is_robust=policy.fusion not in POOLS,
         )
-    return _sure_enough(
+    return _check_confidence(
         policy,
-        court,
+        fault_model,
         votes,
         late,
         choice=policy.labels[best.index],
@@ -321,9 +339,14 @@ def _pooled(policy: Policy, court: Court, votes: list[_Vote], late: bool) -> _Fi
     )
 
 
-def _by_user(
-    policy: Policy, court: Court, votes: list[_Vote], late: bool, before: EpochOutcome, epoch: int
-) -> _Finding:
+def _apply_user_rule(
+    policy: Policy,
+    fault_model: FaultModel,
+    votes: list[_Vote],
+    late: bool,
+    before: EpochOutcome,
+    epoch: int,
+) -> _Tally:
     """Evaluate the votes with a user-defined rule."""
     told = [
         {
@@ -337,8 +360,8 @@ def _by_user(
     ]
     subject = {
         'labels': list(policy.labels),
-        'faults': court.faults,
-        'lies': court.lies,
+        'faults': fault_model.faults,
+        'lies': fault_model.lies,
         'late': late,
         'epoch': epoch,
         'revision': before.revision,
@@ -348,54 +371,64 @@ def _by_user(
     try:
         result = call_rule(policy.fusion, policy, told, subject)
     except RuleError as error:
-        return _Finding(str(error))
+        return _Tally(str(error))
     if result is None:
-        return _Finding(f"the rule '{policy.fusion}' decided nothing")
+        return _Tally(f"the rule '{policy.fusion}' decided nothing")
     choice, confidence, value = result
-    finding = _sure_enough(policy, court, votes, late, choice=choice, confidence=confidence)
-    return replace(finding, value=value) if value and finding.voters else finding
+    tally = _check_confidence(
+        policy, fault_model, votes, late, choice=choice, confidence=confidence
+    )
+    return replace(tally, value=value) if value and tally.voters else tally
 
 
-def _sure_enough(
+def _check_confidence(
     policy: Policy,
-    court: Court,
+    fault_model: FaultModel,
     votes: list[_Vote],
     late: bool,
     *,
     choice: str,
     confidence: float,
     disagreement: str = '',
-) -> _Finding:
+) -> _Tally:
     """Check a choice against the required confidence."""
     status = Status.DECIDED
     if disagreement:
         if not (late and policy.decide_at_deadline):
-            return _Finding(disagreement)
+            return _Tally(disagreement)
         status = Status.LOW_CONFIDENCE
     elif confidence < policy.confidence:
-        shown = f'{confidence:.2f}' if court.may_have_old_robots else format_confidence(confidence)
+        shown = (
+            f'{confidence:.2f}'
+            if fault_model.may_have_old_robots
+            else format_confidence(confidence)
+        )
         text = f"'{choice}' is in front with {shown}, {policy.confidence:g} is asked"
         if not late:
-            return _Finding(f'{text} before the deadline')
+            return _Tally(f'{text} before the deadline')
         if not policy.decide_at_deadline:
-            return _Finding(f'{text}, and the deadline has passed')
+            return _Tally(f'{text}, and the deadline has passed')
         status = Status.LOW_CONFIDENCE
-    proposers = [vote for vote in votes if vote.proposes and vote.choice == choice]
-    if policy.expires_after_ns and len(proposers) < min(court.honest, court.support(policy)):
+    proposers = [vote for vote in votes if vote.has_proposal and vote.choice == choice]
+    if policy.expires_after_ns and len(proposers) < min(
+        fault_model.one_honest, fault_model.required_support(policy)
+    ):
         # A proposed value never expires, so liars alone must not make the decision one.
         proposers = []
-    return _Finding(
+    return _Tally(
         reason=disagreement,
         status=status,
         choice=choice,
-        value=_backed([vote.value for vote in proposers], court.support(policy), b''),
+        value=_most_supported(
+            [vote.value for vote in proposers], fault_model.required_support(policy), b''
+        ),
         confidence=confidence,
         proposer=proposers[0].robot if proposers else '',
         voters=_names(votes),
     )
 
 
-def _alike(votes: list[_Vote]) -> list[_Vote]:
+def _of_commonest_length(votes: list[_Vote]) -> list[_Vote]:
     """Return the votes with the most common value length; ties go to the shorter."""
     lengths = Counter(len(vote.value) for vote in votes)
     if not lengths:
@@ -404,17 +437,19 @@ def _alike(votes: list[_Vote]) -> list[_Vote]:
     return [vote for vote in votes if len(vote.value) == usual]
 
 
-def _between(policy: Policy, court: Court, votes: list[_Vote]) -> _Finding:
+def _middle_of_numbers(policy: Policy, fault_model: FaultModel, votes: list[_Vote]) -> _Tally:
     """Compute the per-coordinate median or trimmed mean of the proposed numbers."""
-    if len(votes) < (need := court.support(policy)):
-        return _Finding(f'{_robots(len(votes), "has", "have")} given numbers, {need} must')
+    if len(votes) < (need := fault_model.required_support(policy)):
+        return _Tally(f'{_robots(len(votes), "has", "have")} given numbers, {need} must')
     columns = list(zip(*[_numbers(vote.value) for vote in votes], strict=True))
-    numbers = middle(columns, policy.fusion, court.trim(len(votes)))
+    numbers = middle(columns, policy.fusion, fault_model.trim_count(len(votes)))
     # Normalize -0.0: the sign of a sum of zeros differs between Python versions.
     value = struct.pack(f'<{len(numbers)}d', *[number + 0.0 for number in numbers])
-    return _Finding(
+    return _Tally(
         status=Status.DECIDED,
-        choice=_backed([vote.choice for vote in votes], court.support(policy), ''),
+        choice=_most_supported(
+            [vote.choice for vote in votes], fault_model.required_support(policy), ''
+        ),
         value=value,
         confidence=1.0,
         proposer=votes[0].robot,
@@ -422,7 +457,7 @@ def _between(policy: Policy, court: Court, votes: list[_Vote]) -> _Finding:
     )
 
 
-def _backed(items: Iterable[ItemT], need: int, none: ItemT) -> ItemT:
+def _most_supported(items: Iterable[ItemT], need: int, none: ItemT) -> ItemT:
     """Return the most common item with at least `need` votes; ties go to the smaller."""
     counts = Counter(item for item in items if item)
     backed = [item for item, count in counts.items() if count >= need]
@@ -436,54 +471,47 @@ def _names(votes: Iterable[_Vote]) -> tuple[str, ...]:
 # -- from a finding to an outcome -----------------------------------------------------------------
 
 
-def _after(policy: Policy, before: EpochOutcome, epoch: int, finding: _Finding) -> EpochOutcome:
+def _outcome_of(policy: Policy, before: EpochOutcome, epoch: int, tally: _Tally) -> EpochOutcome:
     """Return the outcome of an epoch, without its requests."""
-    unchanged = replace(
-        before, epoch=epoch, status=finding.status, reason=finding.reason, requests=()
-    )
-    if not finding.voters:
+    unchanged = replace(before, epoch=epoch, status=tally.status, reason=tally.reason, requests=())
+    if not tally.voters:
         return unchanged
     # Evidence carries no value, so it does not clear a previously proposed value.
     confirms = (
         before.revision
-        and finding.choice == before.choice
-        and (finding.value == before.value or not (finding.proposer or finding.value))
+        and tally.choice == before.choice
+        and (tally.value == before.value or not (tally.proposer or tally.value))
     )
-    firmer = before.decided_status is not Status.DECIDED and finding.status is Status.DECIDED
+    firmer = before.decided_status is not Status.DECIDED and tally.status is Status.DECIDED
     # A proposal turns a decision that could expire into a proposed value, which does not.
-    is_as_firm = finding.status in (Status.DECIDED, before.decided_status)
-    pins = policy.expires_after_ns and finding.proposer and not before.proposer and is_as_firm
+    is_as_firm = tally.status in (Status.DECIDED, before.decided_status)
+    pins = policy.expires_after_ns and tally.proposer and not before.proposer and is_as_firm
     if confirms and not firmer and not pins:
         return unchanged
     return replace(
         unchanged,
         revision=before.revision if confirms else before.revision + 1,
         decided_epoch=epoch,
-        decided_status=finding.status,
-        choice=finding.choice,
-        value=before.value if confirms else finding.value,
-        confidence=finding.confidence,
-        proposer=finding.proposer,
-        voters=finding.voters,
+        decided_status=tally.status,
+        choice=tally.choice,
+        value=before.value if confirms else tally.value,
+        confidence=tally.confidence,
+        proposer=tally.proposer,
+        voters=tally.voters,
     )
 
 
-def _end(
-    policy: Policy,
-    robot: str,
-    ballot: Ballot,
-    objection: str,
-    finding: _Finding,
-    after: EpochOutcome,
+def _request_result(
+    policy: Policy, robot: str, ballot: Ballot, objection: str, tally: _Tally, after: EpochOutcome
 ) -> tuple[Status, str]:
     """Return the status of a ballot's proposal and the reason for any refusal."""
     if objection:
         return Status.REFUSED, objection
-    if not finding.voters:
+    if not tally.voters:
         return Status.UNDECIDED, ''
     if not policy.labels and policy.fusion in MIDDLES:
         # A proposal is accepted if it contributed to the decided numbers.
-        taken = robot in finding.voters
+        taken = robot in tally.voters
     elif policy.labels:
         taken = ballot.choice == after.choice and ballot.value in (b'', after.value)
     else:

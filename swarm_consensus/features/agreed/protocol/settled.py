@@ -14,14 +14,14 @@ from collections import OrderedDict
 from swarm_consensus.features.agreed.protocol.config import AgreementConfig
 from swarm_consensus.features.agreed.protocol.effects import input_key, said_key
 from swarm_consensus.features.agreed.protocol.instance import Instance
-from swarm_consensus.features.agreed.protocol.pending import Pending
+from swarm_consensus.features.agreed.protocol.pending import PendingEffects
 from swarm_consensus.features.agreed.protocol.subject import SubjectEpochs, SubjectTable
 
 # Maximum number of retransmissions of a settled instance for robots that have not confirmed it.
 SETTLED_REPETITIONS_MAX = 8
 
 
-class Settled:
+class SettledInstances:
     """
     One robot's settled instances; beyond `kept_max`, the oldest is evicted.
 
@@ -30,7 +30,7 @@ class Settled:
     """
 
     def __init__(
-        self, config: AgreementConfig, me: int, subjects: SubjectTable, pending: Pending
+        self, config: AgreementConfig, me: int, subjects: SubjectTable, pending: PendingEffects
     ) -> None:
         self._config = config
         self._me = me
@@ -46,7 +46,7 @@ class Settled:
         return len(self._instances)
 
     @property
-    def idle(self) -> bool:
+    def is_idle(self) -> bool:
         """Whether no retransmissions remain."""
         return all(
             instance.repetitions >= SETTLED_REPETITIONS_MAX for instance in self._instances.values()
@@ -55,25 +55,25 @@ class Settled:
     def add(self, record: SubjectEpochs, instance: Instance) -> None:
         """Add an instance whose epoch is settled."""
         self._instances[record.name, instance.epoch] = instance
-        instance.passed |= 1 << self._me
+        instance.settled_peers |= 1 << self._me
         instance.repetitions = 0
         outcome = record.digest(instance.epoch)
         if outcome is not None:
-            instance.subset.voice.settle(outcome)
+            instance.subset.statements.settle(outcome)
         while len(self._instances) > self._config.kept_max:
             name, epoch = next(iter(self._instances))
             self._forget(self._subjects[name], epoch)
 
-    def heed(self, record: SubjectEpochs, instance: Instance) -> None:
+    def remove_if_unneeded(self, record: SubjectEpochs, instance: Instance) -> None:
         """Remove an instance if it is settled and no longer needed."""
         if instance.epoch > record.settled:
             return
         if instance.epoch <= record.settled - self._config.window:
             self._forget(record, instance.epoch)
-        elif instance.subset.voice.settled_untold:
+        elif instance.subset.statements.has_unsent_completion:
             # Keep the instance until the next tick announces its completion.
             return
-        elif instance.passed.bit_count() >= self._config.thresholds.heard:
+        elif instance.settled_peers.bit_count() >= self._config.thresholds.responsive:
             self._forget(record, instance.epoch)
 
     def discard(self, record: SubjectEpochs) -> None:
@@ -86,15 +86,15 @@ class Settled:
         self._instances.pop((record.name, epoch), None)
         if instance is not None:
             self._pending.drop(said_key(record.name, epoch))
-            for proposer in instance.kept:
+            for proposer in instance.stored_inputs:
                 self._pending.drop(input_key(record.name, epoch, proposer))
 
     def tick(self, now: int) -> None:
         """Send new statements and retransmit old ones."""
         for where, instance in tuple(self._instances.items()):
             instance.flush(self._pending, now, end=True)
-            self.heed(self._subjects[where[0]], instance)
+            self.remove_if_unneeded(self._subjects[where[0]], instance)
             if where not in self._instances:
                 continue
-            if instance.repetitions < SETTLED_REPETITIONS_MAX and instance.due(now):
-                self._pending.post((), instance.subset.voice.everything(True))
+            if instance.repetitions < SETTLED_REPETITIONS_MAX and instance.poll_retransmission(now):
+                self._pending.post((), instance.subset.statements.full_statement(True))

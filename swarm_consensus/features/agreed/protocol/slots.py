@@ -10,7 +10,7 @@ from collections.abc import Iterator
 
 from swarm_consensus.features.agreed.protocol.broadcast import PieceRules
 from swarm_consensus.features.agreed.protocol.messages import Piece, Statement, StatementKind
-from swarm_consensus.features.agreed.protocol.voice import members
+from swarm_consensus.features.agreed.protocol.statements import members
 
 Slot = tuple[object, ...]
 
@@ -22,7 +22,7 @@ def slots(statement: Statement) -> Iterator[tuple[Slot, object]]:
     for proposer, root in statement.readies:
         yield ('ready', proposer), root
     for kind, round_, value, mask in statement.votes:
-        if not kind.repeats:
+        if not kind.allows_several_values:
             # END is sent once for all rounds.
             at = 0 if kind is StatementKind.END else round_
             for proposer in members(mask):
@@ -46,7 +46,7 @@ def contradiction(
     if isinstance(first, Piece) and isinstance(second, Piece):
         if first.proposer != sender or second.proposer != sender:
             return ''
-        roots = rules.root(first), rules.root(second)
+        roots = rules.root_hash(first), rules.root_hash(second)
         different = None not in roots and roots[0] != roots[1]
         return 'two inputs' if different else ''
     if isinstance(first, Piece) or isinstance(second, Piece):

@@ -64,7 +64,7 @@ class SubjectEpochs:
         """Return the hash of the outcome of an epoch, if it is a recent one."""
         return dict(self.recent).get(epoch)
 
-    def kept(self) -> SubjectKept:
+    def to_record(self) -> SubjectKept:
         """Return the subject's state in its stored form."""
         return SubjectKept(self.name, self.settled, self.outcome, self.recent, self.missed)
 
@@ -74,7 +74,7 @@ class SubjectEpochs:
         return self.settled if self.settled > self._base else 0
 
     @property
-    def newest(self) -> int:
+    def newest_epoch(self) -> int:
         """Return the newest settled or running epoch."""
         return max(self.settled, *self.live) if self.live else self.settled
 
@@ -88,7 +88,7 @@ class SubjectTable:
     """
 
     def __init__(self, most: int) -> None:
-        self._most = most
+        self._subjects_max = most
         self._by_name: dict[str, SubjectEpochs] = {}
         self._names: list[str] = []
         self.count = 0
@@ -109,12 +109,12 @@ class SubjectTable:
         """Return a subject, if it is known."""
         return self._by_name.get(name)
 
-    def settled(self, name: str) -> int:
+    def settled_epoch(self, name: str) -> int:
         """Return a subject's newest settled epoch, or its base if there is none."""
         record = self._by_name.get(name)
-        return self.base(name) if record is None else record.settled
+        return self.base_epoch(name) if record is None else record.settled
 
-    def base(self, name: str) -> int:
+    def base_epoch(self, name: str) -> int:
         """Return the epoch up to which a subject is forgotten."""
         if not self._censuses:
             return 0
@@ -124,7 +124,7 @@ class SubjectTable:
         """Return the newest outcome of a census."""
         return self._censuses.get(census, NO_CENSUS)
 
-    def shard(self, census: str) -> Collection[SubjectEpochs]:
+    def subjects_in_census(self, census: str) -> Collection[SubjectEpochs]:
         """Return the subjects that a census covers."""
         return self._shards.get(census, {}).values()
 
@@ -132,7 +132,9 @@ class SubjectTable:
         """Adopt a newer outcome of a census; remove and return the subjects that it forgets."""
         self._censuses[census] = CensusOutcome.decode(outcome)
         removed = [
-            record for record in self.shard(census) if record.newest <= self.base(record.name)
+            record
+            for record in self.subjects_in_census(census)
+            if record.newest_epoch <= self.base_epoch(record.name)
         ]
         for record in removed:
             del self._by_name[record.name]
@@ -141,15 +143,15 @@ class SubjectTable:
         self.count -= len(removed)
         return removed
 
-    def room(self, name: str) -> bool:
+    def has_room(self, name: str) -> bool:
         """Return whether a subject is known or can still be added."""
-        return name in self._by_name or self.count < self._most or is_census(name)
+        return name in self._by_name or self.count < self._subjects_max or is_census(name)
 
     def open(self, name: str) -> SubjectEpochs:
         """Return a subject, creating it if necessary."""
         record = self._by_name.get(name)
         if record is None:
-            record = self._by_name[name] = SubjectEpochs(name, self.base(name))
+            record = self._by_name[name] = SubjectEpochs(name, self.base_epoch(name))
             insort(self._names, name)
             self.count += not is_census(name)
             if census := census_of(name):

@@ -20,7 +20,7 @@ from swarm_consensus.features.agreed.protocol.errors import AgreementInvariantEr
 from swarm_consensus.features.agreed.protocol.graded import GradedAgreement
 from swarm_consensus.features.agreed.protocol.messages import Piece, Statement
 from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes
-from swarm_consensus.features.agreed.protocol.voice import Voice, members
+from swarm_consensus.features.agreed.protocol.statements import OwnStatements, members
 
 
 @value
@@ -42,7 +42,7 @@ class SubsetRules:
 
 Binary = BinaryAgreement | GradedAgreement
 # Factory for the binary agreement on a proposer.
-MakeBinary = Callable[[int, Voice], Binary]
+MakeBinary = Callable[[int, OwnStatements], Binary]
 
 
 class CommonSubset:
@@ -71,29 +71,31 @@ class CommonSubset:
         self._subject = subject
         self._epoch = epoch
         self._random = random
-        self.voice = Voice(subject, epoch, len(rules.robots), said)
+        self.statements = OwnStatements(subject, epoch, len(rules.robots), said)
         thresholds = rules.thresholds
         me = rules.me
         robots = range(len(rules.robots))
         self._broadcasts = [
-            ReliableBroadcast(thresholds, me, proposer, self.voice, rules.pieces)
+            ReliableBroadcast(thresholds, me, proposer, self.statements, rules.pieces)
             for proposer in robots
         ]
         make = make or self._make_binary
-        self._binaries = [make(proposer, self.voice) for proposer in robots]
+        self._binaries = [make(proposer, self.statements) for proposer in robots]
         self.vector: tuple[bytes | None, ...] | None = None
         self.proposed = False
         for proposer, content in (held or {}).items():
-            self._broadcasts[proposer].restore(rules.pieces.cut(subject, epoch, proposer, content))
+            self._broadcasts[proposer].restore(
+                rules.pieces.split(subject, epoch, proposer, content)
+            )
             self.proposed |= proposer == me
-        self._turn()
+        self._advance()
 
-    def _make_binary(self, proposer: int, voice: Voice) -> Binary:
+    def _make_binary(self, proposer: int, statements: OwnStatements) -> Binary:
         rules = self._rules
         if rules.coin is None or not rules.thresholds.lies:
-            return GradedAgreement(rules.thresholds, rules.me, proposer, voice, self._random)
+            return GradedAgreement(rules.thresholds, rules.me, proposer, statements, self._random)
         coin = _Coins(rules.coin, rules.robots, self._subject, self._epoch, proposer)
-        return BinaryAgreement(rules.thresholds, rules.me, proposer, voice, coin)
+        return BinaryAgreement(rules.thresholds, rules.me, proposer, statements, coin)
 
     # -- input -------------------------------------------------------------------------------------
 
@@ -112,10 +114,10 @@ class CommonSubset:
                 f'{self._subject}/{self._epoch}: an input of {len(value)} bytes'
             )
         self.proposed = True
-        pieces = self._rules.pieces.cut(self._subject, self._epoch, me, value)
+        pieces = self._rules.pieces.split(self._subject, self._epoch, me, value)
         for piece in pieces:
             self._broadcasts[me].receive_piece(me, piece)
-        self._turn()
+        self._advance()
         return pieces
 
     def receive_piece(self, sender: int, piece: Piece) -> bool:
@@ -125,7 +127,7 @@ class CommonSubset:
         if sender == self._rules.me and piece.proposer == sender and not self.proposed:
             raise AgreementInvariantError("a robot's own pieces must come from propose()")
         consistent = self._broadcasts[piece.proposer].receive_piece(sender, piece)
-        self._turn()
+        self._advance()
         return consistent
 
     def receive(self, sender: int, statement: Statement) -> bool:
@@ -146,20 +148,20 @@ class CommonSubset:
         for proposer, round_, share in statement.shares:
             if proposer < robots:
                 self._binaries[proposer].receive_share(sender, round_, share)
-        self._turn()
+        self._advance()
         return consistent
 
     # -- state -------------------------------------------------------------------------------------
 
     @property
-    def over(self) -> bool:
+    def is_finished(self) -> bool:
         """Whether all honest robots are sure to settle without further votes from this one."""
-        return self.vector is not None and all(binary.over for binary in self._binaries)
+        return self.vector is not None and all(binary.is_finished for binary in self._binaries)
 
     @property
-    def speakers(self) -> int:
+    def proposer_count(self) -> int:
         """Number of robots known to have submitted an input."""
-        return sum(broadcast.begun for broadcast in self._broadcasts)
+        return sum(broadcast.has_proposer_value for broadcast in self._broadcasts)
 
     @property
     def inputs(self) -> tuple[bytes | None, ...]:
@@ -176,20 +178,20 @@ class CommonSubset:
         """Return the number of invalid coin shares."""
         return sum(binary.refused_shares for binary in self._binaries)
 
-    def held(self, proposer: int) -> bytes | None:
+    def echoed_value(self, proposer: int) -> bytes | None:
         """Return the value echoed for a proposer; persist it before sending the echo."""
         return self._broadcasts[proposer].held
 
-    def holders_of_mine(self) -> int:
+    def holders_of_own_input(self) -> int:
         """Return the mask of the robots that hold this robot's input."""
         return self._broadcasts[self._rules.me].echoed_by
 
-    def wanted(self) -> list[tuple[int, bytes, tuple[int, ...], int]]:
+    def missing_pieces(self) -> list[tuple[int, bytes, tuple[int, ...], int]]:
         """Return (proposer, hash, missing pieces, mask of holders) of values that are missing."""
         found = []
         for proposer, broadcast in enumerate(self._broadcasts):
             if self._binaries[proposer].decision != 0:
-                missing = broadcast.wanted()
+                missing = broadcast.missing_pieces()
                 if missing is not None:
                     found.append((proposer, *missing))
         return found
@@ -202,19 +204,19 @@ class CommonSubset:
 
     def own_pieces(self) -> tuple[Piece, ...]:
         """Return all pieces of this robot's input."""
-        root = self.voice.echoed(self._rules.me)
+        root = self.statements.echoed_hash(self._rules.me)
         return () if root is None else self.pieces(self._rules.me, root, ())
 
     # -- the rules ------------------------------------------------------------------------------
 
-    def _turn(self) -> None:
+    def _advance(self) -> None:
         if self.vector is not None:
             return
         for broadcast, binary in zip(self._broadcasts, self._binaries, strict=True):
             if broadcast.delivered is not None and not binary.proposed:
                 binary.propose(1)
         decisions = [binary.decision for binary in self._binaries]
-        if decisions.count(1) >= self._rules.thresholds.heard:
+        if decisions.count(1) >= self._rules.thresholds.responsive:
             if None in decisions:
                 for binary in self._binaries:
                     binary.propose(0)

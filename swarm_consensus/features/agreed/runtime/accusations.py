@@ -91,7 +91,7 @@ class Accusations:
 
     def restore(self, accusation: Accusation) -> None:
         """Restore a persisted proof without verifying it again."""
-        self._note(accusation)
+        self._store_proof(accusation)
 
     def proof_of(self, found: Contradiction) -> Accusation | None:
         """Return the proof for a contradiction that the agreement detected."""
@@ -101,7 +101,7 @@ class Accusations:
             return None
         return Accusation(SignedFrame.of(first), SignedFrame.of(second))
 
-    def told(
+    def on_peer_accusation(
         self, accuser: str, accusation: Accusation, outputs: list[Output]
     ) -> tuple[Record, Accusation] | None:
         """
@@ -132,10 +132,10 @@ class Accusations:
             # Only peers evaluate accusations against this robot; its own verdict would be
             # worthless.
             return None
-        what = self._judge(accusation)
+        what = self._describe_contradiction(accusation)
         if what is None:
             return None
-        self._note(accusation)
+        self._store_proof(accusation)
         excluded = robot in self.excluded
         consequence = (
             'its messages are now ignored' if excluded else 'its messages are still accepted'
@@ -146,13 +146,13 @@ class Accusations:
         outputs.append(Misbehaved(robot, what, excluded, proof))
         return Record(f'{KEY}{robot}', proof), accusation
 
-    def _note(self, accusation: Accusation) -> None:
+    def _store_proof(self, accusation: Accusation) -> None:
         robot = accusation.first.sender
         self._proofs[robot] = accusation
         if self._excludes and robot in self._config.robots:
             self._agreement.mute(robot)
 
-    def _judge(self, accusation: Accusation) -> str | None:
+    def _describe_contradiction(self, accusation: Accusation) -> str | None:
         """Describe the contradiction between two frames, or return None if there is none."""
         frames = accusation.first, accusation.second
         robot = frames[0].sender

@@ -80,7 +80,7 @@ class Beliefs:
         """Drop this robot's belief about a subject."""
         self._by_subject.pop(subject, None)
 
-    def take(self, belief: BeliefSeen, policy: Policy, born_ns: int) -> OwnBelief:
+    def put(self, belief: BeliefSeen, policy: Policy, born_ns: int) -> OwnBelief:
         """Store a newer belief and return the subject's updated entry."""
         self._numbers += 1
         labels_hash = belief.labels_hash or policy.labels_hash

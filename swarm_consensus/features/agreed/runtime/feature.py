@@ -144,7 +144,11 @@ class AgreedFeature(AgreedLevel):
             else None
         )
         self.agreement = Agreement(
-            agreement_config(config, core.records_lost), coin, core.random, kept, self._serves
+            agreement_config(config, core.records_lost),
+            coin,
+            core.random,
+            kept,
+            self._is_agreed_subject,
         )
         session = f'{config.robot}:{core.incarnation}'
         self._retention = Retention(core, self.agreement, ages)
@@ -159,41 +163,43 @@ class AgreedFeature(AgreedLevel):
         self.accusations = Accusations(config, core.swarm, self.agreement, MESSAGES, core.verifier)
         for proof in proofs:
             self.accusations.restore(proof)
-        self._lost = core.records_lost and self.agreement.recovering
+        self._lost = core.records_lost and self.agreement.is_recovering
         self._differing: dict[str, _Differing] = {}
         self._records: list[Record] = []
-        self._tell: list[tuple[Accusation, tuple[str, ...]]] = []
-        self._held: AgreementEffects | None = None
+        self._proofs_to_send: list[tuple[Accusation, tuple[str, ...]]] = []
+        self._unwritten_effects: AgreementEffects | None = None
         self._ticks = 0
         # Republish the decisions from before the reboot, which current subscribers have not
         # received.
-        self._restored = [DecisionRepeated(decision) for decision in self.subjects.in_force()]
+        self._restored = [
+            DecisionRepeated(decision) for decision in self.subjects.answers_at_boot()
+        ]
         # Creation time of the oldest message waiting to be batched; -1 if there is none.
-        self._said_ns = -1
+        self._sent_ns = -1
         # A swarm with no policy at this level sends no messages for it.
         wanted = any(policy.level is Level.AGREED for policy in config.policies)
         self.used = wanted and not config.guest
         self.dormant = not wanted and not proofs
         self.look_around()
 
-    def _serves(self, subject: str) -> bool:
-        return self.subjects.serves(subject)
+    def _is_agreed_subject(self, subject: str) -> bool:
+        return self.subjects.is_agreed_subject(subject)
 
     @property
-    def liars(self) -> int:
+    def tolerated_liars(self) -> int:
         """Return how many lying robots this level must withstand; 0 if it is not used."""
         config = self.agreement.config
         return config.faults_max if self.used and config.lies else 0
 
     @property
-    def held(self) -> bool:
+    def paused_by_full_disk(self) -> bool:
         """Return whether this level is paused because the disk is full."""
-        return self._held is not None
+        return self._unwritten_effects is not None
 
     @property
     def idle(self) -> bool:
         """Return whether no timer is pending, apart from those of `keep`."""
-        return self._held is None and self.agreement.idle and not self.subjects.open
+        return self._unwritten_effects is None and self.agreement.is_idle and not self.subjects.open
 
     @property
     def standing_hash(self) -> int:
@@ -207,8 +213,8 @@ class AgreedFeature(AgreedLevel):
     def status(self) -> dict[str, Any]:
         """Return the status fields of the agreement."""
         return {
-            'agreed_quorum_size': self.agreement.config.thresholds.heard,
-            'agreed_open': self.agreement.under_way,
+            'agreed_quorum_size': self.agreement.config.thresholds.responsive,
+            'agreed_open': self.agreement.running_count,
             'accused': self.accusations.accused,
         }
 
@@ -219,22 +225,22 @@ class AgreedFeature(AgreedLevel):
     def look_around(self) -> None:
         """Resynchronize after this robot or a peer was disconnected."""
         if self.used:
-            self.agreement.returned()
+            self.agreement.on_reconnected()
 
     def resend(self) -> None:
         """Retransmit the stalled agreements."""
-        if self.used and not self.held:
+        if self.used and not self.paused_by_full_disk:
             self.agreement.resend()
 
     @property
     def due_ns(self) -> int | None:
         """Return when the pending batch must be sent; None if it is empty or blocked."""
-        if self._said_ns < 0 or self.held or self._queued:
+        if self._sent_ns < 0 or self.paused_by_full_disk or self._waits_for_budget:
             return None
-        return self._said_ns + self._linger_ns
+        return self._sent_ns + self._linger_ns
 
     @property
-    def _queued(self) -> bool:
+    def _waits_for_budget(self) -> bool:
         """
         Return whether messages of this level are waiting for the byte budget.
 
@@ -244,10 +250,10 @@ class AgreedFeature(AgreedLevel):
 
     @property
     def _linger_ns(self) -> int:
-        factor = 1 + self.agreement.under_way // EPOCHS_TOGETHER
+        factor = 1 + self.agreement.running_count // EPOCHS_TOGETHER
         return LINGER_NS * min(factor, LINGER_FACTOR_MAX)
 
-    def compare(self, peer: str, standing: int) -> None:
+    def compare_state_hash(self, peer: str, standing: int) -> None:
         """
         Compare the state hash in a peer's heartbeat with ours.
 
@@ -265,8 +271,8 @@ class AgreedFeature(AgreedLevel):
         if differing.signs >= differing.patience:
             differing.signs = 0
             differing.patience = min(2 * differing.patience, PATIENCE_MAX)
-            self.agreement.returned()
-            self._tell += [(proof, (peer,)) for proof in self.accusations.proofs]
+            self.agreement.on_reconnected()
+            self._proofs_to_send += [(proof, (peer,)) for proof in self.accusations.proofs]
 
     def receive(
         self,
@@ -278,12 +284,12 @@ class AgreedFeature(AgreedLevel):
         """Process a message of this level."""
         sender = receipt.sender
         frame = receipt.frame
-        if self._held is not None or not self.used:
+        if self._unwritten_effects is not None or not self.used:
             return
         if isinstance(message, Accusation):
-            self._note_proof(self.accusations.told(sender, message, outputs))
+            self._note_proof(self.accusations.on_peer_accusation(sender, message, outputs))
         elif isinstance(message, InstancesUsed):
-            if self.agreement.heard_of((sender,)):
+            if self.agreement.count_unmuted((sender,)):
                 self._retention.receive(message, now_ns)
         elif _evades_proof(message, frame):
             self.agreement.dropped['WRONG_CLASS'] += 1
@@ -294,7 +300,7 @@ class AgreedFeature(AgreedLevel):
         if found is not None:
             record, proof = found
             self._records.append(record)
-            self._tell.append((proof, ()))
+            self._proofs_to_send.append((proof, ()))
 
     def pass_time(self, ticks: int, ticks_max: int) -> None:
         """
@@ -305,9 +311,9 @@ class AgreedFeature(AgreedLevel):
         """
         before = self._ticks
         self._ticks += ticks
-        if self._queued:
+        if self._waits_for_budget:
             ticks = self._ticks // WAITING_TICKS - before // WAITING_TICKS
-        if self._held is None and self.used:
+        if self._unwritten_effects is None and self.used:
             for _ in range(min(ticks, TICKS_MAX)):
                 self.agreement.tick()
         self.accusations.exclude(self._raft, self._request_ids, self._ticks)
@@ -321,60 +327,62 @@ class AgreedFeature(AgreedLevel):
         """Evaluate the subjects of this level and execute the resulting effects."""
         if not self.used:
             return
-        if ticked and not self.held:
+        if ticked and not self.paused_by_full_disk:
             before = len(outputs)
-            self.subjects.retry(now_ns, outputs)
-            self._tell_waiting(outputs, before)
-            for kept in self._retention.inspect(now_ns):
+            self.subjects.retry_deferred(now_ns, outputs)
+            self._answer_waiting_requests(outputs, before)
+            for kept in self._retention.inspect_due_shards(now_ns):
                 self._records.append(Record(kept.key, RECORDS.encode(kept) if kept.ages else None))
-        self._carry_out(now_ns, outputs)
+        self._execute_effects(now_ns, outputs)
         # Vote after the effects, so that the timers reflect every settled epoch.
-        while not self.held and self._retention.vote(now_ns):
-            self._carry_out(now_ns, outputs)
-        if self.held:
+        while not self.paused_by_full_disk and self._retention.vote_in_censuses(now_ns):
+            self._execute_effects(now_ns, outputs)
+        if self.paused_by_full_disk:
             return
         subjects = self.subjects
-        news = subjects.take_news()
+        news = subjects.take_changed()
         looked_at: Collection[str] = subjects.open if ticked else news
-        waited_for = [each for each in self._requests.waited_for() if subjects.serves(each)]
+        waited_for = [
+            each for each in self._requests.waited_for() if subjects.is_agreed_subject(each)
+        ]
         if not looked_at and not waited_for:
             return
         alive = self._members.named_alive(now_ns)
         while looked_at:
             room = self._sender.room(TrafficClass.AGREEMENT)
             before = len(outputs)
-            subjects.judge(looked_at, now_ns, alive, outputs, room)
-            self._tell_waiting(outputs, before)
-            self._carry_out(now_ns, outputs)
+            subjects.submit_ballots(looked_at, now_ns, alive, outputs, room)
+            self._answer_waiting_requests(outputs, before)
+            self._execute_effects(now_ns, outputs)
             # A finished epoch may allow the next one to start.
-            looked_at = subjects.take_news()
+            looked_at = subjects.take_changed()
         has_quorum = subjects.has_quorum(alive)
         for subject in waited_for:
             if ticked or subject in self._touched:
-                view = subjects.view(subject, now_ns)
+                view = subjects.round_view(subject, now_ns)
                 self._requests.progress(subject, view, has_quorum, outputs)
 
     def expire(self, now_ns: int, outputs: list[Output]) -> None:
         """Expire the requests whose deadline has passed."""
-        self.subjects.expire(now_ns, self._members.named_alive(now_ns), outputs)
+        self.subjects.expire_requests(now_ns, self._members.named_alive(now_ns), outputs)
 
-    def _carry_out(self, now_ns: int, outputs: list[Output]) -> None:
+    def _execute_effects(self, now_ns: int, outputs: list[Output]) -> None:
         """Execute the agreement's effects in the required order."""
         if self._restored:
             before = len(outputs)
             outputs += self._restored
             self._restored = []
-            self._tell_waiting(outputs, before)
+            self._answer_waiting_requests(outputs, before)
         while True:
-            queued = self._queued
-            hold = queued or self._said_ns < 0 or now_ns - self._said_ns < self._linger_ns
-            many = queued or self.agreement.under_way >= EPOCHS_TOGETHER
-            effects = self._held or self.agreement.take_effects(hold, many)
-            if not self.agreement.waiting:
-                self._said_ns = -1
-            elif self._said_ns < 0:
-                self._said_ns = now_ns
-            if effects is None and not self._records and not self._tell:
+            queued = self._waits_for_budget
+            hold = queued or self._sent_ns < 0 or now_ns - self._sent_ns < self._linger_ns
+            many = queued or self.agreement.running_count >= EPOCHS_TOGETHER
+            effects = self._unwritten_effects or self.agreement.take_effects(hold, many)
+            if not self.agreement.has_unsent_statements:
+                self._sent_ns = -1
+            elif self._sent_ns < 0:
+                self._sent_ns = now_ns
+            if effects is None and not self._records and not self._proofs_to_send:
                 return
             effects = effects or AgreementEffects()
             if not self._write(effects, outputs):
@@ -385,19 +393,19 @@ class AgreedFeature(AgreedLevel):
                 sends = sorted(sends, key=lambda send: not isinstance(send.message, Piece))
             for send in sends:
                 self._sender.offer(send.message, send.to)
-            for accusation, to in self._tell:
+            for accusation, to in self._proofs_to_send:
                 self._sender.offer(accusation, to)
-            self._tell.clear()
+            self._proofs_to_send.clear()
             before = len(outputs)
             for subject in effects.forgotten:
-                self.subjects.forgotten(subject, now_ns, outputs)
+                self.subjects.on_forgotten(subject, now_ns, outputs)
             for opened in effects.opened:
-                self.subjects.opened(opened.subject, opened.epoch, now_ns)
+                self.subjects.on_instance_opened(opened.subject, opened.epoch, now_ns)
             for news in effects.caught_up:
-                self.subjects.caught_up(news, now_ns, outputs)
+                self.subjects.on_caught_up(news, now_ns, outputs)
             for decided in effects.decided:
-                self.subjects.decided(decided, now_ns, outputs)
-            self._tell_waiting(outputs, before)
+                self.subjects.on_decided(decided, now_ns, outputs)
+            self._answer_waiting_requests(outputs, before)
             for found in effects.contradictions:
                 proof = self.accusations.proof_of(found)
                 if proof is not None:
@@ -410,25 +418,25 @@ class AgreedFeature(AgreedLevel):
             for key, kept in effects.keep
         ]
         records += self._records
-        if self._lost and not self.agreement.recovering:
+        if self._lost and not self.agreement.is_recovering:
             # Recovery from the lost records is complete.
             records.append(Record(RECORDS_LOST_KEY, None))
         if records:
             try:
                 self._storage.write_records(records)
             except StorageFull as error:
-                if self._held is None:
+                if self._unwritten_effects is None:
                     outputs.append(Notice(f'the level agreed has stopped: {error}', warning=True))
-                self._held = effects
+                self._unwritten_effects = effects
                 return False
-        if self._held is not None:
+        if self._unwritten_effects is not None:
             outputs.append(Notice('disk space is available again; the level agreed resumes'))
-            self._held = None
-        self._lost = self._lost and self.agreement.recovering
+            self._unwritten_effects = None
+        self._lost = self._lost and self.agreement.is_recovering
         self._records = []
         return True
 
-    def _tell_waiting(self, outputs: list[Output], before: int) -> None:
+    def _answer_waiting_requests(self, outputs: list[Output], before: int) -> None:
         """Respond to the requests that wait for the decisions just made."""
         for output in outputs[before:]:
             if isinstance(output, DecisionMade):

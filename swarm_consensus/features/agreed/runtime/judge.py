@@ -21,7 +21,7 @@ from swarm_consensus.features.agreed.protocol.ballots import (
     TunedBallot,
 )
 from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes
-from swarm_consensus.features.agreed.protocol.rules import Court, has_evidence, judge
+from swarm_consensus.features.agreed.protocol.rules import FaultModel, has_evidence, judge
 from swarm_consensus.features.agreed.runtime.outcomes import ballot_of
 from swarm_consensus.features.agreed.runtime.tuning import EpochBallots, epoch_ballots
 
@@ -30,7 +30,7 @@ ResultT = TypeVar('ResultT')
 SPLIT = 'the robots have different policies, and no majority of them gives the same result'
 
 
-def prevailing(
+def majority_result(
     subject: str,
     own: Policy,
     voters: Electorate,
@@ -43,11 +43,11 @@ def prevailing(
     :param split: the result if no majority can have the same.
     :returns: None if that depends on policies that this robot does not know or cannot apply.
     """
-    if voters.settled:
+    if voters.has_own_majority:
         return result(own)
     results: Counter[ResultT] = Counter()
     foreign = 0
-    for policy, count in voters.tally(subject, own):
+    for policy, count in voters.count_by_policy(subject, own):
         if policy is None or policy.level is not Level.AGREED:
             continue
         if is_entry_point(policy.fusion) and policy.fusion != own.fusion:
@@ -56,9 +56,9 @@ def prevailing(
         else:
             results[result(policy)] += count
     best, support = max(results.items(), key=lambda each: each[1], default=(split, 0))
-    if voters.carries(support):
+    if voters.is_enough_support(support):
         return best
-    return None if voters.may_carry(support + foreign) else split
+    return None if voters.may_become_enough(support + foreign) else split
 
 
 def split_outcome(
@@ -93,28 +93,28 @@ class BallotJudge:
         self._weights = tuple(weights)
         self._thresholds = thresholds
         by_robot = dict(zip(robots, weights, strict=True))
-        self._court = Court(by_robot, thresholds.faults, thresholds.lies)
+        self._fault_model = FaultModel(by_robot, thresholds.faults, thresholds.lies)
         self._value_bytes_max = value_bytes_max
 
-    def ballot(self, value: bytes) -> Ballot | None:
+    def decode_ballot(self, value: bytes) -> Ballot | None:
         """Decode the ballot in an input, or return None if it is invalid."""
         cast = ballot_of(value, self._value_bytes_max)
         return cast.ballot if isinstance(cast, TunedBallot) else cast
 
-    def ballots(self, vector: Sequence[bytes | None]) -> EpochBallots:
+    def decode_ballots(self, vector: Sequence[bytes | None]) -> EpochBallots:
         """Decode the agreed inputs of an epoch."""
         inputs = {
             robot: None if value is None else ballot_of(value, self._value_bytes_max)
             for robot, value in zip(self._robots, vector, strict=True)
         }
-        return epoch_ballots(inputs, self._thresholds.honest)
+        return epoch_ballots(inputs, self._thresholds.one_honest)
 
-    def leading(self, policy: Policy, ballots: Mapping[str, Ballot]) -> EpochOutcome:
+    def provisional_outcome(self, policy: Policy, ballots: Mapping[str, Ballot]) -> EpochOutcome:
         """Return the provisional outcome of some ballots, ignoring the quorum."""
         easy = replace(policy, quorum=1, confidence=0.0, support=1)
         return judge(easy, self._robots, self._weights, 0, False, dict(ballots), None, 1)
 
-    def judged(
+    def epoch_outcome(
         self, policy: Policy, ballots: dict[str, Ballot | None], before: EpochOutcome, epoch: int
     ) -> EpochOutcome:
         """Return the outcome of an epoch."""
@@ -132,12 +132,12 @@ class BallotJudge:
 
     def weight(self, robot: str) -> float | None:
         """Return the weight of a robot, or None if it has no vote."""
-        return self._court.weights.get(robot)
+        return self._fault_model.weights.get(robot)
 
-    def terms(self, policy: Policy) -> tuple[Policy, AgreedRule | None]:
+    def policy_and_rule(self, policy: Policy) -> tuple[Policy, AgreedRule | None]:
         """Return the policy and rule by which a table gives the same result as ballots."""
         rule = None if policy.fusion in POOLS else partial(self._fuse, policy)
-        return replace(policy, quorum=self._court.quorum(policy), half_life_ns=0), rule
+        return replace(policy, quorum=self._fault_model.quorum(policy), half_life_ns=0), rule
 
     def _fuse(self, policy: Policy, beliefs: Sequence[RobotEvidence]) -> BestLabel | None:
         # Contradicting ballots give a guess only if they are late. A user's rule may act on `late`.
@@ -145,11 +145,11 @@ class BallotJudge:
         ballots: dict[str, Ballot | None] = {
             belief.robot: Ballot(
                 belief.labels_hash, belief.log_likelihood, late=is_built_in
-            ).with_check()
+            ).with_contradiction_check()
             for belief in beliefs
         }
         easy = replace(policy, confidence=0.0, decide_at_deadline=True)
-        outcome = self.judged(easy, ballots, EpochOutcome(0), epoch=1)
+        outcome = self.epoch_outcome(easy, ballots, EpochOutcome(0), epoch=1)
         if outcome.choice not in policy.labels:
             return None
         return BestLabel(policy.labels.index(outcome.choice), outcome.confidence, outcome.reason)
@@ -162,7 +162,7 @@ class BallotJudge:
             if (ballot := ballots[robot]) is not None and has_evidence(policy, ballot)
         ]
 
-    def met(
+    def label_meeting_policy(
         self,
         policy: Policy,
         ballots: dict[str, Ballot | None],
@@ -178,5 +178,5 @@ class BallotJudge:
         """
         if policy.revise or outcome.decided_status is not Status.LOW_CONFIDENCE:
             return ''
-        found = self.judged(replace(policy, revise=True), ballots, before, outcome.epoch)
+        found = self.epoch_outcome(replace(policy, revise=True), ballots, before, outcome.epoch)
         return found.choice if found.decided_status is Status.DECIDED else ''

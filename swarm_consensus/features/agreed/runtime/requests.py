@@ -54,7 +54,7 @@ class AgreedRequests:
         self._session = session
         # Subject and result of each finished request, and subject of each pending one.
         self._answers: OrderedDict[str, tuple[str, Decision]] = OrderedDict()
-        self._under_way: dict[str, str] = {}
+        self._in_flight: dict[str, str] = {}
         self._finished = SeenIds()
         self._waiting = 0
         self._numbers = 0
@@ -73,12 +73,12 @@ class AgreedRequests:
 
         :param subject_of: returns the proposal's subject, or None if too many subjects are open.
         """
-        if request.request_id and self._is_ended(request, outputs):
+        if request.request_id and self._answer_if_duplicate(request, outputs):
             return
-        repeated = request.request_id in self._under_way
+        repeated = request.request_id in self._in_flight
         reason = TOO_MANY if self._waiting >= WAITING_MAX else ''
         if not reason and not repeated:
-            reason = _objection(request)
+            reason = _proposal_problem(request)
         agreed = None if reason else subject_of()
         if agreed is None:
             _refuse(request, reason or TOO_MANY, outputs)
@@ -89,16 +89,16 @@ class AgreedRequests:
             request_id = request_id or f'{self._session}/{self._numbers}'
             ballot = replace(_ballot(request), request_id=request_id)
             agreed.proposals[request_id] = Proposal(ballot, named=bool(request.request_id))
-            self._under_way[request_id] = request.subject
+            self._in_flight[request_id] = request.subject
         proposal = agreed.proposals[request_id]
         proposal.deadline_ns = max(proposal.deadline_ns, now_ns + request.timeout_ns)
         proposal.waiting.append((request, now_ns))
         self._waiting += 1
 
-    def _is_ended(self, request: ProposeRequest, outputs: list[Output]) -> bool:
+    def _answer_if_duplicate(self, request: ProposeRequest, outputs: list[Output]) -> bool:
         """Respond if the request id has already finished or belongs to another subject."""
         ended = self._answers.get(request.request_id)
-        subject = self._under_way.get(request.request_id) if ended is None else ended[0]
+        subject = self._in_flight.get(request.request_id) if ended is None else ended[0]
         if subject not in (None, request.subject):
             reason = 'the request id was used for another subject; give each request its own'
             _refuse(request, reason, outputs)
@@ -111,7 +111,7 @@ class AgreedRequests:
         outputs.append(ProposeResponse(request.key, ended[1]))
         return True
 
-    def epoch_ended(
+    def on_epoch_ended(
         self,
         subject: str,
         agreed: AgreedSubject,
@@ -127,9 +127,9 @@ class AgreedRequests:
         :param retry_ns: time to retry the proposal if it had too little support.
         """
         proposal = agreed.proposals[request_id]
-        end = outcome.end_of(self._robot, request_id)
+        end = outcome.request_result(self._robot, request_id)
         if end is not None and end.status is not Status.UNDECIDED:
-            self._end(agreed, request_id, answer(subject, outcome, end), now_ns, outputs)
+            self._finish_request(agreed, request_id, answer(subject, outcome, end), now_ns, outputs)
         elif not proposal.waiting:
             # The request timed out, and is now known to have had no effect.
             self._forget(agreed, request_id)
@@ -140,7 +140,7 @@ class AgreedRequests:
                 proposal.reason = end.reason or outcome.reason
                 proposal.due_ns = retry_ns
 
-    def epochs_missed(
+    def on_epochs_missed(
         self,
         subject: str,
         agreed: AgreedSubject,
@@ -149,29 +149,29 @@ class AgreedRequests:
         outputs: list[Output],
     ) -> None:
         """Finish our ballots in the epochs before `outcome`, which ended without this robot."""
-        for epoch in [epoch for epoch in agreed.mine if epoch < outcome.epoch]:
-            request_id = agreed.mine.pop(epoch).request_id
+        for epoch in [epoch for epoch in agreed.own_ballots if epoch < outcome.epoch]:
+            request_id = agreed.own_ballots.pop(epoch).request_id
             if not request_id:
                 continue
             found = in_force(subject, outcome)
             if found is None or not _is_its_decision(agreed.proposals[request_id].ballot, found):
                 found = _MISSED
-            self._end(agreed, request_id, found, now_ns, outputs)
+            self._finish_request(agreed, request_id, found, now_ns, outputs)
         for epoch in [epoch for epoch in agreed.opened if epoch <= outcome.epoch]:
             del agreed.opened[epoch]
 
-    def epochs_forgotten(
+    def on_epochs_forgotten(
         self, agreed: AgreedSubject, life: int, now_ns: int, outputs: list[Output]
     ) -> None:
         """Withdraw our ballots from the epochs before a life, and retry their proposals if safe."""
-        for epoch in [epoch for epoch in agreed.mine if life_of(epoch) < life]:
-            mine = agreed.mine.pop(epoch)
+        for epoch in [epoch for epoch in agreed.own_ballots if life_of(epoch) < life]:
+            mine = agreed.own_ballots.pop(epoch)
             if not mine.request_id:
                 continue
             proposal = agreed.proposals[mine.request_id]
             if 0 < agreed.policy.keep_ns <= now_ns - mine.begun_ns:
                 # There was time to decide the proposal and to forget it again.
-                self._end(agreed, mine.request_id, _MISSED, now_ns, outputs)
+                self._finish_request(agreed, mine.request_id, _MISSED, now_ns, outputs)
             elif proposal.waiting:
                 proposal.epoch = 0
             else:
@@ -183,7 +183,7 @@ class AgreedRequests:
         """Refuse the proposals and reads of a subject that has no epoch and cannot start one."""
         refusal = no_answer('', Level.AGREED, Status.REFUSED, reason)
         for request_id, proposal in tuple(agreed.proposals.items()):
-            self._tell(proposal, refusal, now_ns, outputs)
+            self._respond(proposal, refusal, now_ns, outputs)
             self._forget(agreed, request_id)
         for read in agreed.reads:
             outputs.append(
@@ -192,7 +192,7 @@ class AgreedRequests:
         self._waiting -= len(agreed.reads)
         agreed.reads.clear()
 
-    def _end(
+    def _finish_request(
         self,
         agreed: AgreedSubject,
         request_id: str,
@@ -202,7 +202,7 @@ class AgreedRequests:
     ) -> None:
         """Finish a request and cache its response for retries."""
         proposal = agreed.proposals[request_id]
-        self._tell(proposal, decision, now_ns, outputs)
+        self._respond(proposal, decision, now_ns, outputs)
         subject = self._forget(agreed, request_id)
         if proposal.named:
             self._answers[request_id] = (subject, replace(decision, subject=subject))
@@ -210,7 +210,7 @@ class AgreedRequests:
         while len(self._answers) > ANSWERS_MAX:
             self._answers.popitem(last=False)
 
-    def _tell(
+    def _respond(
         self, proposal: Proposal, decision: Decision, now_ns: int, outputs: list[Output]
     ) -> None:
         """Respond to each caller waiting for a proposal, with that caller's latency."""
@@ -223,7 +223,7 @@ class AgreedRequests:
     def _forget(self, agreed: AgreedSubject, request_id: str) -> str:
         """Remove a proposal that is no longer in an epoch and return its subject."""
         del agreed.proposals[request_id]
-        return self._under_way.pop(request_id)
+        return self._in_flight.pop(request_id)
 
     # -- reads ----------------------------------------------------------------------------------
 
@@ -272,7 +272,7 @@ class AgreedRequests:
         """
         for request_id, proposal in tuple(agreed.proposals.items()):
             if proposal.waiting and proposal.deadline_ns <= now_ns:
-                self._tell(proposal, _too_late(proposal, lacking), now_ns, outputs)
+                self._respond(proposal, _timeout_response(proposal, lacking), now_ns, outputs)
                 if not proposal.epoch:
                     self._forget(agreed, request_id)
         if not agreed.reads:
@@ -312,7 +312,7 @@ def _ballot(request: ProposeRequest) -> Ballot:
     )
 
 
-def _objection(request: ProposeRequest) -> str:
+def _proposal_problem(request: ProposeRequest) -> str:
     """Return why a proposal is invalid, or '' if it is valid."""
     if len(request.request_id.encode()) > REQUEST_ID_BYTES_MAX:
         return f'the request id has more than {REQUEST_ID_BYTES_MAX} bytes'
@@ -325,7 +325,7 @@ def _objection(request: ProposeRequest) -> str:
     return ''
 
 
-def _too_late(proposal: Proposal, lacking: str) -> Decision:
+def _timeout_response(proposal: Proposal, lacking: str) -> Decision:
     """Return the response to a proposal whose deadline has passed."""
     if proposal.epoch:
         # The ballot was already sent, so it takes effect once a quorum is reachable again.

@@ -101,7 +101,7 @@ class Retention:
         }
         for subject in agreement.settled_subjects:
             if use := self._track(subject, core.now_ns):
-                epoch, _ = agreement.standing(subject)
+                epoch, _ = agreement.latest_outcome(subject)
                 use.used_ns -= ages_s.get((census_of(subject), use.key, epoch), 0) * SECOND
 
     @property
@@ -148,15 +148,15 @@ class Retention:
                 if use.key in keys:
                     use.used_ns = now_ns
 
-    def inspect(self, now_ns: int) -> list[AgesKept]:
+    def inspect_due_shards(self, now_ns: int) -> list[AgesKept]:
         """Inspect the shards that are due, and return the records to store."""
         records = []
         while self._due and self._due[0][0] <= now_ns:
             _, census = heappop(self._due)
             shard = self._shards[census]
-            if self._unused(census, now_ns):
+            if self._find_unused(census, now_ns):
                 self._wanted[census] = None
-            kept = self._ages(census, shard, now_ns)
+            kept = self._ages_record(census, shard, now_ns)
             if kept != shard.stored:
                 shard.stored = kept
                 records.append(kept)
@@ -167,25 +167,25 @@ class Retention:
                 self._wanted.pop(census, None)
         return records
 
-    def _ages(self, census: str, shard: _Shard, now_ns: int) -> AgesKept:
+    def _ages_record(self, census: str, shard: _Shard, now_ns: int) -> AgesKept:
         ages = [
-            (use.key, self._agreement.standing(subject)[0], (now_ns - use.used_ns) // SECOND)
+            (use.key, self._agreement.latest_outcome(subject)[0], (now_ns - use.used_ns) // SECOND)
             for subject, use in shard.uses.items()
             if now_ns - use.used_ns >= SECOND
         ]
         return AgesKept(census, tuple(ages[:AGES_MAX]))
 
-    def _unused(self, census: str, now_ns: int) -> set[str]:
+    def _find_unused(self, census: str, now_ns: int) -> set[str]:
         """Announce new evidence, and return the instances of a census that may be forgotten."""
         shard = self._shards.get(census)
         if shard is None:
             return set()
-        self._announce(census, shard, now_ns)
+        self._announce_used(census, shard, now_ns)
         # A peer's evidence takes up to a period to be announced.
         known_ns = now_ns - shard.period_ns
         return {name for name, use in shard.uses.items() if known_ns - use.used_ns >= use.keep_ns}
 
-    def _announce(self, census: str, shard: _Shard, now_ns: int) -> None:
+    def _announce_used(self, census: str, shard: _Shard, now_ns: int) -> None:
         keys = []
         for subject, use in shard.uses.items():
             evidence_ns = self._core.deciding.last_evidence_ns(subject, now_ns)
@@ -198,7 +198,7 @@ class Retention:
                 message = InstancesUsed(census, tuple(keys[first : first + KEYS_MAX]))
                 self._core.sender.offer(message, ())
 
-    def vote(self, now_ns: int) -> bool:
+    def vote_in_censuses(self, now_ns: int) -> bool:
         """Join the running censuses, or start a wanted one; return whether a ballot was cast."""
         if self._core.state.format < LIVE_FORMAT:
             return False
@@ -207,19 +207,23 @@ class Retention:
         for census, has_ballot in running.items():
             if has_ballot:
                 self._ran_ns[census] = now_ns
-            elif self._has_rested(census, PAUSE_NS, now_ns):
-                voted |= self._agreement.vote_in_census(census, self._unused(census, now_ns))
+            elif self._has_pause_elapsed(census, PAUSE_NS, now_ns):
+                voted |= self._agreement.vote_in_census(census, self._find_unused(census, now_ns))
         while self._wanted and not voted and not any(running.values()):
             census = next(iter(self._wanted))
             del self._wanted[census]
-            is_due = self._has_rested(census, self._shards[census].period_ns, now_ns)
-            if is_due and self._has_quorum(now_ns) and (unused := self._unused(census, now_ns)):
+            is_due = self._has_pause_elapsed(census, self._shards[census].period_ns, now_ns)
+            if (
+                is_due
+                and self._has_quorum(now_ns)
+                and (unused := self._find_unused(census, now_ns))
+            ):
                 voted = self._agreement.vote_in_census(census, unused)
         return voted
 
-    def _has_rested(self, census: str, pause_ns: int, now_ns: int) -> bool:
+    def _has_pause_elapsed(self, census: str, pause_ns: int, now_ns: int) -> bool:
         return census not in self._ran_ns or now_ns - self._ran_ns[census] >= pause_ns
 
     def _has_quorum(self, now_ns: int) -> bool:
         alive = self._core.members.named_alive(now_ns)
-        return self._agreement.heard_of(alive) >= self._agreement.config.thresholds.heard
+        return self._agreement.count_unmuted(alive) >= self._agreement.config.thresholds.responsive

@@ -81,9 +81,9 @@ class AgreedSubject:
     :ivar belief: this robot's belief; None if it has not observed the subject.
     :ivar first_ns: when the round's first evidence arrived; None if no round is open.
     :ivar born_ns: sensor time of that evidence.
-    :ivar is_steady: whether the subject's table gives no reason to replace the decision.
+    :ivar is_unchallenged: whether the subject's table gives no reason to replace the decision.
     :ivar opened: time at which we learned of each epoch that still lacks our input.
-    :ivar mine: our in-flight ballots, by epoch.
+    :ivar own_ballots: our in-flight ballots, by epoch.
     :ivar reason: why the last epoch was undecided.
     :ivar put_ns: when this robot last submitted an input.
     """
@@ -92,37 +92,41 @@ class AgreedSubject:
     belief: OwnBelief | None = None
     first_ns: int | None = None
     born_ns: int = 0
-    is_steady: bool = False
+    is_unchallenged: bool = False
     proposals: dict[str, Proposal] = field(default_factory=dict)
     reads: list[Read] = field(default_factory=list)
     opened: dict[int, int] = field(default_factory=dict)
-    mine: dict[int, OwnBallot] = field(default_factory=dict)
+    own_ballots: dict[int, OwnBallot] = field(default_factory=dict)
     ballots: int = 0
     reason: str = ''
-    said_no_quorum: bool = False
+    has_reported_no_quorum: bool = False
     put_ns: int = 0
 
     @property
-    def idle(self) -> bool:
+    def is_idle(self) -> bool:
         """Whether the subject has no pending work."""
         return not (
-            self.proposals or self.reads or self.opened or self.mine or self.first_ns is not None
+            self.proposals
+            or self.reads
+            or self.opened
+            or self.own_ballots
+            or self.first_ns is not None
         )
 
     # -- ballots -----------------------------------------------------------------------------------
 
-    def fresh(self, now_ns: int, outcome: EpochOutcome) -> OwnEvidence | None:
+    def valid_evidence(self, now_ns: int, outcome: EpochOutcome) -> OwnEvidence | None:
         """Return the currently valid evidence, if any."""
         limit_ns = self.policy.evidence_age_max_ns
         if self.belief is None or is_final(self.policy, outcome):
             return None
-        if self.is_steady and not self.confirms(outcome):
+        if self.is_unchallenged and not self.confirms_decision(outcome):
             # An epoch may leave out f ballots, and a dissenter could win among the others.
             return None
         evidence = self.belief.evidence
         return None if limit_ns and now_ns - evidence.born_ns > limit_ns else evidence
 
-    def late(self, now_ns: int) -> bool:
+    def is_past_deadline(self, now_ns: int) -> bool:
         """Return whether the round's deadline has passed on this robot."""
         return self.first_ns is not None and now_ns - self.first_ns >= self.policy.deadline_ns
 
@@ -141,18 +145,24 @@ class AgreedSubject:
         proposal = self.next_proposal()
         if proposal is not None and proposal.due_ns <= now_ns:
             return True
-        newest = max((mine.number for mine in self.mine.values()), default=0)
+        newest = max((mine.number for mine in self.own_ballots.values()), default=0)
         if any(read.after >= newest for read in self.reads):
             return True
-        evidence = self.fresh(now_ns, outcome)
+        evidence = self.valid_evidence(now_ns, outcome)
         if evidence is None or self.belief is None or self.first_ns is None or not has_quorum:
             return False
-        if any(mine.evidence for mine in self.mine.values()) or self.confirms(outcome):
+        if any(mine.evidence for mine in self.own_ballots.values()) or self.confirms_decision(
+            outcome
+        ):
             return False
-        new = evidence.number > self.belief.tried or self.late(now_ns) or self._met(now_ns)
+        new = (
+            evidence.number > self.belief.tried
+            or self.is_past_deadline(now_ns)
+            or self._label_meeting_policy(now_ns)
+        )
         return bool(new) and now_ns >= self.belief.retry_ns
 
-    def may_begin(self, room: int, now_ns: int) -> bool:
+    def may_begin_epoch(self, room: int, now_ns: int) -> bool:
         """Return whether the byte budget allows an epoch to start, or the wait has timed out."""
         proposal = self.next_proposal()
         if proposal is None:
@@ -160,26 +170,26 @@ class AgreedSubject:
         enough = room >= BEGIN_BYTES + len(proposal.ballot.value)
         return enough or now_ns - max(proposal.due_ns, self.put_ns) >= BEGIN_PATIENCE_NS
 
-    def _met(self, now_ns: int) -> str:
+    def _label_meeting_policy(self, now_ns: int) -> str:
         """Return the label for which the swarm's evidence met the policy, or ''."""
         belief = self.belief
         return belief.met if belief is not None and now_ns < belief.met_until_ns else ''
 
-    def confirms(self, outcome: EpochOutcome) -> bool:
+    def confirms_decision(self, outcome: EpochOutcome) -> bool:
         """Return whether the evidence only confirms the current, already firm decision."""
         if self.belief is None or outcome.decided_status is not Status.DECIDED:
             return False
         return self.policy.labels[self.belief.evidence.best] == outcome.choice
 
-    def ballot(self, now_ns: int, outcome: EpochOutcome) -> tuple[Ballot, OwnBallot]:
+    def next_ballot(self, now_ns: int, outcome: EpochOutcome) -> tuple[Ballot, OwnBallot]:
         """Build this robot's next ballot, possibly empty, and its tracking record."""
-        evidence = self.fresh(now_ns, outcome)
+        evidence = self.valid_evidence(now_ns, outcome)
         # A proposal awaiting a retry is piggybacked on any ballot.
         proposal = self.next_proposal()
-        late = self.late(now_ns)
+        late = self.is_past_deadline(now_ns)
         said = Ballot() if proposal is None else proposal.ballot
         if evidence is not None:
-            met = self._met(now_ns)
+            met = self._label_meeting_policy(now_ns)
             if met and proposal is None:
                 said = Ballot(choice=met, expected_revision=outcome.revision)
             said = replace(
@@ -196,7 +206,7 @@ class AgreedSubject:
 
     # -- rounds ------------------------------------------------------------------------------------
 
-    def retune(self, policy: Policy) -> None:
+    def set_policy(self, policy: Policy) -> None:
         """Use the policy in force. Evidence that did not meet another one is tried again."""
         if policy is not self.policy and self.belief is not None:
             self.belief.tried = 0
@@ -216,7 +226,7 @@ class AgreedSubject:
             begun.append(min(self.first_ns, self.born_ns))
         return max(0, now_ns - min(begun, default=now_ns))
 
-    def epoch_ended(self, outcome: EpochOutcome, retry_ns: int, *, was_counted: bool) -> None:
+    def on_epoch_ended(self, outcome: EpochOutcome, retry_ns: int, *, was_counted: bool) -> None:
         """Close the round if an epoch has an answer, or else record why it has none."""
         if was_counted and self.belief is not None:
             # Do not resubmit counted evidence immediately, even if it was outvoted.
@@ -230,7 +240,7 @@ class AgreedSubject:
     def close_round(self) -> None:
         """Close the round; a new belief opens another."""
         self.first_ns = None
-        self.said_no_quorum = False
+        self.has_reported_no_quorum = False
         self.reason = ''
 
 

@@ -52,7 +52,11 @@ from swarm_consensus.features.agreed.protocol.ballots import (
 from swarm_consensus.features.agreed.protocol.census import life_of
 from swarm_consensus.features.agreed.protocol.effects import CaughtUp, Decided
 from swarm_consensus.features.agreed.runtime.beliefs import Beliefs, belief_problem
-from swarm_consensus.features.agreed.runtime.judge import BallotJudge, prevailing, split_outcome
+from swarm_consensus.features.agreed.runtime.judge import (
+    BallotJudge,
+    majority_result,
+    split_outcome,
+)
 from swarm_consensus.features.agreed.runtime.limit import limit_reason
 from swarm_consensus.features.agreed.runtime.outcomes import (
     BALLOTS,
@@ -94,7 +98,7 @@ class AgreedSubjects:
         self._policies = deciding.policies
         self._agreement = agreement
         self.dropped = deciding.dropped
-        self._sight = deciding.sight
+        self._belief_health = deciding.belief_health
         self._deciding = deciding
         self._retention = retention
         self._subjects: dict[str, AgreedSubject] = {}
@@ -102,7 +106,7 @@ class AgreedSubjects:
         self._beliefs = Beliefs(config.subjects_open_max)
         self._requests = AgreedRequests(config.robot, session)
         # Subjects that have changed since they were last evaluated.
-        self._news: dict[str, None] = {}
+        self._changed: dict[str, None] = {}
         # Finished epochs whose outcome depends on policies that are still unknown.
         self._deferred: dict[str, Decided] = {}
         # Robots in sorted (vector) order, with their weights.
@@ -116,7 +120,7 @@ class AgreedSubjects:
             config.value_bytes_max,
         )
         for subject in agreement.settled_subjects:
-            _, outcome = agreement.standing(subject)
+            _, outcome = agreement.latest_outcome(subject)
             self._outcomes[subject] = OUTCOMES.decode(outcome)
         self._tables = AgreedTables(
             deciding=deciding,
@@ -124,13 +128,13 @@ class AgreedSubjects:
             judge=self._judge,
             beliefs=self._beliefs,
             outcome=self._outcome,
-            open_subject=self._room,
+            open_subject=self._open_if_room,
         )
-        deciding.attach(self._tables)
+        deciding.attach_agreed_level(self._tables)
 
     # -- current state -----------------------------------------------------------------------------
 
-    def serves(self, subject: str) -> bool:
+    def is_agreed_subject(self, subject: str) -> bool:
         """Return whether a subject is decided at this level."""
         policy = self._policies.find(subject)
         return policy is not None and policy.level is Level.AGREED
@@ -138,11 +142,11 @@ class AgreedSubjects:
     def _outcome(self, subject: str) -> EpochOutcome:
         return self._outcomes.get(subject, _NOTHING)
 
-    def current(self, subject: str) -> Decision | None:
+    def decision_in_force(self, subject: str) -> Decision | None:
         """Return the current decision."""
         return in_force(subject, self._outcome(subject))
 
-    def in_force(self) -> list[Decision]:
+    def answers_at_boot(self) -> list[Decision]:
         """Return the answers at boot, when no evidence supports them yet, sorted by subject."""
         found = (self._deciding.answer(subject, 0) for subject in sorted(self._outcomes))
         return [decision for decision in found if decision is not None]
@@ -152,53 +156,53 @@ class AgreedSubjects:
         """Return the subjects with pending work on this robot."""
         return self._subjects.keys()
 
-    def take_news(self) -> Collection[str]:
+    def take_changed(self) -> Collection[str]:
         """Return the subjects that have changed since the last call."""
-        news = self._news
-        self._news = {}
+        news = self._changed
+        self._changed = {}
         return news
 
     def has_quorum(self, alive: Collection[str]) -> bool:
         """Return whether enough robots are reachable to finish an epoch."""
-        return self._agreement.heard_of(alive) >= self._agreement.config.thresholds.heard
+        return self._agreement.count_unmuted(alive) >= self._agreement.config.thresholds.responsive
 
-    def no_quorum(self, alive: Collection[str]) -> str:
+    def no_quorum_reason(self, alive: Collection[str]) -> str:
         """Return why an epoch cannot finish, or '' if it can."""
         if self.has_quorum(alive):
             return ''
         thresholds = self._agreement.config.thresholds
         return (
-            f'{self._agreement.heard_of(alive)} of {thresholds.robots} robots are heard, '
-            f'{thresholds.heard} must be for `agreed` with {thresholds.faults} that may be '
+            f'{self._agreement.count_unmuted(alive)} of {thresholds.robots} robots are heard, '
+            f'{thresholds.responsive} must be for `agreed` with {thresholds.faults} that may be '
             f'{"lying" if thresholds.lies else "down"}'
         )
 
-    def view(self, subject: str, now_ns: int) -> RoundView:
+    def round_view(self, subject: str, now_ns: int) -> RoundView:
         """Summarize the inputs received so far, for display only."""
         policy = self._policies.find(subject)
         agreed = self._subjects.get(subject)
         ballots = {
             robot: ballot
             for robot, value in self._agreement.inputs(subject).items()
-            if (ballot := self._judge.ballot(value)) is not None and ballot.spoke
+            if (ballot := self._judge.decode_ballot(value)) is not None and ballot.has_content
         }
         if agreed is not None and self._config.robot not in ballots:
-            evidence = agreed.fresh(now_ns, self._outcome(subject))
+            evidence = agreed.valid_evidence(now_ns, self._outcome(subject))
             if evidence is not None:
                 ballots[self._config.robot] = Ballot(
                     labels_hash=evidence.labels_hash, log_likelihood=evidence.log_likelihood
                 )
         if policy is None or not ballots:
             return RoundView((), '', 0.0)
-        outcome = self._judge.leading(policy, ballots)
+        outcome = self._judge.provisional_outcome(policy, ballots)
         return RoundView(tuple(sorted(ballots)), outcome.choice, outcome.confidence)
 
     # -- inputs ------------------------------------------------------------------------------------
 
-    def belief(self, belief: BeliefSeen, now_ns: int) -> bool:
+    def on_belief(self, belief: BeliefSeen, now_ns: int) -> bool:
         """Process a belief of this robot and return whether it was accepted."""
         policy = self._policies.find(belief.subject)
-        reason = self._belief_objection(belief, policy)
+        reason = self._belief_problem(belief, policy)
         if reason or policy is None:
             self.dropped[reason] += 1
             return False
@@ -206,54 +210,56 @@ class AgreedSubjects:
         if policy.evidence_age_max_ns and now_ns - born_ns > policy.evidence_age_max_ns:
             self.dropped['STALE'] += 1
             return False
-        held = self._beliefs.take(belief, policy, born_ns)
-        agreed = self._subject(belief.subject, policy)
+        held = self._beliefs.put(belief, policy, born_ns)
+        agreed = self._get_or_open(belief.subject, policy)
         agreed.belief = held
-        confirms = agreed.confirms(self._outcome(belief.subject))
-        if not confirms and not self._tables.opens_rounds(belief.subject, now_ns):
+        confirms = agreed.confirms_decision(self._outcome(belief.subject))
+        if not confirms and not self._tables.only_table_opens_rounds(belief.subject, now_ns):
             agreed.open_round(now_ns)
         return True
 
-    def _belief_objection(self, belief: BeliefSeen, policy: Policy | None) -> str:
+    def _belief_problem(self, belief: BeliefSeen, policy: Policy | None) -> str:
         if policy is None:
             return 'NO_POLICY'
         if problem := belief_problem(belief, policy):
             return problem
         if is_final(policy, self._outcome(belief.subject)):
             return 'DECIDED'
-        if belief.subject not in self._subjects and self._full:
+        if belief.subject not in self._subjects and self._is_full:
             return 'FULL'
         return ''
 
     @property
-    def _full(self) -> bool:
+    def _is_full(self) -> bool:
         return len(self._subjects) >= self._config.subjects_open_max
 
     def propose(self, request: ProposeRequest, now_ns: int, outputs: list[Output]) -> None:
         """Accept a validated proposal, or respond to it immediately."""
-        self._requests.propose(request, partial(self._room, request.subject), now_ns, outputs)
+        self._requests.propose(
+            request, partial(self._open_if_room, request.subject), now_ns, outputs
+        )
 
     def read(self, request: DecisionReadRequest, now_ns: int, outputs: list[Output]) -> None:
         """Accept a validated linearizable read of a subject."""
-        self._requests.read(request, partial(self._room, request.subject), now_ns, outputs)
+        self._requests.read(request, partial(self._open_if_room, request.subject), now_ns, outputs)
 
-    def _room(self, subject: str) -> AgreedSubject | None:
+    def _open_if_room(self, subject: str) -> AgreedSubject | None:
         """Open and return a subject, or return None if too many are open."""
-        if subject not in self._subjects and self._full:
+        if subject not in self._subjects and self._is_full:
             return None
         policy = self._policies.find(subject)
         assert policy is not None
-        return self._subject(subject, policy)
+        return self._get_or_open(subject, policy)
 
-    def opened(self, subject: str, epoch: int, now_ns: int) -> None:
+    def on_instance_opened(self, subject: str, epoch: int, now_ns: int) -> None:
         """Record that a running epoch lacks our input."""
         policy = self._policies.find(subject)
         if policy is not None:
             # Ignore the subject limit, because the peers are waiting for us.
-            self._subject(subject, policy).opened[epoch] = now_ns
+            self._get_or_open(subject, policy).opened[epoch] = now_ns
 
-    def _subject(self, subject: str, policy: Policy) -> AgreedSubject:
-        self._news[subject] = None
+    def _get_or_open(self, subject: str, policy: Policy) -> AgreedSubject:
+        self._changed[subject] = None
         agreed = self._subjects.get(subject)
         if agreed is None:
             agreed = self._subjects[subject] = AgreedSubject(policy, self._beliefs.get(subject))
@@ -261,7 +267,7 @@ class AgreedSubjects:
 
     # -- ballots -----------------------------------------------------------------------------------
 
-    def judge(
+    def submit_ballots(
         self,
         subjects: Collection[str],
         now_ns: int,
@@ -284,26 +290,26 @@ class AgreedSubjects:
             agreed = self._subjects.get(subject)
             if agreed is None:
                 continue
-            agreed.retune(self._policies.find(subject) or agreed.policy)
+            agreed.set_policy(self._policies.find(subject) or agreed.policy)
             outcome = self._outcome(subject)
             if not self._agreement.has_room(subject):
                 self._requests.refuse_all(agreed, limit_reason(self._agreement), now_ns, outputs)
-            agreed.is_steady = self._tables.is_steady(subject, agreed.belief, now_ns)
-            if agreed.is_steady:
+            agreed.is_unchallenged = self._tables.is_unchallenged(subject, agreed.belief, now_ns)
+            if agreed.is_unchallenged:
                 agreed.close_round()
-            self._join(subject, agreed, outcome, now_ns)
+            self._join_epochs(subject, agreed, outcome, now_ns)
             while agreed.wants_epoch(now_ns, outcome, has_quorum):
-                if room is not None and not agreed.may_begin(room, now_ns):
+                if room is not None and not agreed.may_begin_epoch(room, now_ns):
                     break
-                epoch = self._agreement.free_epoch(subject)
+                epoch = self._agreement.next_free_epoch(subject)
                 if epoch is None:
                     break
-                self._put(subject, agreed, epoch, outcome, now_ns)
-            self._deadline(subject, agreed, outcome, now_ns, alive, outputs)
-            if agreed.idle:
+                self._cast_ballot(subject, agreed, epoch, outcome, now_ns)
+            self._check_deadline(subject, agreed, outcome, now_ns, alive, outputs)
+            if agreed.is_idle:
                 del self._subjects[subject]
 
-    def _join(
+    def _join_epochs(
         self, subject: str, agreed: AgreedSubject, outcome: EpochOutcome, now_ns: int
     ) -> None:
         """Submit our input to the epochs that peers have started."""
@@ -313,9 +319,9 @@ class AgreedSubjects:
             elif (
                 now_ns - at_ns >= self._settle_ns(agreed.policy)
                 or agreed.next_proposal() is not None
-                or agreed.fresh(now_ns, outcome) is not None
+                or agreed.valid_evidence(now_ns, outcome) is not None
             ):
-                self._put(subject, agreed, epoch, outcome, now_ns)
+                self._cast_ballot(subject, agreed, epoch, outcome, now_ns)
 
     def _settle_ns(self, policy: Policy) -> int:
         """Return how long to wait for local input after a peer has started an epoch."""
@@ -323,23 +329,23 @@ class AgreedSubjects:
         if policy.labels or policy.fusion in MIDDLES or is_entry_point(policy.fusion):
             return policy.settle_ns
         # A single proposal is enough to decide, so do not wait.
-        return 0 if (policy.support or thresholds.honest) == 1 else policy.settle_ns
+        return 0 if (policy.support or thresholds.one_honest) == 1 else policy.settle_ns
 
-    def _put(
+    def _cast_ballot(
         self, subject: str, agreed: AgreedSubject, epoch: int, outcome: EpochOutcome, now_ns: int
     ) -> None:
-        ballot, mine = agreed.ballot(now_ns, outcome)
+        ballot, mine = agreed.next_ballot(now_ns, outcome)
         if agreed.policy.labels and self._format_in_force() >= LIVE_FORMAT:
-            ballot = ballot.with_check()
+            ballot = ballot.with_contradiction_check()
         tuning = self._policies.tunings.get(agreed.policy.name)
         cast = ballot if tuning is None else TunedBallot(ballot, tuning)
         self._agreement.propose(subject, epoch, BALLOTS.encode(cast))
-        agreed.mine[epoch] = replace(mine, begun_ns=agreed.opened.pop(epoch, now_ns))
+        agreed.own_ballots[epoch] = replace(mine, begun_ns=agreed.opened.pop(epoch, now_ns))
         agreed.put_ns = now_ns
         if mine.request_id:
             agreed.proposals[mine.request_id].epoch = epoch
 
-    def _deadline(
+    def _check_deadline(
         self,
         subject: str,
         agreed: AgreedSubject,
@@ -350,26 +356,26 @@ class AgreedSubjects:
     ) -> None:
         if agreed.first_ns is None:
             return
-        evidence = agreed.fresh(now_ns, outcome)
-        lacking = '' if self.has_quorum(alive) else self.no_quorum(alive)
-        if any(mine.evidence for mine in agreed.mine.values()) or (lacking and evidence):
+        evidence = agreed.valid_evidence(now_ns, outcome)
+        lacking = '' if self.has_quorum(alive) else self.no_quorum_reason(alive)
+        if any(mine.evidence for mine in agreed.own_ballots.values()) or (lacking and evidence):
             waited_ns = now_ns - agreed.first_ns - agreed.policy.settle_ns
             if lacking and waited_ns >= self._config.proposal_timeout_ns:
-                self._say_no_quorum(subject, agreed, lacking, outputs)
+                self._report_no_quorum(subject, agreed, lacking, outputs)
             return
-        if not agreed.late(now_ns):
+        if not agreed.is_past_deadline(now_ns):
             return
         since_ns = now_ns - agreed.first_ns - agreed.policy.deadline_ns
-        if evidence is None or since_ns >= self._patience_ns(agreed):
+        if evidence is None or since_ns >= self._grace_ns(agreed):
             # The final ballots at the deadline were undecided, or the evidence is stale.
             if lacking:
-                self._say_no_quorum(subject, agreed, lacking, outputs)
+                self._report_no_quorum(subject, agreed, lacking, outputs)
             elif not self._agreement.has_room(subject):
                 reason = limit_reason(self._agreement)
                 outputs.append(
                     DecisionMade(no_answer(subject, Level.AGREED, Status.REFUSED, reason))
                 )
-            elif not outcome.revision and not agreed.said_no_quorum:
+            elif not outcome.revision and not agreed.has_reported_no_quorum:
                 if agreed.belief is not None:
                     agreed.belief.was_undecided = True
                 reason = agreed.reason or 'the deadline passed before enough robots had spoken'
@@ -377,44 +383,48 @@ class AgreedSubjects:
                 outputs.append(DecisionMade(told))
             agreed.close_round()
 
-    def _say_no_quorum(
+    def _report_no_quorum(
         self, subject: str, agreed: AgreedSubject, reason: str, outputs: list[Output]
     ) -> None:
         """Report NO_QUORUM for the round's evidence, once per round."""
-        if not agreed.said_no_quorum:
-            agreed.said_no_quorum = True
+        if not agreed.has_reported_no_quorum:
+            agreed.has_reported_no_quorum = True
             told = no_answer(subject, Level.AGREED, Status.NO_QUORUM, reason)
             outputs.append(DecisionMade(told))
 
-    def _patience_ns(self, agreed: AgreedSubject) -> int:
+    def _grace_ns(self, agreed: AgreedSubject) -> int:
         """Return the grace period after our deadline for the peers to reach theirs."""
         return agreed.policy.settle_ns + 2 * self._config.belief_resend_ns
 
     # -- outcomes ----------------------------------------------------------------------------------
 
-    def retry(self, now_ns: int, outputs: list[Output]) -> None:
+    def retry_deferred(self, now_ns: int, outputs: list[Output]) -> None:
         """Evaluate the deferred epochs again, unless their outcome has arrived from peers."""
         deferred = self._deferred
         self._deferred = {}
         for ended in deferred.values():
-            if self._agreement.standing(ended.subject)[0] < ended.epoch:
-                self.decided(ended, now_ns, outputs)
+            if self._agreement.latest_outcome(ended.subject)[0] < ended.epoch:
+                self.on_decided(ended, now_ns, outputs)
 
-    def decided(self, ended: Decided, now_ns: int, outputs: list[Output]) -> None:
+    def on_decided(self, ended: Decided, now_ns: int, outputs: list[Output]) -> None:
         """Evaluate the ballots of an epoch and settle it."""
         policy = self._policies.find(ended.subject)
         assert policy is not None
         # The outcome must not depend on how far this robot has applied the log.
         policy = self._policies.untuned[policy.name]
-        cast = self._judge.ballots(ended.vector)
+        cast = self._judge.decode_ballots(ended.vector)
         ballots = cast.ballots
         tuned = partial(tuned_policy, tuning=cast.tuning, robots=len(self._robots))
         before = self._outcome(ended.subject)
         voters = self._deciding.electorate(Level.AGREED, now_ns)
-        judged = partial(self._judge.judged, ballots=ballots, before=before, epoch=ended.epoch)
+        judged = partial(
+            self._judge.epoch_outcome, ballots=ballots, before=before, epoch=ended.epoch
+        )
         split = split_outcome(ballots, before, ended.epoch)
         if cast.is_trusted:
-            found = prevailing(ended.subject, policy, voters, lambda p: judged(tuned(p)), split)
+            found = majority_result(
+                ended.subject, policy, voters, lambda p: judged(tuned(p)), split
+            )
         else:
             found = split_outcome(ballots, before, ended.epoch, SWITCHING)
         if found is None:
@@ -428,7 +438,7 @@ class AgreedSubjects:
             self._tables.note_support(ended.subject, agreed, outcome)
         if outcome.status.answered or not before.epoch:
             self._retention.renew(ended.subject, now_ns)
-        self._apply(ended.subject, OUTCOMES.decode(data), included, now_ns, outputs)
+        self._apply_outcome(ended.subject, OUTCOMES.decode(data), included, now_ns, outputs)
         self._note_evidence(ended.subject, policy, ballots, now_ns)
         if (report := self._deciding.on_evidence) and outcome.decided_epoch > before.decided_epoch:
             decision = in_force(ended.subject, outcome)
@@ -436,9 +446,11 @@ class AgreedSubjects:
                 report(decision, tuned(policy), votes, True)
         belief = self._beliefs.get(ended.subject)
         if belief is not None and cast.is_trusted:
-            met = partial(self._judge.met, ballots=ballots, before=before, outcome=outcome)
+            met = partial(
+                self._judge.label_meeting_policy, ballots=ballots, before=before, outcome=outcome
+            )
             belief.met = (
-                prevailing(ended.subject, policy, voters, lambda p: met(tuned(p)), '') or ''
+                majority_result(ended.subject, policy, voters, lambda p: met(tuned(p)), '') or ''
             )
             belief.met_until_ns = now_ns + 2 * self._config.belief_resend_ns
 
@@ -455,12 +467,12 @@ class AgreedSubjects:
             if robot != self._config.robot:
                 fits = labels_hash == policy.labels_hash
                 offer = EvidenceResult.ACCEPTED if fits else EvidenceResult.WRONG_LABELS
-                self._sight.other(robot, subject, offer, now_ns)
+                self._belief_health.on_peer_evidence(robot, subject, offer, now_ns)
         agreed = self._subjects.get(subject)
         if agreed is not None and agreed.reason:
-            agreed.reason += self._sight.missing(subject, hashes)
+            agreed.reason += self._belief_health.describe_missing(subject, hashes)
 
-    def caught_up(self, news: CaughtUp, now_ns: int, outputs: list[Output]) -> None:
+    def on_caught_up(self, news: CaughtUp, now_ns: int, outputs: list[Output]) -> None:
         """Adopt an outcome that the peers have settled."""
         try:
             outcome = OUTCOMES.decode(news.outcome)
@@ -471,12 +483,12 @@ class AgreedSubjects:
         self._retention.renew(news.subject, now_ns)
         agreed = self._subjects.get(news.subject)
         if agreed is not None:
-            self._requests.epochs_missed(news.subject, agreed, outcome, now_ns, outputs)
-        self._apply(news.subject, outcome, False, now_ns, outputs)
+            self._requests.on_epochs_missed(news.subject, agreed, outcome, now_ns, outputs)
+        self._apply_outcome(news.subject, outcome, False, now_ns, outputs)
 
-    def forgotten(self, subject: str, now_ns: int, outputs: list[Output]) -> None:
+    def on_forgotten(self, subject: str, now_ns: int, outputs: list[Output]) -> None:
         """Drop a subject that a census has removed."""
-        epoch, _ = self._agreement.standing(subject)
+        epoch, _ = self._agreement.latest_outcome(subject)
         self._forget_lives_before(life_of(epoch), subject, now_ns, outputs)
 
     def _forget_lives_before(
@@ -485,8 +497,8 @@ class AgreedSubjects:
         """Drop the outcome and ballots of earlier lives; pending requests move to the new one."""
         agreed = self._subjects.get(subject)
         if agreed is not None:
-            self._news[subject] = None
-            self._requests.epochs_forgotten(agreed, life, now_ns, outputs)
+            self._changed[subject] = None
+            self._requests.on_epochs_forgotten(agreed, life, now_ns, outputs)
         if subject not in self._outcomes or life_of(self._outcomes[subject].epoch) >= life:
             return
         del self._outcomes[subject]
@@ -499,7 +511,7 @@ class AgreedSubjects:
         # The withdrawal of the old decision must precede a decision of the new life.
         outputs += map(DecisionMade, self._deciding.support.take_changes(now_ns))
 
-    def _apply(
+    def _apply_outcome(
         self,
         subject: str,
         outcome: EpochOutcome,
@@ -514,36 +526,38 @@ class AgreedSubjects:
             # A new decision, or a firmer version of the same one.
             decision = in_force(subject, outcome)
             assert decision is not None
-            self._tables.challenge(subject, None, now_ns)
+            self._tables.set_challenging_verdict(subject, None, now_ns)
             latency_ns = 0 if agreed is None else agreed.latency_ns(now_ns)
             if life_of(outcome.epoch):
                 # Subscribers take a known revision without latency for a repeat.
                 latency_ns = max(1, latency_ns)
-            answer = self._deciding.decided(replace(decision, latency_s=latency_ns * 1e-9), now_ns)
+            answer = self._deciding.on_decision(
+                replace(decision, latency_s=latency_ns * 1e-9), now_ns
+            )
             if answer is not None:
                 outputs.append(DecisionMade(answer))
         if agreed is None:
             return
-        self._news[subject] = None
-        mine = agreed.mine.pop(outcome.epoch, None)
+        self._changed[subject] = None
+        mine = agreed.own_ballots.pop(outcome.epoch, None)
         agreed.opened.pop(outcome.epoch, None)
         retry_ns = now_ns + self._config.belief_resend_ns
         if mine is not None:
             if mine.request_id:
-                self._requests.epoch_ended(
+                self._requests.on_epoch_ended(
                     subject, agreed, mine.request_id, outcome, now_ns, retry_ns, outputs
                 )
             if included:
                 found = self._deciding.answer(subject, now_ns)
                 self._requests.confirm_reads(agreed, mine.number, found, outputs)
-        agreed.epoch_ended(outcome, retry_ns, was_counted=mine is not None and included)
-        if agreed.idle:
+        agreed.on_epoch_ended(outcome, retry_ns, was_counted=mine is not None and included)
+        if agreed.is_idle:
             del self._subjects[subject]
 
-    def expire(self, now_ns: int, alive: Collection[str], outputs: list[Output]) -> None:
+    def expire_requests(self, now_ns: int, alive: Collection[str], outputs: list[Output]) -> None:
         """Expire the requests whose deadline has passed; their epochs continue."""
         if not self._subjects:
             return
-        lacking = '' if self.has_quorum(alive) else self.no_quorum(alive)
+        lacking = '' if self.has_quorum(alive) else self.no_quorum_reason(alive)
         for agreed in self._subjects.values():
             self._requests.expire(agreed, now_ns, lacking, outputs)

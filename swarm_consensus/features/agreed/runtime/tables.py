@@ -26,7 +26,7 @@ from swarm_consensus.features.agreed.runtime.subject import AgreedSubject
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AgreedTables:
     """
-    The coordinator's `AgreedSide`.
+    The coordinator's `AgreedHooks`.
 
     :param outcome: returns the newest outcome of a subject.
     :param open_subject: opens and returns a subject; None if too many are open.
@@ -39,25 +39,27 @@ class AgreedTables:
     outcome: Callable[[str], EpochOutcome]
     open_subject: Callable[[str], AgreedSubject | None]
 
-    def current(self, subject: str) -> Decision | None:
+    def decision_in_force(self, subject: str) -> Decision | None:
         """Return the decision in force, whether or not it has expired."""
         return in_force(subject, self.outcome(subject))
 
     def weight(self, robot: str) -> float | None:
         """Return the weight of a robot's ballots; None for a guest or a proven liar."""
-        return self.judge.weight(robot) if self.agreement.heard_of((robot,)) else None
+        return self.judge.weight(robot) if self.agreement.count_unmuted((robot,)) else None
 
-    def terms(self, policy: Policy) -> tuple[Policy, AgreedRule | None]:
+    def policy_and_rule(self, policy: Policy) -> tuple[Policy, AgreedRule | None]:
         """Return the policy and rule by which a table gives the same result as ballots."""
-        return self.judge.terms(policy) if policy.level is Level.AGREED else (policy, None)
+        return (
+            self.judge.policy_and_rule(policy) if policy.level is Level.AGREED else (policy, None)
+        )
 
-    def challenge(self, subject: str, verdict: Verdict | None, now_ns: int) -> None:
+    def set_challenging_verdict(self, subject: str, verdict: Verdict | None, now_ns: int) -> None:
         """Keep a round open while the table has a verdict that would replace the decision."""
         belief = self.beliefs.get(subject)
         if belief is None:
             return
         belief.is_challenged = verdict is not None
-        if verdict is None or not self.opens_rounds(subject, now_ns):
+        if verdict is None or not self.only_table_opens_rounds(subject, now_ns):
             return
         agreed = self.open_subject(subject)
         if agreed is None:
@@ -68,14 +70,14 @@ class AgreedTables:
         is_late = verdict.status is Status.LOW_CONFIDENCE
         agreed.open_round(now_ns - agreed.policy.deadline_ns if is_late else now_ns)
 
-    def opens_rounds(self, subject: str, now_ns: int) -> bool:
+    def only_table_opens_rounds(self, subject: str, now_ns: int) -> bool:
         """Return whether only the table opens rounds, and not each new belief."""
         belief = self.beliefs.get(subject)
         was_undecided = belief is not None and belief.was_undecided
         had_round = was_undecided or self.outcome(subject).revision > 0
         return had_round and self._predicts_epochs(subject, now_ns)
 
-    def is_steady(self, subject: str, belief: OwnBelief | None, now_ns: int) -> bool:
+    def is_unchallenged(self, subject: str, belief: OwnBelief | None, now_ns: int) -> bool:
         """Return whether there is a decision, and the table gives no reason to replace it."""
         if belief is not None and belief.is_challenged:
             return False
@@ -90,21 +92,23 @@ class AgreedTables:
         if not deciding.policies_differ:
             return True
         voters = deciding.electorate(Level.AGREED, now_ns)
-        if voters.settled or policy.name not in deciding.policies.tunings:
-            return voters.settled
+        if voters.has_own_majority or policy.name not in deciding.policies.tunings:
+            return voters.has_own_majority
         # The files may differ only in keys that the log overrides.
-        tally = voters.tally(subject, policy)
+        tally = voters.count_by_policy(subject, policy)
         tuned = deciding.policies.tuned
-        return voters.carries(sum(n for other, n in tally if other and tuned(other) == policy))
+        return voters.is_enough_support(
+            sum(n for other, n in tally if other and tuned(other) == policy)
+        )
 
     def note_support(self, subject: str, agreed: AgreedSubject, outcome: EpochOutcome) -> None:
         """Without a table, take the age of a decision's evidence to be the largest allowed."""
         policy = agreed.policy
-        mine = agreed.mine.get(outcome.epoch)
+        mine = agreed.own_ballots.get(outcome.epoch)
         if mine is None or not policy.labels or self.deciding.has_table(policy):
             return
         if outcome.decided_epoch == outcome.epoch and policy.evidence_age_max_ns:
             is_firm = outcome.status is Status.DECIDED
             born_ns = mine.begun_ns - policy.evidence_age_max_ns
             support = Support(outcome.choice, is_firm, outcome.confidence, born_ns, outcome.reason)
-            self.deciding.support.note(subject, support)
+            self.deciding.support.record(subject, support)

@@ -37,7 +37,7 @@ def models_from(values: Mapping[str, Any]) -> tuple[SharedModel, ...]:
         raise MachineError('sharing a model needs onnx: pip install onnx', 'models', 'model_trials')
     # Imported late, because only robots that share a model need these modules.
     from swarm_consensus.inference.errors import ModelError
-    from swarm_consensus.inference.initializers import Blueprint
+    from swarm_consensus.inference.initializers import ModelTemplate
 
     if len(files) != len(names) or len(set(names)) != len(names):
         raise ValueError(
@@ -65,7 +65,7 @@ def models_from(values: Mapping[str, Any]) -> tuple[SharedModel, ...]:
                 "'-' or '.', starting with a letter or a digit"
             )
         try:
-            blueprint = Blueprint(Path(file).expanduser().absolute())
+            blueprint = ModelTemplate(Path(file).expanduser().absolute())
         except ModelError as error:
             raise ValueError(str(error)) from None
         models.append(

@@ -30,8 +30,8 @@ from swarm_consensus.features.objects.runtime.labels import (
 from swarm_consensus.inference.node.detection_messages import (
     PLACE,
     POSE,
-    Things,
-    things_to_serialized,
+    DetectedObjects,
+    objects_to_serialized,
 )
 
 # Centre, orientation and size of a box.
@@ -44,8 +44,8 @@ def detections_to_serialized(
     objects: LikelyObjects, frame: str, decided: Decided = undecided
 ) -> bytes:
     """Return the Detection3DArray."""
-    return things_to_serialized(
-        Things(
+    return objects_to_serialized(
+        DetectedObjects(
             frame,
             objects.stamp_us * 1000,
             [object_name(each.id) for each in objects.identities],
@@ -108,8 +108,8 @@ def tracks_to_serialized(known: FrameTracks) -> bytes:
         things.tolist(), order[things, ranks].tolist(), values.tolist(), strict=True
     ):
         scores[thing][tracks.labels[label]] = score
-    return things_to_serialized(
-        Things(
+    return objects_to_serialized(
+        DetectedObjects(
             known.frame,
             known.stamp_ns,
             [str(number) for number in tracks.numbers.tolist()],

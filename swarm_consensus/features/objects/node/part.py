@@ -70,7 +70,7 @@ from swarm_consensus.features.objects.runtime.sharing import MapSharing
 from swarm_consensus.features.objects.runtime.sources import object_sources
 from swarm_consensus.features.recall.store.sightings import ObjectSighting
 from swarm_consensus.features.site.settings import SiteSettings
-from swarm_consensus.inference.node.camera_topic import camera_taker
+from swarm_consensus.inference.node.camera_topic import camera_info_callback
 from swarm_consensus.inference.node.perception_diagnostics import PerceptionDiagnostics
 from swarm_consensus.inference.places.camera import Camera
 from swarm_consensus.msg import ObjectMap
@@ -159,7 +159,7 @@ class ObjectPart(NodePart):
         self._listen(Detection3DArray, 'detections_3d', self._on_detections, DETECTIONS)
         self._matched: list[MatchedSubscription] = []
         for topic in values['tracks_camera_info']:
-            self.match(topic, (CameraInfo,), camera_taker(self._on_camera, self.problems))
+            self.match(topic, (CameraInfo,), camera_info_callback(self._on_camera, self.problems))
         self._cameras = tuple(self._matched)
         self._pose_topic = values['tracks_pose']
         if self._pose_topic:
@@ -282,7 +282,7 @@ class ObjectPart(NodePart):
             self._requests.in_turn(lambda _: self._step_map(), None)
 
     def _on_camera(self, frame: str, camera: Camera) -> None:
-        self.tracking.know_camera(frame, *camera.angles)
+        self.tracking.know_camera(frame, *camera.field_of_view)
         for pictures in self._pictures.values():
             pictures.know_camera(frame, camera)
 

@@ -66,7 +66,7 @@ def test_summaries_are_never_surer_than_full_beliefs(rule, seed):
         sent = [exact_bounds(row) if random.random() < 0.2 else as_sent(row) for row in logits]
         contest = contest_of(rule, sent, weights)
         true = full_fusion(rule, logits, weights)[contest.contenders[0]]
-        assert contest.fits(logits.shape[1])
+        assert contest.is_valid_for(logits.shape[1])
         assert contest.confidence(rule) <= true + ROUNDING
 
 
@@ -89,7 +89,7 @@ def test_all_withheld_changes_together_stay_within_the_tolerance(rule, seed):
                 moved = newest[robot] + step * direction
                 scores = contest.scores(rule, as_sent(moved, contest))
                 change = weight * (scores - contest.scores(rule, sent[robot]))
-                if contest.tolerates(rule, change, required=0.9):
+                if contest.is_negligible_change(rule, change, required=0.9):
                     newest[robot] = moved
         errors.append(contest.confidence(rule) - full_fusion(rule, newest, weights)[leading])
     assert CONFIDENCE_TOLERANCE / 2 < max(errors) <= CONFIDENCE_TOLERANCE + ROUNDING

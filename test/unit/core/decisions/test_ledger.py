@@ -52,17 +52,17 @@ def test_slice_gives_decisions_in_log_order_from_an_index() -> None:
     ledger = Ledger()
     put(ledger, command('a'))
     put(ledger, command('b'), command('a'), first=3)
-    assert [d.index for d in ledger.slice(1, 10, 100)] == [1, 3, 4]
-    assert [d.index for d in ledger.slice(2, 1, 100)] == [3]
-    assert [d.index for d in ledger.slice(5, 10, 100)] == []
+    assert [d.index for d in ledger.history_page(1, 10, 100)] == [1, 3, 4]
+    assert [d.index for d in ledger.history_page(2, 1, 100)] == [3]
+    assert [d.index for d in ledger.history_page(5, 10, 100)] == []
 
 
 def test_slice_is_bounded_in_bytes_and_never_empty() -> None:
     """A slice has at least one decision, so paging terminates even with large values."""
     ledger = Ledger()
     put(ledger, *(replace(command(), value=b'v' * 60) for _ in range(5)))
-    assert [d.index for d in ledger.slice(1, 10, 130)] == [1, 2]
-    assert [d.index for d in ledger.slice(3, 10, 1)] == [3]
+    assert [d.index for d in ledger.history_page(1, 10, 130)] == [1, 2]
+    assert [d.index for d in ledger.history_page(3, 10, 1)] == [3]
 
 
 @pytest.mark.parametrize(('count', 'size'), [(3, 10**9), (10**6, 3 * 1500)])
@@ -78,12 +78,12 @@ def test_history_is_bounded_and_reports_first_index(
     value = b'v' * (1500 - ledger_module.DECISION_OVERHEAD_BYTES - 8)
     put(ledger, command('old'), *(replace(command('new'), value=value) for _ in range(50)))
     assert ledger.history_from == 49
-    assert [d.index for d in ledger.slice(1, 100, 10**9)] == [49, 50, 51]
-    assert [d.index for d in ledger.slice(50, 100, 10**9)] == [50, 51]
+    assert [d.index for d in ledger.history_page(1, 100, 10**9)] == [49, 50, 51]
+    assert [d.index for d in ledger.history_page(50, 100, 10**9)] == [50, 51]
     assert len({id(decision) for decision in ledger._history}) <= 4, 'kept in memory'
     old = ledger.current('old')
     assert old is not None and old.index == 1
-    again = Ledger.restored(ledger.image(), 51)
+    again = Ledger.from_image(ledger.image(), 51)
     assert again.image() == ledger.image()
     assert again.current('old') == old
     more = command('new')
@@ -97,14 +97,14 @@ def test_inconsistent_ledger_snapshot_is_rejected() -> None:
     put(ledger, command('a'), command('b'))
     image = ledger.image()
     with pytest.raises(ImageError, match='decision 1 after 2'):
-        Ledger.restored(replace(image, history=image.history[::-1]), 2)
+        Ledger.from_image(replace(image, history=image.history[::-1]), 2)
     with pytest.raises(ImageError, match='in a log of 1'):
-        Ledger.restored(image, 1)
+        Ledger.from_image(image, 1)
     with pytest.raises(ImageError, match='a history of 2'):
-        Ledger.restored(replace(image, history_from=2), 2)
+        Ledger.from_image(replace(image, history_from=2), 2)
     wrong = (*image.history[0][:5], 99, *image.history[0][6:])
     with pytest.raises(ImageError, match='99'):
-        Ledger.restored(replace(image, history=(wrong,)), 2)
+        Ledger.from_image(replace(image, history=(wrong,)), 2)
     older = (image.history[0], (image.history[0][0], *image.history[1][1:]))
     with pytest.raises(ImageError, match='two decisions in force'):
-        Ledger.restored(replace(image, older=older, history=(), history_from=3), 2)
+        Ledger.from_image(replace(image, older=older, history=(), history_from=3), 2)

@@ -59,9 +59,9 @@ SURE = (0.9, 0.05, 0.05)
 def test_subject_decides_immediately_when_all_live_robots_sent_evidence() -> None:
     """The `settle` delay is skipped once every live robot has sent evidence."""
     s = subjects()
-    assert s.offer(evidence('a', *SURE), 0) is EvidenceResult.ACCEPTED
+    assert s.add_evidence(evidence('a', *SURE), 0) is EvidenceResult.ACCEPTED
     assert s.verdict('animal', 0, ('a', 'b')) is None
-    s.offer(evidence('b', *SURE), 1 * MS)
+    s.add_evidence(evidence('b', *SURE), 1 * MS)
     verdict = s.verdict('animal', 1 * MS, ('a', 'b'))
     assert verdict is not None
     assert (verdict.status, verdict.choice, verdict.voters) == (Status.DECIDED, 'cat', ('a', 'b'))
@@ -71,8 +71,8 @@ def test_subject_decides_immediately_when_all_live_robots_sent_evidence() -> Non
 def test_subject_waits_settle_time_for_silent_live_robot() -> None:
     """Once a quorum has sent evidence, the third robot gets at most 50 ms."""
     s = subjects()
-    s.offer(evidence('a', *SURE), 0)
-    s.offer(evidence('b', *SURE), 10 * MS)
+    s.add_evidence(evidence('a', *SURE), 0)
+    s.add_evidence(evidence('b', *SURE), 10 * MS)
     assert s.verdict('animal', 10 * MS, ALL) is None
     assert s.verdict('animal', 59 * MS, ALL) is None
     assert s.verdict('animal', 60 * MS, ALL) is not None
@@ -81,8 +81,8 @@ def test_subject_waits_settle_time_for_silent_live_robot() -> None:
 def test_weak_evidence_gives_low_confidence_at_deadline() -> None:
     """A best label below the required confidence is reported as LOW_CONFIDENCE."""
     s = subjects()
-    s.offer(evidence('a', 0.4, 0.35, 0.25), 0)
-    s.offer(evidence('b', 0.4, 0.35, 0.25), 0)
+    s.add_evidence(evidence('a', 0.4, 0.35, 0.25), 0)
+    s.add_evidence(evidence('b', 0.4, 0.35, 0.25), 0)
     assert s.verdict('animal', 999 * MS, ('a', 'b')) is None
     verdict = s.verdict('animal', 1000 * MS, ('a', 'b'))
     assert verdict is not None
@@ -93,13 +93,13 @@ def test_weak_evidence_gives_low_confidence_at_deadline() -> None:
 def test_give_up_policy_or_missing_quorum_gives_undecided() -> None:
     """The verdict is UNDECIDED under `give_up` or without a quorum of evidence."""
     s = subjects(decide_at_deadline=False)
-    s.offer(evidence('a', 0.4, 0.35, 0.25), 0)
-    s.offer(evidence('b', 0.4, 0.35, 0.25), 0)
+    s.add_evidence(evidence('a', 0.4, 0.35, 0.25), 0)
+    s.add_evidence(evidence('b', 0.4, 0.35, 0.25), 0)
     verdict = s.verdict('animal', 1000 * MS, ('a', 'b'))
     assert verdict is not None
     assert verdict.status is Status.UNDECIDED
     s = subjects()
-    s.offer(evidence('a', *SURE), 0)
+    s.add_evidence(evidence('a', *SURE), 0)
     verdict = s.verdict('animal', 1000 * MS, ('a',))
     assert verdict is not None
     assert (verdict.status, verdict.choice) == (Status.UNDECIDED, '')
@@ -125,11 +125,11 @@ def test_duplicate_and_reordered_evidence_counts_once(seed: int) -> None:
     draw.shuffle(stream)
     s = subjects()
     for item in stream:
-        s.offer(item, 0)
+        s.add_evidence(item, 0)
     reference = subjects()
     for item in newest.values():
-        reference.offer(item, 0)
-    assert s.view('animal', 0) == reference.view('animal', 0), f'seed {seed}'
+        reference.add_evidence(item, 0)
+    assert s.round_view('animal', 0) == reference.round_view('animal', 0), f'seed {seed}'
 
 
 @pytest.mark.parametrize(
@@ -150,34 +150,39 @@ def test_invalid_evidence_is_rejected_with_reason(
 ) -> None:
     """Invalid evidence is rejected before it reaches the fusion."""
     s = subjects()
-    assert s.offer(replace(evidence('a', *SURE), **change), 0) is outcome  # type: ignore[arg-type]
+    assert s.add_evidence(replace(evidence('a', *SURE), **change), 0) is outcome  # type: ignore[arg-type]
     assert not s.open
 
 
 def test_expired_evidence_does_not_count() -> None:
     """After `evidence_age_max`, a robot's evidence no longer counts towards the quorum."""
     s = subjects(deadline_ns=10_000 * MS)
-    s.offer(evidence('a', *SURE), 0)
-    s.offer(evidence('b', *SURE), 1500 * MS)
-    assert s.view('animal', 2000 * MS).robots == ('a', 'b')
-    assert s.view('animal', 2001 * MS).robots == ('b',)
+    s.add_evidence(evidence('a', *SURE), 0)
+    s.add_evidence(evidence('b', *SURE), 1500 * MS)
+    assert s.round_view('animal', 2000 * MS).robots == ('a', 'b')
+    assert s.round_view('animal', 2001 * MS).robots == ('b',)
     assert s.verdict('animal', 2001 * MS, ('a', 'b')) is None
 
 
 def test_closed_subject_opens_only_for_newer_evidence() -> None:
     """Evidence observed before a proposal does not overrule it."""
     s = subjects()
-    s.offer(evidence('a', *SURE), 0)
+    s.add_evidence(evidence('a', *SURE), 0)
     s.close('animal', 100 * MS)
     late = evidence('b', *SURE, age_ms=60)
-    assert s.offer(late, 150 * MS) is EvidenceResult.CLOSED
-    assert s.offer(evidence('b', *SURE, sequence=2, age_ms=40), 150 * MS) is EvidenceResult.ACCEPTED
+    assert s.add_evidence(late, 150 * MS) is EvidenceResult.CLOSED
+    assert (
+        s.add_evidence(evidence('b', *SURE, sequence=2, age_ms=40), 150 * MS)
+        is EvidenceResult.ACCEPTED
+    )
 
 
 def test_number_of_open_subjects_is_bounded() -> None:
     """A flood of subjects is refused, not stored."""
     s = Subjects(Policies((POLICY,)), open_max=3)
-    outcomes = [s.offer(replace(evidence('a', *SURE), subject=f'animal/{n}'), 0) for n in range(5)]
+    outcomes = [
+        s.add_evidence(replace(evidence('a', *SURE), subject=f'animal/{n}'), 0) for n in range(5)
+    ]
     assert outcomes == [EvidenceResult.ACCEPTED] * 3 + [EvidenceResult.FULL] * 2
 
 
@@ -210,7 +215,7 @@ def test_overconfident_robot_cannot_veto_majority() -> None:
     """Three fairly confident robots outvote one extremely confident robot."""
     s = subjects(quorum=4)
     certain = replace(evidence('liar', 0.1, 0.8, 0.1), log_likelihood=(-1e6, 0.0, -1e6))
-    s.offer(certain, 0)
+    s.add_evidence(certain, 0)
     for robot in ALL:
-        s.offer(evidence(robot, 1 - 2e-13, 1e-13, 1e-13), 0)
-    assert s.view('animal', 0).leading == 'cat'
+        s.add_evidence(evidence(robot, 1 - 2e-13, 1e-13, 1e-13), 0)
+    assert s.round_view('animal', 0).leading == 'cat'

@@ -59,7 +59,7 @@ class RelaySwarm:
         """Publish a new item from a robot."""
         self.sequences[robot] += 1
         item = RelayItem(self.names[robot], self.boots[robot], self.sequences[robot], topic, body)
-        self.relays[robot].put(item)
+        self.relays[robot].publish(item)
         self.said[robot] = item
         return item
 
@@ -78,7 +78,7 @@ class RelaySwarm:
 
     def held(self, robot: int, topic: str = TOPIC) -> dict[str, tuple[int, int, bytes]]:
         """Return the (boot, sequence, body) that a robot holds for each origin."""
-        items = self.relays[robot].held(topic)
+        items = self.relays[robot].live_items(topic)
         return {name: (i.incarnation, i.sequence, i.body) for name, i in items.items()}
 
     def truth(self, robots: set[int] | None = None) -> dict[str, tuple[int, int, bytes]]:

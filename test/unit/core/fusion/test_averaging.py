@@ -44,27 +44,34 @@ class Ledger:
 
     def _session(self, giver: int, taker: int, boot: int, session: int) -> tuple[object, ...]:
         link = self.swarm.averages[giver].links[self.swarm.names[taker]]
-        return (giver, self.swarm.boots[giver], link.mine, taker, boot, session)
+        return (giver, self.swarm.boots[giver], link.session, taker, boot, session)
 
     def check(self) -> None:
         """Check all running robots."""
         swarm = self.swarm
         for robot, average in enumerate(swarm.averages):
             for name, link in average.links.items():
-                key = self._session(robot, swarm.places[name], *link.theirs)
-                self.out.setdefault(key, {np.zeros_like(link.out).tobytes()}).add(
-                    link.out.tobytes()
+                key = self._session(robot, swarm.places[name], *link.peer_session)
+                self.out.setdefault(key, {np.zeros_like(link.outflow).tobytes()}).add(
+                    link.outflow.tobytes()
                 )
         for robot, average in enumerate(swarm.averages):
             if not swarm.up[robot]:
                 continue
             flowed = average.input.copy()
             for name, link in average.links.items():
-                flowed += link.got - link.out
+                flowed += link.inflow - link.outflow
                 giver = swarm.places[name]
-                key = (giver, link.theirs[0], link.theirs[1], robot, swarm.boots[robot], link.mine)
-                if link.got.any():
-                    assert link.got.tobytes() in self.out[key], (robot, name)
+                key = (
+                    giver,
+                    link.peer_session[0],
+                    link.peer_session[1],
+                    robot,
+                    swarm.boots[robot],
+                    link.session,
+                )
+                if link.inflow.any():
+                    assert link.inflow.tobytes() in self.out[key], (robot, name)
             assert (average.mass == flowed).all(), robot
 
     def conserved(self, robots: set[int]) -> None:
@@ -76,7 +83,7 @@ class Ledger:
                 other = self.swarm.averages[self.swarm.places[name]]
                 back = other.links[self.swarm.names[robot]]
                 # Add the mass that was sent but not received, because it is in flight or lost.
-                total = total + link.out - back.got
+                total = total + link.outflow - back.inflow
         assert (total == sum(average.input for average in averages)).all()
 
 
@@ -226,7 +233,7 @@ def test_oldest_evidence_age_propagates_and_expires() -> None:
 def alone() -> Averaging:
     """Return the averaging state of robot b among a, b and c, with a in range."""
     neighbours = Neighbours('b', ('a', 'b', 'c'), 100, 200)
-    neighbours.greeted('a', Hello(neighbours.roster, 7, 1, b'\x02'), 0)
+    neighbours.on_hello('a', Hello(neighbours.roster, 7, 1, b'\x02'), 0)
     config = AveragingConfig(TOPIC, 5, 1, TICK_US, round_ticks=1)
     return Averaging(config, neighbours, Random(1), count(1))
 
@@ -236,7 +243,7 @@ def told(
     mine: int | None = None, my_boot: int = 5, place: int = 1,
 ) -> Shares:  # fmt: skip
     """Return a `Shares` message from robot a to b."""
-    known = average.links['a'].mine if mine is None and 'a' in average.links else (mine or 0)
+    known = average.links['a'].session if mine is None and 'a' in average.links else (mine or 0)
     return Shares(
         TOPIC, Neighbours('b', ('a', 'b', 'c'), 1, 1).roster, boot, sequence, (0, boot, sequence),
         0, -1, ((place, session, my_boot, known, flows),),
@@ -250,7 +257,7 @@ def opened() -> Averaging:
         average.pass_time(1)
         average.take_effects()
     average.receive('a', told(average, (0, 0, 0)))
-    assert average.links['a'].open
+    assert average.links['a'].is_open
     return average
 
 
@@ -269,7 +276,7 @@ def test_shares_of_outdated_session_are_ignored() -> None:
     """Shares for an outdated session of either robot are ignored."""
     average = opened()
     for stale in (
-        told(average, (UNIT, 0, 0), 2, mine=average.links['a'].mine + 1),
+        told(average, (UNIT, 0, 0), 2, mine=average.links['a'].session + 1),
         told(average, (UNIT, 0, 0), 2, my_boot=4),
         told(average, (UNIT, 0, 0), 2, boot=6, session=9),
         told(average, (UNIT, 0, 0), 2, session=0),
@@ -281,14 +288,14 @@ def test_shares_of_outdated_session_are_ignored() -> None:
 def test_partner_restart_undoes_flows_in_both_directions() -> None:
     """The flows from the partner's previous boot are undone on this side too."""
     average = opened()
-    average.put(np.array([8.0]))
+    average.set_input(np.array([8.0]))
     average.receive('a', told(average, (4 * UNIT, 0, 0), 2))
     average.pass_time(1)
     average.take_effects()
     assert average.mass[0] == 6 * UNIT
     average.receive('a', told(average, (0, 0, 0), 1, boot=8, mine=0))
     assert average.mass[0] == 8 * UNIT
-    assert not average.links['a'].open
+    assert not average.links['a'].is_open
 
 
 def test_shares_of_other_width_or_roster_are_counted_and_dropped() -> None:

@@ -93,7 +93,7 @@ def test_flow_model_rejects_unsettled_topology() -> None:
         Flows(fresh, SERVED)
     swarm = settled('ring', 6, 0.0)
     Flows(swarm, SERVED)
-    next(iter(swarm.averages[3].links.values())).open = False
+    next(iter(swarm.averages[3].links.values())).is_open = False
     with pytest.raises(ValueError, match='not open at both ends'):
         Flows(swarm, SERVED)
     with pytest.raises(ValueError, match='more than 4'):

@@ -17,42 +17,42 @@ def hello(neighbours: Neighbours, heard: int) -> Hello:
 def test_guest_is_neighbor_but_absent_from_masks() -> None:
     it = Neighbours('r1', NAMED, 100, 200)
     it.join('guest')
-    assert it.greeted('r2', hello(it, 0b111), 0)
-    assert it.greeted('guest', hello(it, 0b001), 0)
-    assert it.near == {'r2', 'guest'} and it.mask() == b'\x02'
+    assert it.on_hello('r2', hello(it, 0b111), 0)
+    assert it.on_hello('guest', hello(it, 0b001), 0)
+    assert it.in_range == {'r2', 'guest'} and it.mask() == b'\x02'
     # Averaging uses only the swarm's own robots.
-    assert set(it.hears()) == {1}
+    assert set(it.neighbour_masks()) == {1}
     # No robot is known to hear the guest, so its items are relayed; r2 hears r3, but the guest does
     # not.
-    assert list(it.deaf_to('guest')) == ['r2']
-    assert list(it.deaf_to('r3')) == ['guest']
+    assert list(it.out_of_range_of('guest')) == ['r2']
+    assert list(it.out_of_range_of('r3')) == ['guest']
     # The guest does not hear r2, and the guest's own heartbeats have no slot on the wire.
-    assert it.signs_to_tell(1) == ((1, 1, 1),)
+    assert it.heartbeats_to_relay(1) == ((1, 1, 1),)
 
 
 def test_slots_of_departed_guests_are_reused() -> None:
     it = Neighbours('r1', NAMED, 100, 200)
     for number in range(100):
         it.join(f'guest {number}')
-        it.greeted(f'guest {number}', hello(it, 0), number)
-        assert it.places[f'guest {number}'] == 3
+        it.on_hello(f'guest {number}', hello(it, 0), number)
+        assert it.indexes[f'guest {number}'] == 3
         it.leave(f'guest {number}')
-    assert it.near == set() and set(it.places) == set(NAMED)
+    assert it.in_range == set() and set(it.indexes) == set(NAMED)
     # The swarm's own robots keep their slots.
     it.leave('r2')
-    assert it.places['r2'] == 1
+    assert it.indexes['r2'] == 1
 
 
 def test_own_slot_of_guest_is_not_reassigned() -> None:
     it = Neighbours('guest', NAMED, 100, 200)
     it.join('other')
-    assert (it.places['guest'], it.places['other']) == (3, 4)
+    assert (it.indexes['guest'], it.indexes['other']) == (3, 4)
     it.leave('guest')
-    assert it.places['guest'] == 3
+    assert it.indexes['guest'] == 3
 
 
 def test_received_mask_cannot_refer_to_guest() -> None:
     it = Neighbours('r1', NAMED, 100, 200)
     it.join('guest')
-    it.greeted('r2', hello(it, 0b1111_1111), 0)
-    assert list(it.deaf_to('guest')) == ['r2']
+    it.on_hello('r2', hello(it, 0b1111_1111), 0)
+    assert list(it.out_of_range_of('guest')) == ['r2']

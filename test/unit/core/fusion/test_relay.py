@@ -137,7 +137,7 @@ def test_item_age_includes_travel_and_waiting_time() -> None:
     rounds = swarm.settle(50)
     swarm.run(20)
     for robot in range(1, 12):
-        travelled = swarm.relays[robot].held(TOPIC)['r000'].travel_us
+        travelled = swarm.relays[robot].live_items(TOPIC)['r000'].travel_us
         hops = min(robot, 12 - robot)
         # The radio takes one round per hop, which the age does not include.
         assert (rounds + 20 - hops) * TICK_US <= travelled <= (rounds + 20 + hops) * TICK_US
@@ -189,19 +189,19 @@ def test_older_item_never_replaces_newer_one() -> None:
     one.receive('b', Items((item(sequence=3, incarnation=2),)))
     for older in (item(sequence=2, incarnation=2), item(sequence=9, incarnation=1)):
         one.receive('b', Items((older,)))
-    assert one.held(TOPIC)['c'].version == (2, 3)
+    assert one.live_items(TOPIC)['c'].version == (2, 3)
     one.receive('b', Items((item(sequence=1, incarnation=3),)))
-    assert one.held(TOPIC)['c'].version == (3, 1)
+    assert one.live_items(TOPIC)['c'].version == (3, 1)
 
 
 def test_forged_item_is_neither_stored_nor_relayed() -> None:
     """A relay can neither modify nor forge another robot's item."""
     one = relay(vouch=lambda item: item.sequence == 1)
     one.receive('b', Items((item(sequence=2),)))
-    assert one.held(TOPIC) == {}
+    assert one.live_items(TOPIC) == {}
     assert one.dropped['FORGED'] == 1
     one.receive('b', Items((item(sequence=1),)))
-    assert one.held(TOPIC).keys() == {'c'}
+    assert one.live_items(TOPIC).keys() == {'c'}
 
 
 def test_unsigned_item_from_origin_is_stored_but_not_relayed() -> None:
@@ -209,7 +209,7 @@ def test_unsigned_item_from_origin_is_stored_but_not_relayed() -> None:
     one = relay(vouch=lambda item: False)
     one.receive('b', hello(one, 'a'))
     one.receive('c', Items((item(),)))
-    assert one.held(TOPIC).keys() == {'c'}
+    assert one.live_items(TOPIC).keys() == {'c'}
     assert not any(isinstance(message, Items) for message in sent(one))
     assert one.dropped['FORGED'] == 1
 
@@ -217,12 +217,12 @@ def test_unsigned_item_from_origin_is_stored_but_not_relayed() -> None:
 def test_item_in_own_name_is_forged_unless_from_earlier_boot() -> None:
     """An unknown item in this robot's name is forged, unless it is from an earlier boot."""
     one = relay()
-    one.put(item('a', 1, incarnation=5))
+    one.publish(item('a', 1, incarnation=5))
     one.receive('b', Items((item('a', 2, incarnation=5),)))
     one.receive('b', Items((item('a', 1, incarnation=6),)))
     assert one.dropped['FORGED'] == 2
     one.receive('b', Items((item('a', 7, 'other', incarnation=4),)))
-    assert one.held('other')['a'].version == (4, 7)
+    assert one.live_items('other')['a'].version == (4, 7)
 
 
 def test_items_of_unknown_robots_are_counted_and_dropped() -> None:
@@ -232,14 +232,14 @@ def test_items_of_unknown_robots_are_counted_and_dropped() -> None:
     one.receive('b', Items((item('z'),)))
     one.receive('a', Items((item(),)))
     assert one.dropped['STRANGER'] == 3
-    assert one.held(TOPIC) == {}
+    assert one.live_items(TOPIC) == {}
 
 
 def test_refused_item_is_ignored_and_known_item_is_not_requested() -> None:
     """A REFUSED item is ignored, and a KNOWN item's version is kept so it is not resent."""
     one = relay(admit=lambda item: REFUSED if item.origin == 'c' else KNOWN)
     one.receive('b', Items((item('b'), item('c'))))
-    assert one.held(TOPIC) == {}
+    assert one.live_items(TOPIC) == {}
     one.receive('b', Vector(TOPIC, (('b', 1, 1), ('c', 1, 1))))
     [vector] = [m for m in sent(one) if isinstance(m, Vector)]
     assert vector.entries == (('b', 1, 1),)
@@ -250,13 +250,13 @@ def test_expired_item_is_dropped_and_not_accepted_again() -> None:
     one = relay(admit=lambda item: 20)
     one.receive('b', Items((item(),)))
     sent(one, 19)
-    assert one.held(TOPIC).keys() == {'c'}
+    assert one.live_items(TOPIC).keys() == {'c'}
     sent(one, 1)
-    assert one.held(TOPIC) == {}
+    assert one.live_items(TOPIC) == {}
     one.receive('b', Items((item(),)))
-    assert one.held(TOPIC) == {}
+    assert one.live_items(TOPIC) == {}
     one.receive('b', Items((item(sequence=2),)))
-    assert one.held(TOPIC).keys() == {'c'}
+    assert one.live_items(TOPIC).keys() == {'c'}
 
 
 def test_topics_are_bounded_and_empty_ones_are_evicted_first() -> None:
@@ -266,9 +266,17 @@ def test_topics_are_bounded_and_empty_ones_are_evicted_first() -> None:
         one.receive('b', Items((item(topic=topic),)))
     one.forget('t2')
     one.receive('b', Items((item(topic='t4'),)))
-    assert [topic for topic in ('t1', 't2', 't3', 't4') if one.held(topic)] == ['t1', 't3', 't4']
+    assert [topic for topic in ('t1', 't2', 't3', 't4') if one.live_items(topic)] == [
+        't1',
+        't3',
+        't4',
+    ]
     one.receive('b', Items((item(topic='t5'),)))
-    assert [topic for topic in ('t1', 't3', 't4', 't5') if one.held(topic)] == ['t3', 't4', 't5']
+    assert [topic for topic in ('t1', 't3', 't4', 't5') if one.live_items(topic)] == [
+        't3',
+        't4',
+        't5',
+    ]
 
 
 def test_hello_digests_cycle_through_all_topics() -> None:
@@ -288,7 +296,7 @@ def test_large_reply_is_split_into_bounded_batches() -> None:
     """Each batch respects the size limit, and no item is omitted."""
     one = relay(batch_bytes_max=400)
     for number in range(20):
-        one.put(item('a', number + 1, f't{number:03}', incarnation=5))
+        one.publish(item('a', number + 1, f't{number:03}', incarnation=5))
     one.take_effects()
     one.receive('b', hello(one))
     for number in range(20):
@@ -317,7 +325,7 @@ def test_relaying_is_deferred_under_congestion() -> None:
     one = relay()
     one.receive('b', hello(one, 'a', digests=((TOPIC, 1),)))
     one.receive('c', Items((item(),)))
-    one.put(item('a', 1, incarnation=5))
+    one.publish(item('a', 1, incarnation=5))
     held: list[object] = []
     for _ in range(40):
         one.pass_time(1)
@@ -336,7 +344,7 @@ def test_travel_time_saturates_at_wire_maximum() -> None:
     old = replace(item(), travel_us=TRAVEL_US_MAX)
     one.receive('b', Items((old,)))
     sent(one, 10)
-    assert one.held(TOPIC)['c'].travel_us == TRAVEL_US_MAX
+    assert one.live_items(TOPIC)['c'].travel_us == TRAVEL_US_MAX
 
 
 def test_items_are_relayed_to_robot_with_different_roster() -> None:

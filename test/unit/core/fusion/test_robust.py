@@ -12,7 +12,12 @@ from swarm_testing.simulations.fusion.graphs import Graph, arbitrary, full, ring
 
 from swarm_consensus.core.fusion.protocol.messages import Estimate, Hello
 from swarm_consensus.core.fusion.protocol.neighbours import Neighbours
-from swarm_consensus.core.fusion.protocol.robust import ANCHOR, Robust, RobustConfig, trimmed
+from swarm_consensus.core.fusion.protocol.robust import (
+    ANCHOR,
+    RobustConfig,
+    RobustEstimator,
+    trimmed,
+)
 from swarm_consensus.core.fusion.protocol.robustness import is_robust
 
 TOPIC = 'sign'
@@ -39,20 +44,22 @@ class Crowd:
         self.random = Random(seed)
         self.graph, self.liars, self.loss = graph, liars, loss
         self.names = tuple(f'r{n:02}' for n in range(len(graph)))
-        self.robots: list[Robust] = []
+        self.robots: list[RobustEstimator] = []
         self.inputs: dict[int, np.ndarray] = {}
         for robot, near in enumerate(graph):
             neighbours = Neighbours(self.names[robot], self.names, 10**6, 10**6)
             for other in sorted(near):
-                neighbours.greeted(self.names[other], Hello(neighbours.roster, 1, 1, b''), 0)
+                neighbours.on_hello(self.names[other], Hello(neighbours.roster, 1, 1, b''), 0)
             config = RobustConfig(TOPIC, 1, LABELS, f, 1, stale_ticks=20)
-            self.robots.append(Robust(config, neighbours, Random(self.random.getrandbits(64))))
+            self.robots.append(
+                RobustEstimator(config, neighbours, Random(self.random.getrandbits(64)))
+            )
         self.steps = 0
 
     def believe(self, robot: int, values: np.ndarray) -> None:
         """Give an honest robot evidence."""
         self.inputs[robot] = values
-        self.robots[robot].put(values)
+        self.robots[robot].set_input(values)
 
     def step(self) -> None:
         """Run one round."""
@@ -226,7 +233,7 @@ def test_invalid_or_stale_estimates_are_ignored() -> None:
     """Estimates with the wrong width, from unknown robots or out of order are ignored."""
     crowd = Crowd(full(3, Random(1)), {}, 0, 1)
     one = crowd.robots[0]
-    one.put([0.0, -1.0, -2.0])
+    one.set_input([0.0, -1.0, -2.0])
     one.receive('r01', Estimate(TOPIC, 1, 1, (0.0, -1.0)))
     assert one.dropped['WRONG_WIDTH'] == 1
     one.receive('r77', Estimate(TOPIC, 1, 1, (0.0, -80.0, -80.0)))

@@ -30,7 +30,7 @@ def chosen(graph: Graph, served: int = 0) -> Graph:
         for other in sorted(near):
             mask = sum(1 << each for each in graph[other])
             hello = Hello(known.roster, 1, 1, mask.to_bytes(len(graph) // 8 + 1, 'little'))
-            known.greeted(names[other], hello, 0)
+            known.on_hello(names[other], hello, 0)
         links.append({names.index(name) for name in partners(known, served)})
     return links
 

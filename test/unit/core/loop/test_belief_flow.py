@@ -14,17 +14,17 @@ def periods(flow: BeliefFlow, now_ns: int, count: int, hz: float, pressure: floa
     """Simulate `count` periods with beliefs at `hz`; return the end time."""
     for _ in range(count):
         for _ in range(round(hz * PERIOD_NS / 1e9)):
-            flow.seen()
-        flow.poll(now_ns + PERIOD_NS // 2, pressure)
+            flow.count_belief()
+        flow.update_rate(now_ns + PERIOD_NS // 2, pressure)
         now_ns += PERIOD_NS
-        flow.poll(now_ns, 0.0)
+        flow.update_rate(now_ns, 0.0)
     return now_ns
 
 
 def test_no_rate_limit_without_backpressure() -> None:
     flow = BeliefFlow(0)
     assert periods(flow, 0, 9, 100.0, 0.0) and flow.rate_hz == 0.0
-    assert flow.due_ns is None and not flow.poll(10**12, 0.0)
+    assert flow.due_ns is None and not flow.update_rate(10**12, 0.0)
 
 
 def test_rate_limit_starts_below_measured_rate_and_falls_under_pressure() -> None:
@@ -49,7 +49,7 @@ def test_rate_limit_rises_without_pressure_and_is_lifted() -> None:
     assert before * 1.2 < flow.rate_hz < before * 1.5
     now_ns = periods(flow, now_ns, LIFT_PERIODS - 1, 10.0, 0.0)
     assert flow.rate_hz > 0.0
-    flow.poll(now_ns + PERIOD_NS, 0.0)
+    flow.update_rate(now_ns + PERIOD_NS, 0.0)
     assert flow.rate_hz == 0.0
 
 

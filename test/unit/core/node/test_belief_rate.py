@@ -42,8 +42,8 @@ def test_lower_rate_limit_applies_and_flow_limit_expires(monkeypatch: pytest.Mon
     rate.set_rate_max(0.0)
     assert limits[-1] == 20.0
     now += FLOW_TIMEOUT_S
-    rate.forget_old()
+    rate.expire_flow_limit()
     assert limits[-1] == 20.0
     now += 0.1
-    rate.forget_old()
+    rate.expire_flow_limit()
     assert (limits[-1], rate.flow_hz) == (0.0, 0.0)

@@ -16,9 +16,9 @@ from swarm_consensus.inference.places.locating import (
     KEPT_BYTES_MAX,
     ImageBoxes,
     LocatedBoxes,
-    Locating,
     LocatingSettings,
     Measured,
+    ObjectLocator,
     RangeSource,
 )
 from swarm_consensus.inference.places.surfaces import DepthPicture, points_of_scan
@@ -32,14 +32,14 @@ BOX = box_of(VIEW, BARREL)
 STILL = (0.0, 0.0, 0.0, 1.0)
 
 
-def robot(way: RangeSource, **settings: Any) -> Locating:
+def robot(way: RangeSource, **settings: Any) -> ObjectLocator:
     """Return a robot that stands at the origin, with a camera and a lidar."""
-    locating = Locating(LocatingSettings(way=way, heights={'barrel': 0.52}, **settings))
+    locating = ObjectLocator(LocatingSettings(way=way, heights={'barrel': 0.52}, **settings))
     mount = tuple(VIEW.pose.translation.tolist())
     add = locating.transforms.add
     add('r/base_link', 'r/cam', 0, mount, quaternion(VIEW.pose.rotation), static=True)
     add('r/base_link', 'r/laser', 0, (0.0, 0.0, LIDAR_HEIGHT), STILL, static=True)
-    locating.know_camera('r/cam', CAMERA)
+    locating.set_camera('r/cam', CAMERA)
     return locating
 
 
@@ -83,7 +83,7 @@ def only(found: list[LocatedBoxes]) -> LocatedBoxes:
 def test_object_is_located_in_the_camera_frame(way: RangeSource) -> None:
     locating = robot(way)
     if way in MEASUREMENTS:
-        locating.measure(MEASUREMENTS[way]())
+        locating.add_measurement(MEASUREMENTS[way]())
     locating.add(boxes(BOX), NOW)
     found = only(locating.step(NOW))
     assert (found.frame, found.stamp_ns, found.labels, found.scores) == (
@@ -98,7 +98,7 @@ def test_object_is_located_in_the_camera_frame(way: RangeSource) -> None:
     # The height is along the robot's z axis, which points up.
     assert place.size[2] == pytest.approx(0.52, rel=0.1)
     assert np.allclose(found.up @ [0.0, 0.0, 1.0], [0.0, -math.cos(0.1), -math.sin(0.1)])
-    assert locating.taken == 1 and not locating.waits
+    assert locating.taken == 1 and not locating.has_waiting_boxes
 
 
 def test_image_without_detections_yields_an_empty_result() -> None:
@@ -113,17 +113,17 @@ def test_image_without_detections_yields_an_empty_result() -> None:
 @pytest.mark.slow
 def test_boxes_wait_for_the_matching_depth_image() -> None:
     locating = robot(RangeSource.DEPTH)
-    locating.measure(depth(NOW - S // 30, closer_m=1.0))
+    locating.add_measurement(depth(NOW - S // 30, closer_m=1.0))
     locating.add(boxes(BOX), NOW)
-    assert locating.step(NOW) == [] and locating.waits
-    locating.measure(depth(NOW))
+    assert locating.step(NOW) == [] and locating.has_waiting_boxes
+    locating.add_measurement(depth(NOW))
     near = only(locating.step(NOW)).places[0].position[2]
     assert near == pytest.approx(VIEW.pose.inverse().apply(BARREL.centre)[2], abs=0.1)
 
 
 def test_nearest_depth_image_is_used_only_within_the_time_tolerance() -> None:
     locating = robot(RangeSource.DEPTH, wait_s=0.5)
-    locating.measure(depth(NOW - S // 30))
+    locating.add_measurement(depth(NOW - S // 30))
     locating.add(boxes(BOX), NOW)
     locating.add(boxes(BOX, BOX, stamp_ns=NOW + S), NOW)
     assert locating.step(NOW + S // 4) == []
@@ -136,7 +136,7 @@ def test_old_depth_images_are_evicted_once_newer_ones_are_used() -> None:
     locating, kept = robot(RangeSource.DEPTH), []
     for number in range(30):
         stamp_ns = NOW + number * S // 30
-        locating.measure(depth(stamp_ns))
+        locating.add_measurement(depth(stamp_ns))
         if number >= 6:
             # The model takes 0.2 s.
             locating.add(boxes(BOX, stamp_ns=stamp_ns - S // 5), stamp_ns)
@@ -150,20 +150,22 @@ def test_old_depth_images_are_evicted_once_newer_ones_are_used() -> None:
 def test_range_data_is_buffered_during_slow_inference(way: RangeSource, late_ns: int) -> None:
     """Range data is kept for a minute of inference while the robot drives and the camera pans."""
     locating, mount = robot(way), tuple(VIEW.pose.translation.tolist())
-    locating.expect('r/cam', NOW)
+    locating.expect_image('r/cam', NOW)
     for stamp_ns in range(NOW, NOW + 60 * S, S // 10):
         turn = quaternion(camera_at(0.35, 0.1, yaw=(stamp_ns - NOW) / S / 10).pose.rotation)
         locating.transforms.add('r/base_link', 'r/cam', stamp_ns, mount, turn)
         locating.transforms.add('r/odom', 'r/base_link', stamp_ns, (stamp_ns / S, 0.0, 0.0), STILL)
         if stamp_ns - late_ns >= NOW:
-            locating.measure(replace(MEASUREMENTS[way](stamp_ns - late_ns), size=10_000_000))
+            locating.add_measurement(
+                replace(MEASUREMENTS[way](stamp_ns - late_ns), size=10_000_000)
+            )
         assert sum(each.size for each in locating._measured) <= KEPT_BYTES_MAX
     locating.add(boxes(BOX), NOW + 60 * S)
     (place,) = only(locating.step(NOW + 60 * S)).places
     assert np.linalg.norm(place.position - VIEW.pose.inverse().apply(BARREL.centre)) < 0.12
 
 
-def raised_robot(**settings: Any) -> Locating:
+def raised_robot(**settings: Any) -> ObjectLocator:
     """Return a robot whose base_link is 0.15 m above the floor."""
     locating = robot(RangeSource.GROUND, **settings)
     turn = quaternion(VIEW.pose.rotation)
@@ -171,7 +173,7 @@ def raised_robot(**settings: Any) -> Locating:
     return locating
 
 
-def error_of(locating: Locating) -> float:
+def error_of(locating: ObjectLocator) -> float:
     locating.add(boxes(BOX), NOW)
     (place,) = only(locating.step(NOW)).places
     return float(np.linalg.norm(place.position - VIEW.pose.inverse().apply(BARREL.centre)))
@@ -210,8 +212,8 @@ def test_scan_uses_the_robot_pose_at_its_own_timestamp() -> None:
     moved = replace(BARREL, centre=matrix(turned) @ BARREL.centre)
     ranges, first, step = scan_of(moved, LIDAR_HEIGHT, 30.0)
     points = points_of_scan(ranges, first, step, 0.1, 20.0)
-    locating.measure(Measured('r/laser', earlier, lambda: points))
-    locating.measure(Measured('r/laser', NOW + S, lambda: points[:0]))
+    locating.add_measurement(Measured('r/laser', earlier, lambda: points))
+    locating.add_measurement(Measured('r/laser', NOW + S, lambda: points[:0]))
     locating.add(boxes(BOX), NOW)
     (place,) = only(locating.step(NOW)).places
     assert np.linalg.norm(place.position - VIEW.pose.inverse().apply(BARREL.centre)) < 0.12
@@ -223,8 +225,8 @@ def test_scan_uses_the_robot_pose_at_its_own_timestamp() -> None:
 def test_missing_camera_info_is_reported_and_nothing_is_located() -> None:
     locating = robot(RangeSource.GROUND, wait_s=0.5)
     locating.add(boxes(BOX, frame='r/other'), NOW)
-    assert locating.step(NOW) == [] and locating.waits
-    assert locating.step(NOW + S) == [] and not locating.waits
+    assert locating.step(NOW) == [] and locating.has_waiting_boxes
+    assert locating.step(NOW + S) == [] and not locating.has_waiting_boxes
     assert locating.problems.counts == {'no_camera_info': 1}
     assert 'no camera_info of r/other came, only of: r/cam' in str(locating.problems.reasons)
 
@@ -248,7 +250,7 @@ def test_invalid_boxes_are_skipped_and_valid_ones_located() -> None:
 def test_mismatched_depth_image_is_rejected(measured: Measured, text: str) -> None:
     locating = robot(RangeSource.DEPTH)
     locating.transforms.add('r/cam', 'r/depth_cam', 0, (0.05, 0.0, 0.0), STILL, static=True)
-    locating.measure(measured)
+    locating.add_measurement(measured)
     locating.add(boxes(BOX, BOX), NOW)
     assert locating.step(NOW) == []
     assert locating.problems.counts == {'bad_depth': 2}
@@ -260,7 +262,7 @@ def test_unreadable_depth_image_is_rejected() -> None:
         raise PerceptionError('bad_depth', 'a depth image in bgr8')
 
     locating = robot(RangeSource.DEPTH)
-    locating.measure(Measured('r/cam', NOW, read))
+    locating.add_measurement(Measured('r/cam', NOW, read))
     locating.add(boxes(BOX), NOW)
     assert locating.step(NOW) == [] and locating.problems.counts == {'bad_depth': 1}
 

@@ -35,26 +35,26 @@ def test_occluded_object_does_not_get_the_depth_of_its_occluder() -> None:
     assert depth_in(depth, np.array(BARREL, float)) == 1.5
     for boxes in ((BARREL, CRATE), (CRATE, BARREL)):
         found = distances(depth, *boxes)
-        assert [found.of(boxes.index(each)) for each in (BARREL, CRATE)] == [3.0, 1.5]
+        assert [found.distance_of(boxes.index(each)) for each in (BARREL, CRATE)] == [3.0, 1.5]
 
 
 def test_adjacent_objects_each_keep_their_own_depth() -> None:
     left, right = (200, 200, 300, 300), (290, 200, 390, 302)
     found = distances(picture((left, 2.0), (right, 2.1)), left, right)
-    assert (found.of(0), found.of(1)) == (2.0, 2.1)
+    assert (found.distance_of(0), found.distance_of(1)) == (2.0, 2.1)
 
 
 @pytest.mark.parametrize('before_m', [0.4, 0.02])
 def test_a_cup_on_a_table_is_not_hidden_by_the_table(before_m: float) -> None:
     table, cup = (200, 250, 500, 450), (330, 240, 360, 300)
     found = distances(picture((table, 2.0), (cup, 2.0 - before_m)), table, cup)
-    assert found.of(1) == pytest.approx(2.0 - before_m)
+    assert found.distance_of(1) == pytest.approx(2.0 - before_m)
 
 
 def test_two_labels_of_one_object_do_not_occlude_each_other() -> None:
     one, other = (300, 200, 400, 300), (298, 202, 402, 304)
     found = distances(picture((one, 2.0)), one, other)
-    assert (found.of(0), found.of(1)) == (2.0, 2.0)
+    assert (found.distance_of(0), found.distance_of(1)) == (2.0, 2.0)
 
 
 def test_fully_occluded_object_has_no_position() -> None:
@@ -63,7 +63,7 @@ def test_fully_occluded_object_has_no_position() -> None:
     depth.items[200:230] = 0.0
     found = distances(depth, behind, before)
     with pytest.raises(PerceptionError, match='a nearer object occludes this one'):
-        found.of(0)
+        found.distance_of(0)
 
 
 def test_scan_hit_on_the_occluder_is_not_used_for_the_occluded_object() -> None:
@@ -74,7 +74,7 @@ def test_scan_hit_on_the_occluder_is_not_used_for_the_occluded_object() -> None:
         500.0,
         lambda box, before: distance_in_scan(pixels, level, box, before),
     )
-    assert (found.of(0), found.of(1)) == (3.0, 1.5)
+    assert (found.distance_of(0), found.distance_of(1)) == (3.0, 1.5)
 
 
 def test_occluded_box_edges_increase_the_covariance() -> None:

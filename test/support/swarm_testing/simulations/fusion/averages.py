@@ -112,7 +112,7 @@ class Averages:
     def put(self, robot: int, vector: NDArray[np.float64] | None, age_us: int = 0) -> None:
         """Replace a robot's input."""
         self.inputs[robot] = vector
-        self.averages[robot].put(vector, age_us)
+        self.averages[robot].set_input(vector, age_us)
 
     def step(self) -> None:
         """Run one round."""

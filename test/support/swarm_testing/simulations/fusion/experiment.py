@@ -213,7 +213,7 @@ def expected_rounds(graph: Graph) -> float:
     for robot, near in enumerate(graph):
         known = Neighbours(names[robot], names, 1, 1)
         for other in near:
-            known.greeted(names[other], Hello(known.roster, 1, 1, masks[other]), 0)
+            known.on_hello(names[other], Hello(known.roster, 1, 1, masks[other]), 0)
         for name in partners(known, SERVED):
             links[robot].add(int(name))
             links[int(name)].add(robot)

@@ -50,8 +50,8 @@ class Flows:
         given = [averages[source].links.get(names[target]) for target, source in flows]
         taken = [averages[target].links.get(names[source]) for target, source in flows]
         self.mass: Mass = np.array([average.mass for average in averages])
-        self._out = np.array([link.out for link in _open(given)])
-        self._got = np.array([link.got for link in _open(taken)])
+        self._out = np.array([link.outflow for link in _open(given)])
+        self._got = np.array([link.inflow for link in _open(taken)])
         # The flows of one target are contiguous, and every robot has at least one.
         self._firsts = np.flatnonzero(np.diff(self.targets, prepend=-1))
         # Use a scalar if all robots have the same degree: numpy divides by it much faster.
@@ -82,7 +82,7 @@ class Flows:
 
 
 def _open(links: Sequence[FlowLink | None]) -> list[FlowLink]:
-    found = [link for link in links if link is not None and link.open]
+    found = [link for link in links if link is not None and link.is_open]
     if len(found) < len(links):
         raise ValueError('a link is not open at both ends')
     return found

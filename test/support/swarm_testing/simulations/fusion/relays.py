@@ -40,7 +40,7 @@ class Relays:
     def say(self, robot: int, body: bytes) -> None:
         """Publish a new item from a robot."""
         self._sequence += 1
-        self.relays[robot].put(RelayItem(self.names[robot], 1, self._sequence, TOPIC, body))
+        self.relays[robot].publish(RelayItem(self.names[robot], 1, self._sequence, TOPIC, body))
 
     def step(self) -> None:
         """Run one round."""
@@ -60,8 +60,8 @@ class Relays:
         digest = first.digest(TOPIC)
         if any(relay.digest(TOPIC) != digest for relay in self.relays):
             return False
-        held = first.held(TOPIC)
+        held = first.live_items(TOPIC)
         return all(
-            name in held and held[name].version == relay.held(TOPIC)[name].version
+            name in held and held[name].version == relay.live_items(TOPIC)[name].version
             for name, relay in zip(self.names, self.relays, strict=True)
         )

@@ -15,13 +15,13 @@ from swarm_consensus.features.agreed.protocol.binary import BinaryAgreement
 from swarm_consensus.features.agreed.protocol.graded import GradedAgreement
 from swarm_consensus.features.agreed.protocol.messages import Statement, StatementKind
 from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes
-from swarm_consensus.features.agreed.protocol.voice import Voice, members
+from swarm_consensus.features.agreed.protocol.statements import OwnStatements, members
 
 ABOUT = 0
-# This only affects how long a `Voice` waits to batch similar votes.
+# This only affects how long a `OwnStatements` waits to batch similar votes.
 ROBOTS = 7
 Binary = BinaryAgreement | GradedAgreement
-Make = Callable[[int, Voice], Binary]
+Make = Callable[[int, OwnStatements], Binary]
 # (kind, round, value), or (None, round, share)
 Word = tuple[StatementKind | None, int, int | bytes]
 # Maps the number of pending words to the index of the one to deliver next.
@@ -83,8 +83,8 @@ class Seat:
         self.index = index
         self.audience = audience
         self.make = make
-        self.voice = Voice('s', 1, ROBOTS)
-        self.node = make(index, self.voice)
+        self.statements = OwnStatements('s', 1, ROBOTS)
+        self.node = make(index, self.statements)
 
 
 class BinaryNet:
@@ -139,9 +139,9 @@ class BinaryNet:
 
     def flush(self, seat: Seat) -> None:
         """Send the pending words of a seat."""
-        if seat.voice.silent:
+        if seat.statements.has_nothing_new:
             return
-        words = words_of(seat.voice.take_new())
+        words = words_of(seat.statements.take_new())
         self._post(seat, words)
 
     def _post(self, seat: Seat, words: list[Word]) -> None:
@@ -159,7 +159,12 @@ class BinaryNet:
 
     def _hold_to_slots(self, index: int, word: Word) -> None:
         kind, round_, value = word
-        slot = (index, kind, round_, value if kind is not None and kind.repeats else None)
+        slot = (
+            index,
+            kind,
+            round_,
+            value if kind is not None and kind.allows_several_values else None,
+        )
         assert self.slots.setdefault(slot, value) == value, f'two words in one slot: {slot}'
 
     def lie(self, liar: int, word: Word, listeners: Iterable[int]) -> None:
@@ -215,11 +220,11 @@ class BinaryNet:
     def reboot(self, index: int) -> None:
         """Restart a robot from its own votes; it and its peers then resend everything."""
         old = self.robots[index]
-        said = old.voice.everything(False)
+        said = old.statements.full_statement(False)
         # Words in flight to the robot are lost, and resent below.
         self.waiting = [entry for entry in self.waiting if entry[1] is not old]
-        old.voice = Voice('s', 1, ROBOTS, said)
-        old.node = self.make(index, old.voice)
+        old.statements = OwnStatements('s', 1, ROBOTS, said)
+        old.node = self.make(index, old.statements)
         side = self.inputs[index]
         if side is not None:
             old.node.propose(side)
@@ -227,7 +232,7 @@ class BinaryNet:
         self.flush(old)
         for other in (*self.robots.values(), *self.faces):
             if other is not old and index in other.audience:
-                for word in words_of(other.voice.everything(False)):
+                for word in words_of(other.statements.full_statement(False)):
                     self.waiting.append((other.index, old, word))
 
     def crash(self, index: int, random: Random) -> None:
@@ -270,15 +275,15 @@ class BinaryNet:
 
 def common(thresholds: QuorumSizes, sides: Callable[[int], int], **seams: object) -> Make:
     """Return a factory of agreements whose common coin shows `sides`."""
-    return lambda me, voice: BinaryAgreement(
-        thresholds, me, ABOUT, voice, IdealCoin(me, thresholds.faults, sides), **seams
+    return lambda me, statements: BinaryAgreement(
+        thresholds, me, ABOUT, statements, IdealCoin(me, thresholds.faults, sides), **seams
     )
 
 
 def graded(thresholds: QuorumSizes, random: Random) -> Make:
     """Return a factory of agreements that use local coins."""
-    return lambda me, voice: GradedAgreement(
-        thresholds, me, ABOUT, voice, Random(random.getrandbits(64))
+    return lambda me, statements: GradedAgreement(
+        thresholds, me, ABOUT, statements, Random(random.getrandbits(64))
     )
 
 

@@ -39,7 +39,7 @@ def one_bit_with_liars(random: Random) -> None:
         make = common(thresholds, coin_of(random), fixed=fixed)
     else:
         make = graded(thresholds, random)
-    honest = range(thresholds.heard)
+    honest = range(thresholds.responsive)
     inputs = {robot: random.getrandbits(1) for robot in honest}
     late = {robot: inputs.pop(robot) for robot in late_ones(random, honest)}
     left, chance = [REBOOTS_MAX], random.choice((0, 0, 0.05))
@@ -52,7 +52,7 @@ def one_bit_with_liars(random: Random) -> None:
     play(
         make,
         inputs,
-        range(thresholds.heard, thresholds.robots),
+        range(thresholds.responsive, thresholds.robots),
         random.choice([*STRATEGIES, 'two faces']),
         random,
         shuffled(random),

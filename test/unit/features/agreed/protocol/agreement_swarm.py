@@ -38,7 +38,7 @@ from swarm_consensus.features.agreed.protocol.messages import (
     StatementKind,
 )
 from swarm_consensus.features.agreed.protocol.slots import slots
-from swarm_consensus.features.agreed.protocol.voice import members
+from swarm_consensus.features.agreed.protocol.statements import members
 
 Where = tuple[str, int]
 
@@ -70,13 +70,13 @@ def filled(statement: Statement) -> dict[object, object]:
     """Return all slots of a statement, including votes that may be cast for both values."""
     found: dict[object, object] = dict(slots(statement))
     for kind, round_, value, mask in statement.votes:
-        if kind.repeats:
+        if kind.allows_several_values:
             found.update(((kind, each, round_, value), True) for each in members(mask))
     return found
 
 
 def binds(slot: object) -> bool:
-    """Return whether a robot that forgot a slot could fill it otherwise (voice.py)."""
+    """Return whether a robot that forgot a slot could fill it otherwise (statements.py)."""
     assert isinstance(slot, tuple)
     return slot[0] in ('echo', StatementKind.AUX, StatementKind.CONF, StatementKind.GRADE)
 
@@ -191,8 +191,8 @@ class Swarm:
         robot.settled.clear()
         robot.outcomes.clear()
         for subject in agreement.settled_subjects:
-            robot.settled[subject], robot.outcomes[subject] = agreement.standing(subject)
-        agreement.returned()
+            robot.settled[subject], robot.outcomes[subject] = agreement.latest_outcome(subject)
+        agreement.on_reconnected()
         return robot
 
     def lose_disk(self, name: str) -> Robot:
@@ -377,7 +377,7 @@ class Swarm:
             self._put_in(robot)
             robot.up.tick()
             self.carry_out(robot)
-            while robot.up.waiting:
+            while robot.up.has_unsent_statements:
                 self.carry_out(robot)
 
     def _put_in(self, robot: Robot) -> None:
@@ -397,7 +397,7 @@ class Swarm:
     def begin(self, subject: str, robot: Robot | None = None) -> int | None:
         """Make a robot propose an input in the next free epoch; return that epoch."""
         robot = robot or self.random.choice(self.up)
-        epoch = robot.up.free_epoch(subject)
+        epoch = robot.up.next_free_epoch(subject)
         if epoch is not None:
             self.propose(robot, subject, epoch)
         return epoch
@@ -406,7 +406,7 @@ class Swarm:
         """Make robots propose inputs at random, up to epoch `epochs` of each subject."""
         for robot in self.up:
             for subject in subjects:
-                epoch = robot.up.free_epoch(subject)
+                epoch = robot.up.next_free_epoch(subject)
                 if epoch is not None and epoch <= epochs and self.random.random() < rate:
                     self.propose(robot, subject, epoch)
 
@@ -442,14 +442,14 @@ class Swarm:
 
     @property
     def idle(self) -> bool:
-        return not self.net and all(robot.up.idle for robot in self.up)
+        return not self.net and all(robot.up.is_idle for robot in self.up)
 
     def report(self) -> str:
         lines = [f'seed {self.seed}, tick {self.now}, {len(self.net)} messages under way']
         for robot in self.up:
             lines.append(
-                f'{robot.name} boot {robot.boot} idle {robot.up.idle} settled {robot.settled} '
-                f'under way {robot.up.under_way} recovering {robot.up.recovering} '
+                f'{robot.name} boot {robot.boot} idle {robot.up.is_idle} settled {robot.settled} '
+                f'under way {robot.up.running_count} recovering {robot.up.is_recovering} '
                 f'dropped {dict(robot.up.dropped)} disk {sorted(robot.disk)}'
             )
         return '\n'.join(lines)

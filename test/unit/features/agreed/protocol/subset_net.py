@@ -120,8 +120,8 @@ class SubsetNet:
         ]
 
     def flush(self, seat: Instance) -> None:
-        if not seat.node.voice.silent:
-            self.send(seat, seat.node.voice.take_new())
+        if not seat.node.statements.has_nothing_new:
+            self.send(seat, seat.node.statements.take_new())
 
     def hold_to_slots(self, index: int, statement: Statement) -> None:
         """Assert that an honest robot fills each slot only once, even across reboots."""
@@ -130,7 +130,7 @@ class SubsetNet:
         for kind, round_, value, mask in statement.votes:
             bits = int.from_bytes(mask, 'little')
             filled += [
-                ((kind, round_, proposer, value if kind.repeats else None), value)
+                ((kind, round_, proposer, value if kind.allows_several_values else None), value)
                 for proposer in range(bits.bit_length())
                 if bits >> proposer & 1
             ]
@@ -150,7 +150,7 @@ class SubsetNet:
     def pull(self) -> None:
         """Request missing pieces and resend inputs, as the runtime does periodically."""
         for seat in self.robots.values():
-            for proposer, root, indexes, holders in seat.node.wanted():
+            for proposer, root, indexes, holders in seat.node.missing_pieces():
                 for holder in self.robots.values():
                     if holders >> holder.index & 1:
                         for piece in holder.node.pieces(proposer, root, indexes):
@@ -158,7 +158,10 @@ class SubsetNet:
             # Resend the robot's own input to peers that have not acknowledged it.
             for other in self.robots.values():
                 sent = (seat.index, other.index, other.reboots)
-                if not seat.node.holders_of_mine() >> other.index & 1 and sent not in self.sent:
+                if (
+                    not seat.node.holders_of_own_input() >> other.index & 1
+                    and sent not in self.sent
+                ):
                     self.sent.add(sent)
                     for piece in seat.node.own_pieces():
                         self.waiting.append((seat.index, other, piece))
@@ -177,11 +180,11 @@ class SubsetNet:
     def reboot(self, index: int) -> None:
         """Restart a robot from its persisted state: its votes and the values it echoed."""
         seat = self.robots[index]
-        said = seat.node.voice.everything(False)
+        said = seat.node.statements.full_statement(False)
         held = {
             proposer: value
             for proposer in range(self.thresholds.robots)
-            if (value := seat.node.held(proposer)) is not None
+            if (value := seat.node.echoed_value(proposer)) is not None
         }
         if seat.node.vector is not None:
             self.acted_on.append(seat.node.vector)
@@ -196,7 +199,7 @@ class SubsetNet:
         for other in (*self.robots.values(), *self.faces):
             if other is not seat and index in other.audience:
                 # Peers resend their votes and their own inputs, as they would on request.
-                again = [other.node.voice.everything(False), *other.node.own_pieces()]
+                again = [other.node.statements.full_statement(False), *other.node.own_pieces()]
                 self.waiting += [(other.index, seat, message) for message in again]
 
     def crash(self, index: int, random: Random) -> None:
@@ -221,7 +224,7 @@ class SubsetNet:
         (vector,) = vectors
         assert vector is not None
         present = [value for value in vector if value is not None]
-        assert len(present) >= self.thresholds.heard, vector
+        assert len(present) >= self.thresholds.responsive, vector
         for index, value in self.inputs.items():
             assert vector[index] in (None, value), (index, vector)
         return vector

@@ -22,7 +22,7 @@ def test_concurrent_instances_agree_and_leave_one_disk_row_per_subject(
     swarm.run(SUBJECTS, 4)
     for robot in swarm.up:
         assert sorted(robot.disk) == [f'subject/{subject}' for subject in SUBJECTS]
-        assert robot.up.under_way == 0
+        assert robot.up.running_count == 0
         assert not robot.up.dropped
 
 

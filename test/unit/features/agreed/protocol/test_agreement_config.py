@@ -21,7 +21,7 @@ def config(**changes: Any) -> AgreementConfig:
 
 def test_default_config_has_expected_thresholds_and_piece_count() -> None:
     made = config()
-    assert (made.thresholds.heard, made.thresholds.honest) == (3, 2)
+    assert (made.thresholds.responsive, made.thresholds.one_honest) == (3, 2)
     assert made.pieces.count(made.value_bytes_max) == 5
 
 

@@ -22,8 +22,8 @@ from swarm_consensus.features.agreed.protocol.messages import (
     Statement,
     StatementKind,
 )
-from swarm_consensus.features.agreed.protocol.telling import BYTES_A_TICK, TOLD_MAX
-from swarm_consensus.features.agreed.protocol.voice import mask_of
+from swarm_consensus.features.agreed.protocol.responder import BYTES_PER_TICK, TRACKED_SUBJECTS_MAX
+from swarm_consensus.features.agreed.protocol.statements import mask_of
 
 LIAR = 3
 
@@ -36,9 +36,9 @@ def test_epochs_started_early_by_a_liar_terminate() -> None:
         swarm.post('r03', (), ahead)
     swarm.tick()
     swarm.tick()
-    assert any(robot.up.under_way for robot in swarm.up)
+    assert any(robot.up.running_count for robot in swarm.up)
     swarm.settle_down()
-    assert {robot.up.under_way for robot in swarm.up} == {0}
+    assert {robot.up.running_count for robot in swarm.up} == {0}
     swarm.run(['a', 'b'], 2)
 
 
@@ -106,17 +106,17 @@ def hold_bounds(robot: Robot) -> None:
     """Assert that all data structures of a robot are within their bounds."""
     agreement = robot.up
     config = agreement.config
-    assert agreement.under_way <= config.instances_max
+    assert agreement.running_count <= config.instances_max
     assert len(agreement._settled) <= config.kept_max
     assert len(agreement._subjects) <= config.subjects_max
     live = sum(len(each.live) for each in agreement._subjects)
-    assert live == agreement.under_way + len(agreement._settled)
+    assert live == agreement.running_count + len(agreement._settled)
     # No state is kept for an inactive subject.
     assert all(each.settled or each.live for each in agreement._subjects)
     for each in agreement._subjects:
         assert all(each.settled - config.window < epoch for epoch in each.live), each.live
         for instance in each.live.values():
-            assert all(len(heard.messages) <= EVIDENCE_MAX for heard in instance._heard.values())
+            assert all(len(heard.messages) <= EVIDENCE_MAX for heard in instance._evidence.values())
     catch_up = agreement._catch_up
     robots = len(config.robots)
     assert len(catch_up._wanted) <= CLAIMS_MAX * robots
@@ -125,11 +125,13 @@ def hold_bounds(robot: Robot) -> None:
     assert len(catch_up._asked) < robots
     told: dict[int, int] = {}
     for wanted in catch_up._wanted.values():
-        for place, each_told in wanted.told.items():
+        for place, each_told in wanted.reports.items():
             told[place] = told.get(place, 0) + len(each_told.outcome)
-    assert all(told.get(place, 0) == size for place, size in catch_up._told_bytes.items())
+    assert all(told.get(place, 0) == size for place, size in catch_up._report_bytes.items())
     assert all(size <= TOLD_BYTES_MAX for size in told.values())
-    assert all(len(each) <= TOLD_MAX for each in agreement._telling._told.values())
+    assert all(
+        len(each) <= TRACKED_SUBJECTS_MAX for each in agreement._responder._next_outcome_at.values()
+    )
     # The disk holds one row per subject, plus the votes and values of live instances.
     assert len(robot.disk) <= len(agreement._subjects) + live * (robots + 1)
 
@@ -152,7 +154,7 @@ def test_message_flood_does_not_block_agreement(common: bool, seed: int) -> None
             for robot in swarm.up:
                 hold_bounds(robot)
         if swarm.now % 40 == 0:
-            swarm.random.choice(swarm.up).up.returned()
+            swarm.random.choice(swarm.up).up.on_reconnected()
 
     swarm.acts.append(act)
     ticks = swarm.run(('a', 'b', 'c'), 6, idle=False, ticks_max=1500)
@@ -161,7 +163,7 @@ def test_message_flood_does_not_block_agreement(common: bool, seed: int) -> None
     swarm.settle_down()
     for robot in swarm.up:
         hold_bounds(robot)
-        assert robot.up.under_way == 0
+        assert robot.up.running_count == 0
         assert not [key for key in robot.disk if not key.startswith('subject/')]
 
 
@@ -173,7 +175,7 @@ def test_responses_to_request_flood_are_rate_limited() -> None:
     for record in robot.up._subjects:
         record.outcome = bytes(30_000)
     swarm.begin('a', robot)
-    root = robot.up._under_way['a', 1].subset.voice.echoed(0)
+    root = robot.up._running['a', 1].subset.statements.echoed_hash(0)
     assert root is not None
     ticks = 40
     outcomes = pieces = pages = statements = 0
@@ -194,7 +196,7 @@ def test_responses_to_request_flood_are_rate_limited() -> None:
         pieces += sum(len(each.data) for each in sends if isinstance(each, Piece))
         pages += sum(isinstance(each, Standings) for each in sends)
         statements += sum(isinstance(each, Statement) for each in sends)
-    assert 0 < outcomes + pieces <= ticks * (BYTES_A_TICK + 30_000)
+    assert 0 < outcomes + pieces <= ticks * (BYTES_PER_TICK + 30_000)
     # Resending the same outcome is rate-limited.
     assert outcomes <= (ticks / 2 + 1) * 20 * 30_000
     assert pages <= ticks

@@ -10,7 +10,7 @@ from swarm_consensus.features.agreed.protocol.broadcast import PieceRules
 from swarm_consensus.features.agreed.protocol.effects import Contradiction
 from swarm_consensus.features.agreed.protocol.messages import Message, Statement, StatementKind
 from swarm_consensus.features.agreed.protocol.slots import contradiction
-from swarm_consensus.features.agreed.protocol.voice import mask_of
+from swarm_consensus.features.agreed.protocol.statements import mask_of
 
 # Shares are excluded: invalid ones are refused, and a robot has only one valid share per coin.
 # GRADE is used only without a common coin.
@@ -40,7 +40,7 @@ def test_conflicting_statements_are_reported_as_contradiction(
 def test_two_inputs_in_one_epoch_are_reported_as_contradiction() -> None:
     swarm = Swarm(1, honest=range(3), value_bytes_max=100, piece_bytes=10)
     rules = PieceRules(100, 10)
-    first, second = rules.cut('s', 1, 3, b'v' * 25), rules.cut('s', 1, 3, b'w' * 25)
+    first, second = rules.split('s', 1, 3, b'v' * 25), rules.split('s', 1, 3, b'w' * 25)
     found = hear(swarm, *first, *second)
     assert found == [Contradiction('r03', 's', 1, (first[0], 'frame 0'), (second[0], 'frame 3'))]
     assert contradiction(first[0], second[0], 3, rules) == 'two inputs'
@@ -72,12 +72,12 @@ def test_muted_robot_is_treated_as_crashed() -> None:
         robot.up.mute('r03')
     swarm.robots.pop('r03')
     own = PieceRules(100, 100)
-    swarm.acts.append(lambda: swarm.post('r03', (), own.cut('a', 1, 3, b'mine')[0]))
+    swarm.acts.append(lambda: swarm.post('r03', (), own.split('a', 1, 3, b'mine')[0]))
     swarm.run(('a',), 3, idle=False)
     for robot in swarm.up:
         robot.up.receive('r03', Statement('a', 4, True))
         assert robot.up.dropped['MUTED'] > 0
-        assert robot.up.under_way == 0
+        assert robot.up.running_count == 0
     assert all(vector[3] is None for vector in swarm.vectors.values())
 
 
@@ -86,7 +86,7 @@ def test_vote_masks_with_unknown_robots_are_dropped() -> None:
     wide = Statement('s', 1, True, votes=((StatementKind.SUPPORT, 0, 0, bytes(31) + b'\1'),))
     hear(swarm, wide)
     assert swarm.robots['r00'].up.dropped == {'NO_SUCH_ROBOT': 1}
-    assert swarm.robots['r00'].up.under_way == 0
+    assert swarm.robots['r00'].up.running_count == 0
 
 
 def test_messages_from_unknown_senders_are_dropped() -> None:
@@ -95,4 +95,4 @@ def test_messages_from_unknown_senders_are_dropped() -> None:
     for name in ('r00', 'stranger'):
         robot.receive(name, Statement('s', 1, True))
     assert robot.dropped == {'STRANGER': 2}
-    assert robot.under_way == 0
+    assert robot.running_count == 0

@@ -16,8 +16,8 @@ def test_input_for_unopened_epoch_or_oversized_input_raises() -> None:
             robot.up.propose('a', epoch, b'')
     with pytest.raises(AgreementInvariantError, match='an input of 101 bytes'):
         robot.up.propose('a', 1, bytes(101))
-    assert robot.up.under_way == 0
-    assert robot.up.take_effects() is None or robot.up.free_epoch('a') == 1
+    assert robot.up.running_count == 0
+    assert robot.up.take_effects() is None or robot.up.next_free_epoch('a') == 1
 
 
 def test_second_input_in_an_epoch_raises() -> None:
@@ -73,4 +73,4 @@ def test_no_input_is_requested_for_finished_epoch() -> None:
     swarm = Swarm(2)
     swarm.run(['a'], 2)
     assert not any(robot.up.lacks_input('a', 2) for robot in swarm.up)
-    assert {robot.up.free_epoch('a') for robot in swarm.up} == {3}
+    assert {robot.up.next_free_epoch('a') for robot in swarm.up} == {3}

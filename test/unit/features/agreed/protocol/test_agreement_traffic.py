@@ -87,7 +87,7 @@ def test_isolated_robot_retransmits_with_backoff() -> None:
     # The statement and the input are resent after 5, 10, 20, ... and finally every 160 ticks.
     assert 8 <= swarm.sent['Statement'] <= 14
     assert swarm.sent['Piece'] <= 14
-    assert not robot.up.idle
+    assert not robot.up.is_idle
 
 
 @pytest.mark.slow

@@ -27,7 +27,7 @@ from swarm_consensus.features.agreed.protocol.coin import fixed_coin
 from swarm_consensus.features.agreed.protocol.messages import StatementKind
 from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes
 from swarm_consensus.features.agreed.protocol.rounds import ROUNDS_AHEAD
-from swarm_consensus.features.agreed.protocol.voice import Voice
+from swarm_consensus.features.agreed.protocol.statements import OwnStatements
 
 FOUR = QuorumSizes(4, 1, True)
 SEVEN = QuorumSizes(7, 2, True)
@@ -44,9 +44,9 @@ class Robot:
         coin: Callable[[int], int] = lambda round_: 1,
         **seams: object,
     ) -> None:
-        self.voice = Voice('s', 1, thresholds.robots)
+        self.statements = OwnStatements('s', 1, thresholds.robots)
         self.node = BinaryAgreement(
-            thresholds, 0, ABOUT, self.voice, IdealCoin(0, thresholds.faults, coin), **seams
+            thresholds, 0, ABOUT, self.statements, IdealCoin(0, thresholds.faults, coin), **seams
         )
 
     def hear(self, kind: StatementKind, round_: int, value: int, *senders: int) -> None:
@@ -54,11 +54,11 @@ class Robot:
             assert self.node.receive(sender, kind, round_, value)
 
     def said(self, kind: StatementKind, round_: int = 0) -> list[int]:
-        return [value for k, r, value in self.voice.votes(ABOUT) if (k, r) == (kind, round_)]
+        return [value for k, r, value in self.statements.votes(ABOUT) if (k, r) == (kind, round_)]
 
     @property
     def shares(self) -> list[int]:
-        return [round_ for _, round_, _ in self.voice.everything(False).shares]
+        return [round_ for _, round_, _ in self.statements.full_statement(False).shares]
 
 
 # -- the rules, one at a time ---------------------------------------------------------------------
@@ -351,9 +351,9 @@ def test_invalid_vote_is_rejected_without_state_change(
 ) -> None:
     robot = Robot()
     robot.node.propose(0)
-    before = robot.voice.everything(False)
+    before = robot.statements.full_statement(False)
     assert not any(robot.node.receive(sender, *word) for sender in (1, 2, 3))
-    assert robot.voice.everything(False) == before and robot.node.decision is None
+    assert robot.statements.full_statement(False) == before and robot.node.decision is None
 
 
 def test_votes_for_far_future_rounds_are_not_stored() -> None:

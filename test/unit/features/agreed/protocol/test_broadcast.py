@@ -16,7 +16,7 @@ from swarm_consensus.features.agreed.protocol.broadcast import (
 )
 from swarm_consensus.features.agreed.protocol.messages import PIECES_MAX, Piece
 from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes
-from swarm_consensus.features.agreed.protocol.voice import Voice
+from swarm_consensus.features.agreed.protocol.statements import OwnStatements
 
 FOUR = QuorumSizes(4, 1, True)
 RULES = PieceRules(value_bytes_max=64, piece_bytes=4)
@@ -29,8 +29,8 @@ class Robot(ReliableBroadcast):
     def __init__(
         self, me: int = 0, thresholds: QuorumSizes = FOUR, proposer: int = PROPOSER
     ) -> None:
-        self.voice = Voice('s', 1, thresholds.robots)
-        super().__init__(thresholds, me, proposer, self.voice, RULES)
+        self.statements = OwnStatements('s', 1, thresholds.robots)
+        super().__init__(thresholds, me, proposer, self.statements, RULES)
 
     def hear(self, what: str, value: bytes, *senders: int) -> None:
         receive = self.receive_echo if what == 'echo' else self.receive_ready
@@ -43,19 +43,19 @@ class Robot(ReliableBroadcast):
 
     @property
     def echo(self) -> bytes | None:
-        return self.voice.echoed(PROPOSER)
+        return self.statements.echoed_hash(PROPOSER)
 
     @property
     def ready(self) -> bytes | None:
-        return self.voice.was_ready(PROPOSER)
+        return self.statements.ready_hash(PROPOSER)
 
 
 def cut(value: bytes, proposer: int = PROPOSER) -> tuple[Piece, ...]:
-    return RULES.cut('s', 1, proposer, value)
+    return RULES.split('s', 1, proposer, value)
 
 
 def root(value: bytes) -> bytes:
-    found = RULES.root(cut(value)[0])
+    found = RULES.root_hash(cut(value)[0])
     assert found is not None
     return found
 
@@ -73,7 +73,7 @@ def test_proposers_first_value_is_echoed_once_all_pieces_arrive() -> None:
     rb = Robot()
     first, second = cut(A)
     rb.receive_piece(PROPOSER, second)
-    assert rb.echo is None and rb.held is None and rb.begun
+    assert rb.echo is None and rb.held is None and rb.has_proposer_value
     rb.receive_piece(PROPOSER, first)
     assert rb.echo == root(A) and rb.held == A
 
@@ -90,20 +90,20 @@ def test_second_value_from_proposer_is_rejected_and_not_echoed() -> None:
 def test_value_is_requested_only_after_f_plus_1_echoes() -> None:
     rb = Robot()
     rb.hear('echo', A, 1)
-    assert rb.wanted() is None
+    assert rb.missing_pieces() is None
     rb.get(A, sender=1)
     assert rb.echo is None
     rb.hear('echo', A, 2)
-    assert rb.wanted() == (root(A), (), 0b0110)
+    assert rb.missing_pieces() == (root(A), (), 0b0110)
     rb.get(A, sender=1)
-    assert rb.echo == root(A) and rb.wanted() is None
+    assert rb.echo == root(A) and rb.missing_pieces() is None
 
 
 def test_only_missing_pieces_of_partial_value_are_requested() -> None:
     rb = Robot()
     rb.receive_piece(PROPOSER, cut(b'0123456789')[1])
     rb.hear('echo', b'0123456789', 1)
-    assert rb.wanted() == (root(b'0123456789'), (0, 2), 0b0010)
+    assert rb.missing_pieces() == (root(b'0123456789'), (0, 2), 0b0010)
 
 
 @pytest.mark.parametrize(
@@ -158,11 +158,11 @@ def test_value_is_delivered_at_2f_plus_1_ready_messages(thresholds: QuorumSizes)
 def test_delivery_waits_for_all_pieces() -> None:
     rb = Robot()
     rb.hear('ready', A, 1, 2, 3)
-    assert rb.delivered is None and rb.wanted() == (root(A), (), 0)
+    assert rb.delivered is None and rb.missing_pieces() == (root(A), (), 0)
     rb.receive_piece(2, cut(A)[1])
-    assert rb.delivered is None and rb.wanted() == (root(A), (0,), 0)
+    assert rb.delivered is None and rb.missing_pieces() == (root(A), (0,), 0)
     rb.receive_piece(1, cut(A)[0])
-    assert rb.delivered == A and rb.wanted() is None
+    assert rb.delivered == A and rb.missing_pieces() is None
 
 
 def test_robot_that_echoed_another_value_delivers_and_serves_agreed_value() -> None:
@@ -170,7 +170,7 @@ def test_robot_that_echoed_another_value_delivers_and_serves_agreed_value() -> N
     rb.get(B)
     rb.hear('echo', A, 1, 2, 3)
     rb.hear('ready', A, 1, 2)
-    assert rb.wanted() == (root(A), (), 0b1110)
+    assert rb.missing_pieces() == (root(A), (), 0b1110)
     rb.get(A, sender=1)
     assert (rb.echo, rb.held, rb.delivered) == (root(B), B, A)
     assert rb.pieces('s', 1, root(A), (1,)) == cut(A)[1:]
@@ -183,14 +183,14 @@ def test_conflicting_hash_from_one_sender_is_detected_and_first_is_kept(what: st
     assert receive(1, root(A)) and receive(1, root(A))
     assert not receive(1, root(B))
     rb.hear(what, B, 2)
-    assert rb.ready is None and rb.wanted() is None, 'f + 1 robots would say B'
+    assert rb.ready is None and rb.missing_pieces() is None, 'f + 1 robots would say B'
 
 
 def test_own_echo_and_ready_are_restored_after_restart() -> None:
-    voice = Voice('s', 1, 4)
-    voice.echo(PROPOSER, root(A))
-    voice.ready(PROPOSER, root(A))
-    rb = ReliableBroadcast(FOUR, 0, PROPOSER, voice, RULES)
+    statements = OwnStatements('s', 1, 4)
+    statements.echo(PROPOSER, root(A))
+    statements.ready(PROPOSER, root(A))
+    rb = ReliableBroadcast(FOUR, 0, PROPOSER, statements, RULES)
     rb.restore(cut(A))
     assert rb.held == A and rb.echoed_by == 0b0001
     assert rb.receive_ready(1, root(A)) and rb.delivered is None
@@ -204,7 +204,7 @@ def test_own_echo_and_ready_are_restored_after_restart() -> None:
 def test_every_piece_has_the_root_hash_of_its_value(value: bytes) -> None:
     pieces = cut(value)
     assert b''.join(piece.data for piece in pieces) == value
-    assert {RULES.root(piece) for piece in pieces} == {root(value)}
+    assert {RULES.root_hash(piece) for piece in pieces} == {root(value)}
 
 
 @given(st.binary(max_size=64), st.binary(max_size=64))
@@ -231,22 +231,22 @@ PIECE = cut(b'0123456789')[2]
         replace(cut(b'one')[0], digests=(digest(b'one'),)),
         replace(cut(b'one')[0], index=1),
         replace(cut(b'')[0], data=b'x'),
-        PieceRules(128, 4).cut('s', 1, PROPOSER, b'x' * 65)[0],
-        PieceRules(64, 8).cut('s', 1, PROPOSER, b'x' * 20)[0],
+        PieceRules(128, 4).split('s', 1, PROPOSER, b'x' * 65)[0],
+        PieceRules(64, 8).split('s', 1, PROPOSER, b'x' * 20)[0],
     ],
 )
 def test_malformed_piece_is_ignored_and_not_treated_as_contradiction(forged: Piece) -> None:
-    assert RULES.root(forged) is None
+    assert RULES.root_hash(forged) is None
     rb = Robot()
     assert rb.receive_piece(PROPOSER, forged)
-    assert not rb.begun
+    assert not rb.has_proposer_value
     rb.get(A)
     assert rb.echo == root(A)
 
 
 def test_changed_first_digest_changes_root_hash() -> None:
     other = replace(PIECE, digests=(digest(b'x'), *PIECE.digests[1:]))
-    assert RULES.root(other) not in (None, RULES.root(PIECE))
+    assert RULES.root_hash(other) not in (None, RULES.root_hash(PIECE))
 
 
 def test_only_stored_pieces_are_served() -> None:
@@ -287,7 +287,7 @@ def test_crash_mode_delivers_value_held_by_f_plus_1_robots() -> None:
 def test_crash_mode_pulls_value_after_one_echo() -> None:
     rb = Robot(thresholds=FIVE_CRASH)
     rb.hear('echo', A, 1)
-    assert rb.wanted() == (root(A), (), 0b10)
+    assert rb.missing_pieces() == (root(A), (), 0b10)
     rb.get(A, sender=1)
     assert rb.echo == root(A)
     rb.hear('echo', A, 4)
@@ -304,10 +304,10 @@ def test_proposers_partial_value_does_not_block_pulling_echoed_value() -> None:
     rb = Robot()
     rb.receive_piece(PROPOSER, cut(bait)[0])
     rb.receive_echo(PROPOSER, root(bait))
-    assert rb.wanted() == (root(bait), (1,), 0b1000)
+    assert rb.missing_pieces() == (root(bait), (1,), 0b1000)
     rb.receive_echo(1, root(value))
     rb.receive_echo(2, root(value))
-    assert rb.wanted() == (root(value), (), 0b0110)
+    assert rb.missing_pieces() == (root(value), (), 0b0110)
 
 
 def test_ready_value_is_requested_before_echoed_value() -> None:
@@ -316,11 +316,11 @@ def test_ready_value_is_requested_before_echoed_value() -> None:
     rb = Robot(thresholds=thresholds)
     for sender in (1, 2, 3, 4, 5):
         rb.receive_echo(sender, root(other))
-    assert rb.wanted() == (root(other), (), 0b111110)
+    assert rb.missing_pieces() == (root(other), (), 0b111110)
     for sender in (6, 7, 8):
         rb.receive_ready(sender, root(value))
     rb.receive_echo(6, root(value))
-    assert rb.wanted() == (root(value), (), 0b1000000)
+    assert rb.missing_pieces() == (root(value), (), 0b1000000)
 
 
 def test_liars_value_flood_does_not_evict_deliverable_value() -> None:
@@ -349,7 +349,7 @@ def test_piece_with_wrong_digest_length_is_invalid_despite_matching_root() -> No
     own, second, third = first.digests
     shifted = replace(first, digests=(own, second + third[:1], third[1:]))
     assert root_of(shifted.size, shifted.digests) == root(value)
-    assert RULES.root(shifted) is None
+    assert RULES.root_hash(shifted) is None
     rb = Robot()
     rb.receive_piece(PROPOSER, shifted)
     for piece in cut(value):

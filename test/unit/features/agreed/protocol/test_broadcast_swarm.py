@@ -19,7 +19,7 @@ import pytest
 from swarm_consensus.features.agreed.protocol.broadcast import PieceRules, ReliableBroadcast
 from swarm_consensus.features.agreed.protocol.messages import Piece
 from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes
-from swarm_consensus.features.agreed.protocol.voice import Voice
+from swarm_consensus.features.agreed.protocol.statements import OwnStatements
 
 FOUR = QuorumSizes(4, 1, True)
 RULES = PieceRules(value_bytes_max=64, piece_bytes=4)
@@ -30,11 +30,11 @@ Word = tuple[str, Piece | bytes]
 
 
 def cut(value: bytes, proposer: int) -> tuple[Piece, ...]:
-    return RULES.cut('s', 1, proposer, value)
+    return RULES.split('s', 1, proposer, value)
 
 
 def root(value: bytes) -> bytes:
-    found = RULES.root(cut(value, 0)[0])
+    found = RULES.root_hash(cut(value, 0)[0])
     assert found is not None
     return found
 
@@ -46,10 +46,10 @@ class Net:
         self, honest: Sequence[int], proposer: int, thresholds: QuorumSizes = FOUR
     ) -> None:
         self.proposer = proposer
-        self.voices = {robot: Voice('s', 1, thresholds.robots) for robot in honest}
+        self.statements = {robot: OwnStatements('s', 1, thresholds.robots) for robot in honest}
         self.robots = {
-            robot: ReliableBroadcast(thresholds, robot, proposer, voice, RULES)
-            for robot, voice in self.voices.items()
+            robot: ReliableBroadcast(thresholds, robot, proposer, statements, RULES)
+            for robot, statements in self.statements.items()
         }
         self.waiting: list[tuple[int, int, Word]] = []
 
@@ -63,9 +63,9 @@ class Net:
         self.flush(self.proposer)
 
     def flush(self, robot: int) -> None:
-        if self.voices[robot].silent:
+        if self.statements[robot].has_nothing_new:
             return
-        statement = self.voices[robot].take_new()
+        statement = self.statements[robot].take_new()
         for _, echoed in statement.echoes:
             assert self.robots[robot].held is not None, 'an echo without the value'
             self.say(robot, ('echo', echoed))
@@ -75,7 +75,7 @@ class Net:
     def pull(self, attempt: int) -> None:
         """Request missing pieces from the robots that hold them, one holder per attempt."""
         for robot, rb in self.robots.items():
-            wanted = rb.wanted()
+            wanted = rb.missing_pieces()
             if wanted is None:
                 continue
             of, indexes, holders = wanted

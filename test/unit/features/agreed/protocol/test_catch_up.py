@@ -19,7 +19,7 @@ from swarm_consensus.features.agreed.protocol.messages import (
     Statement,
     StatementKind,
 )
-from swarm_consensus.features.agreed.protocol.voice import members
+from swarm_consensus.features.agreed.protocol.statements import members
 
 
 def missed_the_first_of_two(swarm: Swarm) -> Robot:
@@ -98,7 +98,7 @@ def test_partitioned_robot_catches_up(count: int, faults: int, lies: bool, behin
     swarm.run(('a', 'b'), 1)
     without(swarm, 'r02', ('a', 'b'), 1 + behind)
     for robot in swarm.up:
-        robot.up.returned()
+        robot.up.on_reconnected()
     swarm.run(('a', 'b'), 2 + behind)
     robot = swarm.robots['r02']
     assert sorted(robot.disk) == ['subject/a', 'subject/b']
@@ -108,7 +108,7 @@ def test_a_thousand_epochs_are_caught_up_by_one_outcome() -> None:
     swarm = Swarm(5)
     settled_before(swarm, ('r00', 'r01', 'r02'), 1000, ('a',))
     before = swarm.sent['OutcomeNotification']
-    swarm.robots['r03'].up.returned()
+    swarm.robots['r03'].up.on_reconnected()
     swarm.run(('a',), 1002)
     assert swarm.robots['r03'].ended['a', 1000] == b'x'
     assert swarm.sent['OutcomeNotification'] - before < 20
@@ -153,7 +153,7 @@ def test_outcome_claimed_by_only_f_liars_is_rejected(seed: int) -> None:
     swarm.acts.append(lie)
     swarm.run(('a', 'b'), 5, idle=False)
     assert b'lie' not in {end for robot in swarm.up for end in robot.ended.values()}
-    assert all(robot.up.standing('x') == (0, b'') for robot in swarm.up)
+    assert all(robot.up.latest_outcome('x') == (0, b'') for robot in swarm.up)
     swarm.acts.clear()
     swarm.settle_down()
 
@@ -166,10 +166,10 @@ def test_robot_does_not_equivocate_after_disk_loss(seed: int) -> None:
         swarm.work(('a', 'b', 'c'), 9, 0.6)
         swarm.tick()
     lost = swarm.lose_disk('r01')
-    assert lost.up.recovering
-    assert lost.up.free_epoch('new') is None
+    assert lost.up.is_recovering
+    assert lost.up.next_free_epoch('new') is None
     swarm.run(('a', 'b', 'c'), 9)
-    assert not lost.up.recovering
+    assert not lost.up.is_recovering
     # No peer has seen the robot contradict itself, and it participates again.
     assert all(not robot.up.dropped['CONTRADICTION'] for robot in swarm.up)
     assert any(
@@ -188,9 +188,9 @@ def test_robot_stays_silent_after_disk_loss_until_enough_peers_respond() -> None
     for _ in range(200):
         swarm.begin('a', swarm.robots['r01'])
         swarm.tick()
-    assert lost.up.recovering
+    assert lost.up.is_recovering
     assert not lost.kept
-    assert lost.up.under_way == 0
+    assert lost.up.running_count == 0
     swarm.cut.clear()
     swarm.run(('a',), 3)
     assert lost.kept
@@ -273,7 +273,7 @@ def test_late_catch_up_response_resets_retry_backoff() -> None:
         isinstance(message, OutcomeNotification) or {sender, name} >= {'r01', 'r03'}
     )
     behind = swarm.robots['r03']
-    behind.up.returned()
+    behind.up.on_reconnected()
     for _ in range(500):
         swarm.tick()
     # The robot has backed off and is about to stop retrying when one more peer replies.

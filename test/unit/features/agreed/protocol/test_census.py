@@ -24,7 +24,7 @@ from swarm_consensus.features.agreed.protocol.messages import (
     OutcomeNotification,
     Statement,
 )
-from swarm_consensus.features.agreed.protocol.under_way import UnderWay
+from swarm_consensus.features.agreed.protocol.running import RunningInstances
 
 CENSUS = census_of('sign/0')
 NAMES = [name for number in range(2000) if census_of(name := f'sign/{number}') == CENSUS][:12]
@@ -97,7 +97,7 @@ class ForgetfulSwarm(Swarm):
         """Resynchronize, as differing heartbeats make the runtime do."""
         for _ in range(3):
             for robot in self.up:
-                robot.up.returned()
+                robot.up.on_reconnected()
             self.settle_down()
         assert len({robot.up.standing_hash for robot in self.up}) == 1, self.report()
 
@@ -143,7 +143,7 @@ def test_names_are_forgotten_and_reused_under_faults(seed: int) -> None:
 @pytest.mark.slow
 @pytest.mark.every_third_run
 def test_storm_detects_epochs_that_overtake_a_census(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(UnderWay, 'awaits_census', lambda self, subject: False)
+    monkeypatch.setattr(RunningInstances, 'awaits_census', lambda self, subject: False)
     with pytest.raises(AssertionError, match='forgotten early'):
         for seed in range(12):
             storm(seed)
@@ -156,16 +156,16 @@ def decided_swarm(**settings: int) -> ForgetfulSwarm:
 
 
 def test_one_honest_ballot_keeps_a_subject() -> None:
-    after = NO_CENSUS.after(5, [b'', census_ballot([7], 100), b'', None], 100)
+    after = NO_CENSUS.next_outcome(5, [b'', census_ballot([7], 100), b'', None], 100)
     assert (after.life(7), after.life(8)) == (0, 5)
-    later = after.after(6, [census_ballot([7, 8], 100), b'', b'', b''], 100)
+    later = after.next_outcome(6, [census_ballot([7, 8], 100), b'', b'', b''], 100)
     assert (later.life(7), later.life(8), later.life(9)) == (0, 5, 6)
     assert CensusOutcome.decode(later.encode()) == later
 
 
 def test_lists_that_do_not_fit_forget_nothing() -> None:
-    assert NO_CENSUS.after(1, [census_ballot(range(30), 100), b''], 1000) == NO_CENSUS
-    assert NO_CENSUS.after(1, [census_ballot(range(20), 100), b''], 100) == NO_CENSUS
+    assert NO_CENSUS.next_outcome(1, [census_ballot(range(30), 100), b''], 1000) == NO_CENSUS
+    assert NO_CENSUS.next_outcome(1, [census_ballot(range(20), 100), b''], 100) == NO_CENSUS
 
 
 def test_census_runs_when_all_tables_are_full() -> None:
@@ -193,11 +193,11 @@ def test_robot_with_a_new_disk_does_not_vote_again_in_a_forgotten_epoch() -> Non
     robot = swarm.lose_disk('r00')
     for _ in range(20):
         swarm.tick()
-    assert robot.up.free_epoch('sign') == 1
-    assert robot.up.free_epoch(NAMES[0]) is None
+    assert robot.up.next_free_epoch('sign') == 1
+    assert robot.up.next_free_epoch(NAMES[0]) is None
     robot.up.receive('r01', Statement(NAMES[0], 1, True))
-    assert robot.up.under_way == 0
+    assert robot.up.running_count == 0
     swarm.swallows = lambda sender, name, message: False
     swarm.converge()
-    assert not robot.up.recovering
-    assert robot.up.free_epoch(NAMES[0]) == (1 << LIFE_SHIFT) + 1
+    assert not robot.up.is_recovering
+    assert robot.up.next_free_epoch(NAMES[0]) == (1 << LIFE_SHIFT) + 1

@@ -43,7 +43,7 @@ print(outcome(own), prevailing(own.name, own, voters, outcome, 'split'))
 def test_no_rule_decides_between_three_sure_robots(rule):
     ballots = [sees(0.98, 0.01, 0.01), sees(0.01, 0.98, 0.01), sees(0.01, 0.01, 0.98)]
     policy = replace(SIGNS, fusion=rule, confidence=0.3)
-    outcome = settle(policy, [ballot.with_check() for ballot in ballots])
+    outcome = settle(policy, [ballot.with_contradiction_check() for ballot in ballots])
     assert outcome.status is Status.UNDECIDED
     assert outcome.reason == "the robots disagree: r1 says 'cat'; r2 says 'dog'; r3 says 'fox'"
 
@@ -54,13 +54,13 @@ def test_correlation_switches_the_check_on():
 
 @pytest.mark.parametrize(('lies', 'status'), [(False, Status.DECIDED), (True, Status.UNDECIDED)])
 def test_one_proposal_overrules_the_evidence_only_if_no_robot_lies(lies, status):
-    ballots = [Ballot(choice='fox'), *[sees(0.98, 0.01, 0.01).with_check()] * 3]
+    ballots = [Ballot(choice='fox'), *[sees(0.98, 0.01, 0.01).with_contradiction_check()] * 3]
     assert settle(SIGNS, ballots, lies=lies).status is status
 
 
 def test_older_robot_computes_the_same_outcome_or_none(pytestconfig, tmp_path):
     """One liar marks its ballot; then the majority has a correlation."""
-    ballots = [SPLIT[0].with_check(), *SPLIT[1:]]
+    ballots = [SPLIT[0].with_contradiction_check(), *SPLIT[1:]]
     profile = Profile(policies=(SIGNS, replace(SIGNS, correlation=0.9)))
     assert decoded(encoded(profile)) == profile
     arguments = [data.hex() for data in (encoded(profile), *map(BALLOTS.encode, ballots))]

@@ -14,7 +14,7 @@ import pytest
 from swarm_consensus.features.agreed.protocol.graded import NEITHER, GradedAgreement
 from swarm_consensus.features.agreed.protocol.messages import StatementKind
 from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes
-from swarm_consensus.features.agreed.protocol.voice import Voice
+from swarm_consensus.features.agreed.protocol.statements import OwnStatements
 
 FOUR = QuorumSizes(4, 1, True)
 SEVEN = QuorumSizes(7, 2, True)
@@ -26,15 +26,15 @@ class Robot:
     """Robot 0 of a swarm, which receives messages only from the test."""
 
     def __init__(self, thresholds: QuorumSizes, seed: int = 1) -> None:
-        self.voice = Voice('s', 1, thresholds.robots)
-        self.node = GradedAgreement(thresholds, 0, ABOUT, self.voice, Random(seed))
+        self.statements = OwnStatements('s', 1, thresholds.robots)
+        self.node = GradedAgreement(thresholds, 0, ABOUT, self.statements, Random(seed))
 
     def hear(self, kind: StatementKind, round_: int, value: int, *senders: int) -> None:
         for sender in senders:
             assert self.node.receive(sender, kind, round_, value)
 
     def said(self, kind: StatementKind, round_: int = 0) -> list[int]:
-        return [value for k, r, value in self.voice.votes(ABOUT) if (k, r) == (kind, round_)]
+        return [value for k, r, value in self.statements.votes(ABOUT) if (k, r) == (kind, round_)]
 
 
 # -- the rules with liars -------------------------------------------------------------------------
@@ -91,7 +91,7 @@ def test_AUX_is_not_counted_until_its_value_is_accepted() -> None:
 
 def second_half(thresholds: QuorumSizes, *values: int) -> Robot:
     """Return robot 0 after a first half that yielded NEITHER, with `values` now possible."""
-    robot = first_half(thresholds, *[0] * (thresholds.heard - 2), 1)
+    robot = first_half(thresholds, *[0] * (thresholds.responsive - 2), 1)
     for value in values:
         robot.hear(StatementKind.SUPPORT_GRADE, 0, value, *range(1, thresholds.robots))
     return robot
@@ -113,9 +113,9 @@ def test_n_minus_f_matching_second_phase_votes_decide() -> None:
 @pytest.mark.parametrize('thresholds', [FOUR, SEVEN])
 def test_fewer_than_n_minus_f_matching_grades_do_not_decide(thresholds: QuorumSizes) -> None:
     robot = second_half(thresholds, 0, NEITHER)
-    for sender in range(1, thresholds.heard - 1):
+    for sender in range(1, thresholds.responsive - 1):
         robot.hear(StatementKind.GRADE, 0, 0, sender)
-    robot.hear(StatementKind.GRADE, 0, NEITHER, thresholds.heard - 1)
+    robot.hear(StatementKind.GRADE, 0, NEITHER, thresholds.responsive - 1)
     assert robot.said(StatementKind.GRADE) == [0]
     assert (robot.node.decision, robot.said(StatementKind.SUPPORT, 1)) == (None, [0])
 
@@ -268,8 +268,8 @@ def test_crash_mode_decides_on_f_plus_1_grades_and_adopts_on_one(
 
 def came_out(thresholds: QuorumSizes, me: int, own: int, heard: list[tuple[int, int]]) -> int:
     """Return the first half's result at a robot with input `own` and the AUX votes `heard`."""
-    voice = Voice('s', 1, thresholds.robots)
-    node = GradedAgreement(thresholds, me, ABOUT, voice, Random(1))
+    statements = OwnStatements('s', 1, thresholds.robots)
+    node = GradedAgreement(thresholds, me, ABOUT, statements, Random(1))
     node.propose(own)
     if thresholds.lies:
         # Make both values possible, the robot's own value first.
@@ -279,7 +279,7 @@ def came_out(thresholds: QuorumSizes, me: int, own: int, heard: list[tuple[int, 
     for sender, side in heard:
         node.receive(sender, StatementKind.AUX, 0, side)
     kind = StatementKind.SUPPORT_GRADE if thresholds.lies else StatementKind.GRADE
-    (value,) = [value for k, r, value in voice.votes(ABOUT) if k is kind]
+    (value,) = [value for k, r, value in statements.votes(ABOUT) if k is kind]
     return value
 
 
@@ -294,7 +294,7 @@ def test_phase_outputs_at_most_one_binary_value_for_any_vote_subset(
         outs = set()
         for me in honest:
             others = [robot for robot in range(thresholds.robots) if robot != me]
-            for order in permutations(others, thresholds.heard - 1):
+            for order in permutations(others, thresholds.responsive - 1):
                 # A liar may send a different AUX vote to each robot.
                 for lies in product((0, 1), repeat=liars):
                     sides = (*held, *lies)
@@ -438,17 +438,17 @@ def test_invalid_vote_is_rejected_without_state_change(
 ) -> None:
     robot = Robot(FOUR)
     robot.node.propose(0)
-    before = robot.voice.everything(False)
+    before = robot.statements.full_statement(False)
     assert not any(robot.node.receive(sender, *word) for sender in (1, 2, 3))
-    assert robot.voice.everything(False) == before and robot.node.decision is None
+    assert robot.statements.full_statement(False) == before and robot.node.decision is None
 
 
 def test_local_coin_agreement_ignores_coin_shares() -> None:
     robot = Robot(FOUR)
     robot.node.propose(0)
-    before = robot.voice.everything(False)
+    before = robot.statements.full_statement(False)
     robot.node.receive_share(1, 0, b'share')
-    assert robot.voice.everything(False) == before and robot.node.refused_shares == 0
+    assert robot.statements.full_statement(False) == before and robot.node.refused_shares == 0
 
 
 def test_lagging_robot_catches_up() -> None:

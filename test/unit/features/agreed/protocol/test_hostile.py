@@ -30,7 +30,7 @@ places = st.one_of(st.integers(0, 4), st.just(ROBOTS_MAX - 1))
 rounds = st.one_of(st.integers(0, 3), st.sampled_from([63, 64, 65, 66, ROUNDS_MAX]))
 roots = st.one_of(
     st.binary(max_size=DIGEST_BYTES),
-    st.sampled_from([PIECES.root(PIECES.cut('s', 1, 0, value)[0]) for value in VALUES]),
+    st.sampled_from([PIECES.root_hash(PIECES.split('s', 1, 0, value)[0]) for value in VALUES]),
 )
 links = st.lists(st.tuples(places, roots), max_size=4).map(tuple)
 votes = st.lists(
@@ -50,7 +50,7 @@ statements = st.builds(
     st.binary(max_size=DIGEST_BYTES),
 )
 true_pieces = st.sampled_from(
-    [piece for value in VALUES for who in range(4) for piece in PIECES.cut('s', 1, who, value)]
+    [piece for value in VALUES for who in range(4) for piece in PIECES.split('s', 1, who, value)]
 )
 false_pieces = st.builds(
     Piece,
@@ -88,14 +88,14 @@ def test_arbitrary_messages_cause_no_exception_or_equivocation(
             robot.receive_piece(sender, message)
         else:
             robot.receive(sender, message)
-        net.hold_to_slots(0, robot.voice.take_new())
-        for proposer, root, indexes, _ in robot.wanted():
+        net.hold_to_slots(0, robot.statements.take_new())
+        for proposer, root, indexes, _ in robot.missing_pieces():
             robot.pieces(proposer, root, indexes)
     # The robot's full statement can be restored, and another robot accepts it.
-    again = CommonSubset(rules, 's', 1, Random(2), robot.voice.everything(False))
-    net.hold_to_slots(0, again.voice.everything(False))
+    again = CommonSubset(rules, 's', 1, Random(2), robot.statements.full_statement(False))
+    net.hold_to_slots(0, again.statements.full_statement(False))
     other = CommonSubset(SubsetRules(robots, 1, thresholds, PIECES, None), 's', 1, Random(1))
-    assert other.receive(0, robot.voice.everything(True)) or variant == 'common'
+    assert other.receive(0, robot.statements.full_statement(True)) or variant == 'common'
 
 
 @pytest.mark.slow
@@ -109,11 +109,11 @@ def test_single_liar_cannot_trigger_votes_or_a_decision(heard: list[Statement | 
             robot.receive_piece(3, message)
         else:
             robot.receive(3, message)
-    said = robot.voice.everything(False)
+    said = robot.statements.full_statement(False)
     assert (said.votes, said.readies, said.shares) == ((), (), ())
     # The robot echoes at most the liar's own input.
     assert {proposer for proposer, _ in said.echoes} <= {3}
-    assert robot.vector is None and robot.inputs == (None,) * 4 and robot.speakers <= 1
+    assert robot.vector is None and robot.inputs == (None,) * 4 and robot.proposer_count <= 1
 
 
 def test_memory_used_for_a_liars_messages_is_bounded() -> None:
@@ -136,8 +136,8 @@ def test_memory_used_for_a_liars_messages_is_bounded() -> None:
                 ((0, number, value),),
             ),
         )
-        robot.receive_piece(3, PIECES.cut('s', 1, 3, value)[0])
-        robot.receive_piece(3, PIECES.cut('s', 1, 0, value)[0])
+        robot.receive_piece(3, PIECES.split('s', 1, 3, value)[0])
+        robot.receive_piece(3, PIECES.split('s', 1, 0, value)[0])
     for broadcast in robot._broadcasts:
         kept = (broadcast._values, broadcast._echoes, broadcast._echoed, broadcast._ready)
         assert max(map(len, kept)) <= 6

@@ -18,14 +18,14 @@ import test_graded
 import test_subset
 import test_the_end
 
-from swarm_consensus.features.agreed.protocol import voice as voice_module
+from swarm_consensus.features.agreed.protocol import statements as statements_module
 from swarm_consensus.features.agreed.protocol.binary import BinaryAgreement
 from swarm_consensus.features.agreed.protocol.broadcast import ReliableBroadcast
 from swarm_consensus.features.agreed.protocol.graded import NEITHER, GradedAgreement
 from swarm_consensus.features.agreed.protocol.messages import Statement, StatementKind
 from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes
+from swarm_consensus.features.agreed.protocol.statements import OwnStatements
 from swarm_consensus.features.agreed.protocol.subset import CommonSubset
-from swarm_consensus.features.agreed.protocol.voice import Voice
 
 SEEDS_MAX = 1000
 Patch = pytest.MonkeyPatch
@@ -40,7 +40,7 @@ def count(monkeypatch: Patch, name: str, wrong: Callable[[QuorumSizes], int]) ->
 
 
 def f_robots_are_believed(monkeypatch: Patch) -> None:
-    count(monkeypatch, 'honest', lambda t: max(1, t.faults))
+    count(monkeypatch, 'one_honest', lambda t: max(1, t.faults))
 
 
 def two_f_supporters_make_a_side_possible(monkeypatch: Patch) -> None:
@@ -52,11 +52,11 @@ def half_of_n_plus_f_echoes_are_enough(monkeypatch: Patch) -> None:
 
 
 def one_robot_fewer_is_waited_for(monkeypatch: Patch) -> None:
-    count(monkeypatch, 'heard', lambda t: t.robots - t.faults - 1)
+    count(monkeypatch, 'responsive', lambda t: t.robots - t.faults - 1)
 
 
 def all_robots_are_waited_for(monkeypatch: Patch) -> None:
-    count(monkeypatch, 'heard', lambda t: t.robots)
+    count(monkeypatch, 'responsive', lambda t: t.robots)
 
 
 def half_of_the_robots_are_a_majority(monkeypatch: Patch) -> None:
@@ -64,39 +64,41 @@ def half_of_the_robots_are_a_majority(monkeypatch: Patch) -> None:
 
 
 def f_holders_are_enough(monkeypatch: Patch) -> None:
-    count(monkeypatch, 'lasting', lambda t: t.faults)
+    count(monkeypatch, 'one_surviving', lambda t: t.faults)
 
 
 # -- the agreement by a common coin ---------------------------------------------------------------
 
 
 def AUX_is_said_for_every_possible_side(monkeypatch: Patch) -> None:  # noqa: N802
-    monkeypatch.setattr(voice_module, '_REPEATING', voice_module._REPEATING | {StatementKind.AUX})
-    original = BinaryAgreement._look
+    monkeypatch.setattr(
+        statements_module, '_REPEATING', statements_module._REPEATING | {StatementKind.AUX}
+    )
+    original = BinaryAgreement._update_possible_sides
 
     def look(node: BinaryAgreement, at: object) -> None:
         original(node, at)
         for side in (0, 1):
             if at.possible >> side & 1:
-                node._voice.vote(StatementKind.AUX, node._proposer, node.round, side)
+                node._statements.vote(StatementKind.AUX, node._proposer, node.round, side)
 
-    monkeypatch.setattr(BinaryAgreement, '_look', look)
+    monkeypatch.setattr(BinaryAgreement, '_update_possible_sides', look)
 
 
 def AUX_is_counted_for_sides_that_are_not_possible(monkeypatch: Patch) -> None:  # noqa: N802
-    original = BinaryAgreement._enough
+    original = BinaryAgreement._sides_with_quorum
 
     def look(node: BinaryAgreement, at: object) -> None:
         original_look(node, at)
         if not at.saw:
             at.saw = original(node, at.aux[0], at.aux[1], 0)
 
-    original_look = BinaryAgreement._look
-    monkeypatch.setattr(BinaryAgreement, '_look', look)
+    original_look = BinaryAgreement._update_possible_sides
+    monkeypatch.setattr(BinaryAgreement, '_update_possible_sides', look)
 
 
 def CONF_says_what_is_possible(monkeypatch: Patch) -> None:  # noqa: N802
-    original = BinaryAgreement._confirmed
+    original = BinaryAgreement._confirm_sides
 
     def confirmed(node: BinaryAgreement, at: object) -> int:
         saw, at.saw = at.saw, at.possible
@@ -104,85 +106,85 @@ def CONF_says_what_is_possible(monkeypatch: Patch) -> None:  # noqa: N802
         at.saw = saw
         return result
 
-    monkeypatch.setattr(BinaryAgreement, '_confirmed', confirmed)
+    monkeypatch.setattr(BinaryAgreement, '_confirm_sides', confirmed)
 
 
 def CONF_is_left_out(monkeypatch: Patch) -> None:  # noqa: N802
-    monkeypatch.setattr(BinaryAgreement, '_confirmed', lambda node, at: at.saw)
+    monkeypatch.setattr(BinaryAgreement, '_confirm_sides', lambda node, at: at.saw)
 
 
 def what_was_seen_before_CONF_is_gone_on_with(monkeypatch: Patch) -> None:  # noqa: N802
-    original = BinaryAgreement._confirmed
+    original = BinaryAgreement._confirm_sides
     monkeypatch.setattr(
-        BinaryAgreement, '_confirmed', lambda node, at: original(node, at) and at.saw
+        BinaryAgreement, '_confirm_sides', lambda node, at: original(node, at) and at.saw
     )
 
 
 def a_side_seen_alone_is_decided_without_the_coin(monkeypatch: Patch) -> None:
-    original = BinaryAgreement._throw
+    original = BinaryAgreement._flip_coin
 
     def throw(node: BinaryAgreement, at: object) -> int | None:
         side = original(node, at)
         return side if side is None or at.saw == 3 else at.saw >> 1
 
-    monkeypatch.setattr(BinaryAgreement, '_throw', throw)
+    monkeypatch.setattr(BinaryAgreement, '_flip_coin', throw)
 
 
 def every_robot_throws_a_coin_of_its_own(monkeypatch: Patch) -> None:
-    original = BinaryAgreement._throw
+    original = BinaryAgreement._flip_coin
 
     def throw(node: BinaryAgreement, at: object) -> int | None:
         side = original(node, at)
         return None if side is None else side ^ (node._me & 1)
 
-    monkeypatch.setattr(BinaryAgreement, '_throw', throw)
+    monkeypatch.setattr(BinaryAgreement, '_flip_coin', throw)
 
 
 def shares_are_not_checked(monkeypatch: Patch) -> None:
-    original = BinaryAgreement._throw
+    original = BinaryAgreement._flip_coin
 
     def throw(node: BinaryAgreement, at: object) -> int | None:
         at.valid.update(at.shares)
         return original(node, at)
 
-    monkeypatch.setattr(BinaryAgreement, '_throw', throw)
+    monkeypatch.setattr(BinaryAgreement, '_flip_coin', throw)
 
 
 def a_share_is_given_at_the_begin_of_a_round(monkeypatch: Patch) -> None:
-    original = BinaryAgreement._look
+    original = BinaryAgreement._update_possible_sides
 
     def look(node: BinaryAgreement, at: object) -> None:
         if node._fixed(node.round) is None:
-            node._voice.share(node._proposer, node.round, node._coin.share(node.round))
+            node._statements.share(node._proposer, node.round, node._coin.share(node.round))
         original(node, at)
 
-    monkeypatch.setattr(BinaryAgreement, '_look', look)
+    monkeypatch.setattr(BinaryAgreement, '_update_possible_sides', look)
 
 
 def a_side_is_supported_only_by_those_who_want_it(monkeypatch: Patch) -> None:
-    monkeypatch.setattr(BinaryAgreement, '_relay', lambda node, round_, at: None)
+    monkeypatch.setattr(BinaryAgreement, '_relay_support', lambda node, round_, at: None)
 
 
 def END_is_not_counted_in_later_rounds(monkeypatch: Patch) -> None:  # noqa: N802
-    original = BinaryAgreement._look
+    original = BinaryAgreement._update_possible_sides
 
     def look(node: BinaryAgreement, at: object) -> None:
         ended, node._ended = node._ended, [0, 0]
         original(node, at)
         node._ended = ended
 
-    monkeypatch.setattr(BinaryAgreement, '_look', look)
+    monkeypatch.setattr(BinaryAgreement, '_update_possible_sides', look)
 
 
 def END_counts_beside_what_the_same_robot_holds_to(monkeypatch: Patch) -> None:  # noqa: N802
-    original = BinaryAgreement._look
+    original = BinaryAgreement._update_possible_sides
 
     def look(node: BinaryAgreement, at: object) -> None:
         for side in (0, 1):
             at.aux[side] |= node._ended[side]
         original(node, at)
 
-    monkeypatch.setattr(BinaryAgreement, '_look', look)
+    monkeypatch.setattr(BinaryAgreement, '_update_possible_sides', look)
 
 
 def who_has_decided_is_silent(monkeypatch: Patch) -> None:
@@ -197,13 +199,13 @@ def who_has_decided_is_silent(monkeypatch: Patch) -> None:
 
 def who_decided_because_others_had_takes_no_further_part(monkeypatch: Patch) -> None:
     for agreement in (BinaryAgreement, GradedAgreement):
-        original = agreement._end
+        original = agreement._announce_decision
 
         def end(node: object, side: int, original: Callable[..., None] = original) -> None:
             original(node, side)
             node._through = True
 
-        monkeypatch.setattr(agreement, '_end', end)
+        monkeypatch.setattr(agreement, '_announce_decision', end)
 
 
 def rounds_that_are_over_here_get_no_support(monkeypatch: Patch) -> None:
@@ -229,80 +231,89 @@ def rounds_that_are_over_here_get_no_support(monkeypatch: Patch) -> None:
 
 
 def more_than_half_bring_a_side_out_also_with_liars(monkeypatch: Patch) -> None:
-    original = GradedAgreement._first_half
+    original = GradedAgreement._first_half_result
 
     def first_half(node: GradedAgreement, half: object) -> int | None:
         side = original(node, half)
-        zero, one = node._held(half)
+        zero, one = node._voters_by_value(half)
         if side == NEITHER:
             majority = node._thresholds.majority - 1
             side = 0 if zero.bit_count() >= majority else 1 if one.bit_count() >= majority else 2
         return side
 
-    monkeypatch.setattr(GradedAgreement, '_first_half', first_half)
+    monkeypatch.setattr(GradedAgreement, '_first_half_result', first_half)
 
 
 def f_plus_1_words_decide_also_with_liars(monkeypatch: Patch) -> None:
-    original = GradedAgreement._second_half
+    original = GradedAgreement._finish_second_half
 
     def second_half(node: GradedAgreement, half: object) -> bool:
-        zero, one, neither = node._held(half)
-        if (zero | one | neither).bit_count() >= node._thresholds.heard:
+        zero, one, neither = node._voters_by_value(half)
+        if (zero | one | neither).bit_count() >= node._thresholds.responsive:
             for side, held in ((0, zero), (1, one)):
-                if node._thresholds.lies and held.bit_count() >= node._thresholds.honest:
+                if node._thresholds.lies and held.bit_count() >= node._thresholds.one_honest:
                     node._through = True
-                    node._end(side)
+                    node._announce_decision(side)
                     return True
         return original(node, half)
 
-    monkeypatch.setattr(GradedAgreement, '_second_half', second_half)
+    monkeypatch.setattr(GradedAgreement, '_finish_second_half', second_half)
 
 
 def a_side_that_few_have_is_not_gone_on_with(monkeypatch: Patch) -> None:
-    original = GradedAgreement._held
+    original = GradedAgreement._voters_by_value
 
     def held(node: GradedAgreement, half: object) -> list[int]:
         masks = original(node, half)
         if len(masks) == 3:
             for side in (0, 1):
-                if masks[side].bit_count() < node._thresholds.lasting:
+                if masks[side].bit_count() < node._thresholds.one_surviving:
                     masks[NEITHER] |= masks[side]
                     masks[side] = 0
         return masks
 
-    monkeypatch.setattr(GradedAgreement, '_held', held)
+    monkeypatch.setattr(GradedAgreement, '_voters_by_value', held)
 
 
 def who_has_no_input_yet_leaves_a_round_without_a_word(monkeypatch: Patch) -> None:
-    original = GradedAgreement._first_half
+    original = GradedAgreement._first_half_result
 
     def first_half(node: GradedAgreement, half: object) -> int | None:
         if node._thresholds.lies or half.spoke >> node._me & 1:
             return original(node, half)
-        if half.spoke.bit_count() < node._thresholds.heard:
+        if half.spoke.bit_count() < node._thresholds.responsive:
             return None
         majority = node._thresholds.majority
         sides = [side for side in (0, 1) if half.held[side].bit_count() >= majority]
         return sides[0] if sides else NEITHER
 
-    monkeypatch.setattr(GradedAgreement, '_first_half', first_half)
+    monkeypatch.setattr(GradedAgreement, '_first_half_result', first_half)
 
 
 def liars_are_not_filtered(monkeypatch: Patch) -> None:
-    original = GradedAgreement._filter
+    original = GradedAgreement._vote_for_supported
 
     def filter_(node: GradedAgreement, kind: StatementKind, half: object) -> None:
         original(node, kind, half)
         half.possible = [True] * len(half.possible)
 
-    monkeypatch.setattr(GradedAgreement, '_filter', filter_)
+    monkeypatch.setattr(GradedAgreement, '_vote_for_supported', filter_)
 
 
 # -- the broadcast --------------------------------------------------------------------------------
 
 
 def with_numbers(broadcast: ReliableBroadcast, **wrong: int) -> SimpleNamespace:
-    names = ('robots', 'faults', 'lies', 'heard', 'honest', 'lasting', 'echo', 'honest_majority')
+    names = (
+        'robots',
+        'faults',
+        'lies',
+        'responsive',
+        'one_honest',
+        'one_surviving',
+        'echo',
+        'honest_majority',
+    )
     right = {name: getattr(broadcast._thresholds, name) for name in names}
     return SimpleNamespace(**{**right, **wrong})
 
@@ -312,22 +323,22 @@ def a_value_is_echoed_before_it_is_here(monkeypatch: Patch) -> None:
 
     def advance(rb: ReliableBroadcast) -> None:
         for root in rb._echoed:
-            if rb._attested(root):
-                rb._voice.echo(rb._proposer, root)
+            if rb._is_attested(root):
+                rb._statements.echo(rb._proposer, root)
         original(rb)
 
     monkeypatch.setattr(ReliableBroadcast, '_advance', advance)
 
 
 def f_ready_robots_make_ready(monkeypatch: Patch) -> None:
-    original = ReliableBroadcast._get_ready
+    original = ReliableBroadcast._send_ready_if_due
 
     def get_ready(rb: ReliableBroadcast) -> None:
-        right, rb._thresholds = rb._thresholds, with_numbers(rb, honest=rb._thresholds.faults)
+        right, rb._thresholds = rb._thresholds, with_numbers(rb, one_honest=rb._thresholds.faults)
         original(rb)
         rb._thresholds = right
 
-    monkeypatch.setattr(ReliableBroadcast, '_get_ready', get_ready)
+    monkeypatch.setattr(ReliableBroadcast, '_send_ready_if_due', get_ready)
 
 
 def f_plus_1_ready_robots_deliver(monkeypatch: Patch) -> None:
@@ -343,28 +354,28 @@ def f_plus_1_ready_robots_deliver(monkeypatch: Patch) -> None:
 
 
 def ready_robots_make_nobody_ready(monkeypatch: Patch) -> None:
-    original = ReliableBroadcast._get_ready
+    original = ReliableBroadcast._send_ready_if_due
 
     def get_ready(rb: ReliableBroadcast) -> None:
-        right, rb._thresholds = rb._thresholds, with_numbers(rb, honest=99)
+        right, rb._thresholds = rb._thresholds, with_numbers(rb, one_honest=99)
         original(rb)
         rb._thresholds = right
 
-    monkeypatch.setattr(ReliableBroadcast, '_get_ready', get_ready)
+    monkeypatch.setattr(ReliableBroadcast, '_send_ready_if_due', get_ready)
 
 
 def an_echo_counts_for_every_value_that_a_robot_echoes(monkeypatch: Patch) -> None:
-    original = ReliableBroadcast._hear
+    original = ReliableBroadcast._record_vote
 
     def hear(rb: ReliableBroadcast, sender: int, root: bytes, by_robot: dict, masks: dict) -> bool:
         by_robot.pop(sender, None)
         return original(rb, sender, root, by_robot, masks)
 
-    monkeypatch.setattr(ReliableBroadcast, '_hear', hear)
+    monkeypatch.setattr(ReliableBroadcast, '_record_vote', hear)
 
 
 def anybody_may_say_what_the_value_is(monkeypatch: Patch) -> None:
-    monkeypatch.setattr(ReliableBroadcast, '_attested', lambda rb, root: True)
+    monkeypatch.setattr(ReliableBroadcast, '_is_attested', lambda rb, root: True)
 
 
 def the_last_value_of_the_proposer_counts(monkeypatch: Patch) -> None:
@@ -379,38 +390,38 @@ def the_last_value_of_the_proposer_counts(monkeypatch: Patch) -> None:
 
 
 def the_smallest_hash_is_asked_for(monkeypatch: Patch) -> None:
-    monkeypatch.setattr(ReliableBroadcast, '_certainty', lambda rb, root: 0)
+    monkeypatch.setattr(ReliableBroadcast, '_availability_rank', lambda rb, root: 0)
 
 
 def nothing_is_pulled(monkeypatch: Patch) -> None:
-    monkeypatch.setattr(ReliableBroadcast, 'wanted', lambda rb: None)
+    monkeypatch.setattr(ReliableBroadcast, 'missing_pieces', lambda rb: None)
 
 
-# -- `Voice` and the common subset -----------------------------------------------------------------
+# -- `OwnStatements` and the common subset ---------------------------------------------------------
 
 
 def a_reboot_forgets_what_was_voted(monkeypatch: Patch) -> None:
-    original = Voice._recall
+    original = OwnStatements._restore
 
-    def recall(voice: Voice, said: Statement) -> None:
-        original(voice, said)
-        voice._votes.clear()
+    def recall(statements: OwnStatements, said: Statement) -> None:
+        original(statements, said)
+        statements._votes.clear()
 
-    monkeypatch.setattr(Voice, '_recall', recall)
+    monkeypatch.setattr(OwnStatements, '_restore', recall)
 
 
 def a_reboot_forgets_what_was_echoed(monkeypatch: Patch) -> None:
-    original = Voice._recall
+    original = OwnStatements._restore
 
-    def recall(voice: Voice, said: Statement) -> None:
-        original(voice, said)
-        voice._echoes.clear()
+    def recall(statements: OwnStatements, said: Statement) -> None:
+        original(statements, said)
+        statements._echoes.clear()
 
-    monkeypatch.setattr(Voice, '_recall', recall)
+    monkeypatch.setattr(OwnStatements, '_restore', recall)
 
 
 def the_rest_is_voted_against_too_early(monkeypatch: Patch) -> None:
-    original = CommonSubset._turn
+    original = CommonSubset._advance
 
     def turn(subset: CommonSubset) -> None:
         original(subset)
@@ -418,7 +429,7 @@ def the_rest_is_voted_against_too_early(monkeypatch: Patch) -> None:
             for binary in subset._binaries:
                 binary.propose(0)
 
-    monkeypatch.setattr(CommonSubset, '_turn', turn)
+    monkeypatch.setattr(CommonSubset, '_advance', turn)
 
 
 def nobody_votes_against_the_rest(monkeypatch: Patch) -> None:

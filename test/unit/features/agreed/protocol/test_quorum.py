@@ -7,7 +7,7 @@ from itertools import combinations
 
 import pytest
 
-from swarm_consensus.core.decisions.tolerance import faults_most
+from swarm_consensus.core.decisions.tolerance import tolerable_faults
 from swarm_consensus.features.agreed.protocol.errors import AgreementConfigError
 from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes
 
@@ -22,7 +22,7 @@ def sets(robots: int, size: int) -> list[Robots]:
 def borne(lies: bool) -> Iterator[QuorumSizes]:
     """Yield each swarm size up to ROBOTS_MAX with each number of faults that it tolerates."""
     for robots in range(1, ROBOTS_MAX + 1):
-        for faults in range(faults_most(robots, lies) + 1):
+        for faults in range(tolerable_faults(robots, lies) + 1):
             yield QuorumSizes(robots, faults, lies)
 
 
@@ -58,7 +58,7 @@ def can_bear_slow(robots: int, faults: int, lies: bool) -> bool:
 def test_max_faults_keeps_an_honest_robot_in_every_quorum_intersection(lies: bool) -> None:
     for robots in range(1, ROBOTS_MAX + 1):
         bears = [f for f in range(robots + 1) if can_bear_slow(robots, f, lies)]
-        assert bears == list(range(faults_most(robots, lies) + 1)), robots
+        assert bears == list(range(tolerable_faults(robots, lies) + 1)), robots
 
 
 @pytest.mark.parametrize('lies', [True, False])
@@ -66,7 +66,7 @@ def test_quorum_sizes_reject_too_many_faults(lies: bool) -> None:
     for robots in range(1, ROBOTS_MAX + 1):
         for faults in range(robots + 2):
             if can_bear_slow(robots, faults, lies):
-                assert QuorumSizes(robots, faults, lies).heard == robots - faults
+                assert QuorumSizes(robots, faults, lies).responsive == robots - faults
             else:
                 with pytest.raises(AgreementConfigError):
                     QuorumSizes(robots, faults, lies)
@@ -113,44 +113,44 @@ def test_echo_threshold_is_minimal_with_honest_intersection() -> None:
     for t in borne(lies=True):
         assert t.echo == least(t.robots, meet, t.faults), t
         # The honest robots alone can reach the echo quorum.
-        assert t.echo <= t.heard
+        assert t.echo <= t.responsive
 
 
 def test_honest_threshold_is_minimal_size_containing_an_honest_robot() -> None:
     for t in borne(lies=True):
-        assert t.honest == least(t.robots, reach, t.faults), t
-    assert {t.honest for t in borne(lies=False)} == {1}
+        assert t.one_honest == least(t.robots, reach, t.faults), t
+    assert {t.one_honest for t in borne(lies=False)} == {1}
 
 
 @pytest.mark.parametrize('lies', [True, False])
 def test_lasting_threshold_is_minimal_size_that_survives_crashes(lies: bool) -> None:
     for t in borne(lies):
-        assert t.lasting == least(t.robots, reach, t.faults), t
+        assert t.one_surviving == least(t.robots, reach, t.faults), t
 
 
 @pytest.mark.parametrize('lies', [True, False])
 def test_majority_threshold_is_minimal_intersecting_size(lies: bool) -> None:
     for t in borne(lies):
         assert t.majority == least(t.robots, meet, 0), t
-        assert t.majority <= t.heard
+        assert t.majority <= t.responsive
 
 
 def test_honest_majority_is_minimal_size_with_f_plus_1_honest_robots() -> None:
     for t in borne(lies=True):
         # A set has f + 1 honest robots exactly if one robot remains after removing any 2f.
         assert t.honest_majority == least(t.robots, reach, 2 * t.faults), t
-        assert t.honest_majority <= t.heard
+        assert t.honest_majority <= t.responsive
 
 
 def test_byzantine_quorums_intersect_in_f_plus_1_robots() -> None:
     for t in borne(lies=True):
-        heard = sets(t.robots, t.heard)
-        assert all(len(x & y) >= t.honest for x in heard for y in heard), t
+        heard = sets(t.robots, t.responsive)
+        assert all(len(x & y) >= t.one_honest for x in heard for y in heard), t
 
 
 def test_crash_quorum_intersects_every_lasting_set() -> None:
     # A robot that continues undecided has thus heard one of the f + 1 that another counted.
     for t in borne(lies=False):
         nobody = [frozenset[int]()]
-        heard, lasting = sets(t.robots, t.heard), sets(t.robots, t.lasting)
+        heard, lasting = sets(t.robots, t.responsive), sets(t.robots, t.one_surviving)
         assert always_meet(heard, lasting, nobody), t

@@ -574,12 +574,12 @@ def test_copied_request_id_does_not_complete_another_robots_request() -> None:
     cast: list[Ballot | None] = [says('a', request_id='me#1')] * 2
     cast += [says('b', request_id='me#1'), Ballot(request_id='empty#1')]
     outcome = settle(GOALS, cast)
-    mine, liars = outcome.end_of('r1', 'me#1'), outcome.end_of('r3', 'me#1')
+    mine, liars = outcome.request_result('r1', 'me#1'), outcome.request_result('r3', 'me#1')
     assert mine is not None
     assert liars is not None
     assert (mine.status, liars.status) == (Status.DECIDED, Status.REFUSED)
-    assert outcome.end_of('r4', 'me#1') is None
-    assert outcome.end_of('r4', 'empty#1') == RequestEnd(
+    assert outcome.request_result('r4', 'me#1') is None
+    assert outcome.request_result('r4', 'empty#1') == RequestEnd(
         'r4', 'empty#1', Status.REFUSED, 'the proposal is empty'
     )
     told = answer('goal', outcome, liars)
@@ -605,9 +605,9 @@ def test_current_decision_reports_voters_and_confidence() -> None:
 
 
 def test_empty_ballot_is_an_abstention() -> None:
-    assert not Ballot().spoke
-    assert not Ballot(late=True, request_id='a#1').spoke
-    assert CAT.spoke and says('a').spoke and Ballot(value=b'1').spoke
+    assert not Ballot().has_content
+    assert not Ballot(late=True, request_id='a#1').has_content
+    assert CAT.has_content and says('a').has_content and Ballot(value=b'1').has_content
 
 
 @pytest.mark.parametrize(

@@ -10,7 +10,7 @@ import pytest
 from swarm_consensus.features.agreed.protocol.broadcast import PieceRules
 from swarm_consensus.features.agreed.protocol.messages import Piece, Statement, StatementKind
 from swarm_consensus.features.agreed.protocol.slots import contradiction, slots
-from swarm_consensus.features.agreed.protocol.voice import mask_of
+from swarm_consensus.features.agreed.protocol.statements import mask_of
 
 RULES = PieceRules(100, 10)
 A, B = b'a' * 32, b'b' * 32
@@ -106,7 +106,7 @@ def test_contradiction_within_one_statement_is_detected() -> None:
 
 
 def test_two_inputs_from_one_robot_are_a_contradiction() -> None:
-    first, second = RULES.cut('s', 1, 0, b'v' * 25), RULES.cut('s', 1, 0, b'w' * 25)
+    first, second = RULES.split('s', 1, 0, b'v' * 25), RULES.split('s', 1, 0, b'w' * 25)
     assert both_ways(first[0], second[2]) == 'two inputs'
     assert not both_ways(first[0], first[2])
     # Pieces that another robot relayed prove nothing about the relaying robot.
@@ -116,7 +116,7 @@ def test_two_inputs_from_one_robot_are_a_contradiction() -> None:
 
 @pytest.mark.parametrize('changes', [{'size': 101}, {'index': 3}, {'data': b'x'}, {'digests': ()}])
 def test_invalid_piece_is_not_a_contradiction(changes: dict[str, Any]) -> None:
-    first, second = RULES.cut('s', 1, 0, b'v' * 25), RULES.cut('s', 1, 0, b'w' * 25)
+    first, second = RULES.split('s', 1, 0, b'v' * 25), RULES.split('s', 1, 0, b'w' * 25)
     assert not both_ways(first[0], replace(second[0], **changes))
 
 
@@ -124,5 +124,5 @@ def test_only_non_repeating_statement_kinds_have_slots() -> None:
     for kind in StatementKind:
         found = list(slots(said(votes=((kind, 3, 1, BOTH),))))
         at = 0 if kind is StatementKind.END else 3
-        expected = [] if kind.repeats else [((kind, 0, at), 1), ((kind, 1, at), 1)]
+        expected = [] if kind.allows_several_values else [((kind, 0, at), 1), ((kind, 1, at), 1)]
         assert found == expected

@@ -12,13 +12,13 @@ from hypothesis import strategies as st
 import pytest
 from subset_net import PIECES, IdealCommonCoin, SubsetNet, names
 
-from swarm_consensus.core.decisions.tolerance import faults_most
+from swarm_consensus.core.decisions.tolerance import tolerable_faults
 from swarm_consensus.features.agreed.protocol.coin import coin_name
 from swarm_consensus.features.agreed.protocol.errors import AgreementInvariantError
 from swarm_consensus.features.agreed.protocol.messages import DIGEST_BYTES, Statement, StatementKind
 from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes
+from swarm_consensus.features.agreed.protocol.statements import mask_of
 from swarm_consensus.features.agreed.protocol.subset import CommonSubset, SubsetRules
-from swarm_consensus.features.agreed.protocol.voice import mask_of
 
 FOUR = QuorumSizes(4, 1, True)
 THREE_CRASH = QuorumSizes(3, 1, False)
@@ -56,7 +56,7 @@ def test_all_inputs_are_included_without_delays(thresholds: QuorumSizes, common:
 def test_f_silent_robots_do_not_block_agreement(thresholds: QuorumSizes, common: bool) -> None:
     for seed in range(6):
         random = Random(seed)
-        awake = sorted(random.sample(range(thresholds.robots), thresholds.heard))
+        awake = sorted(random.sample(range(thresholds.robots), thresholds.responsive))
         net = SubsetNet(thresholds, awake, common=common, seed=seed)
         for robot in awake:
             net.propose(robot, b'%d' % robot)
@@ -84,7 +84,7 @@ def test_crash_at_any_message_preserves_agreement_and_progress(thresholds: Quoru
 @pytest.mark.parametrize('lies', [True, False])
 def test_swarms_of_any_size_agree_with_less_than_maximum_fault_tolerance(lies: bool) -> None:
     for robots in range(1, 7):
-        for faults in range(faults_most(robots, lies) + 1):
+        for faults in range(tolerable_faults(robots, lies) + 1):
             for seed in range(3):
                 net = full(QuorumSizes(robots, faults, lies), lies and seed > 0, seed)
                 net.run(shuffled(Random(seed)))
@@ -222,7 +222,7 @@ def test_remaining_inputs_are_voted_out_only_after_n_minus_f_are_accepted() -> N
         against = [
             proposer
             for proposer in range(4)
-            if (StatementKind.SUPPORT, 0, 0) in robot.voice.votes(proposer)
+            if (StatementKind.SUPPORT, 0, 0) in robot.statements.votes(proposer)
         ]
         assert against == expected, about
 
@@ -235,15 +235,15 @@ def test_vector_waits_for_value_of_accepted_input() -> None:
             robot.receive(sender, votes(StatementKind.END, 0, 0 if about == 0 else 1, about))
     for sender in (1, 2):
         robot.receive(sender, votes(StatementKind.END, 0, 1, 3))
-    assert robot.vector is None and robot.wanted() == []
-    root = PIECES.root(pieces[0])
+    assert robot.vector is None and robot.missing_pieces() == []
+    root = PIECES.root_hash(pieces[0])
     assert root is not None
     for sender in (1, 2, 3):
         robot.receive(sender, Statement('s', 1, False, readies=((3, root),)))
     # The hash is known but the value is missing, and no robot has claimed to hold it yet.
-    assert robot.wanted() == [(3, root, (), 0)]
+    assert robot.missing_pieces() == [(3, root, (), 0)]
     robot.receive_piece(3, pieces[0])
-    assert robot.inputs[3] == b'late' and robot.wanted() == []
+    assert robot.inputs[3] == b'late' and robot.missing_pieces() == []
 
 
 def test_rejected_inputs_are_not_requested() -> None:
@@ -251,10 +251,10 @@ def test_rejected_inputs_are_not_requested() -> None:
     root = b'x' * DIGEST_BYTES
     for sender in (1, 2):
         robot.receive(sender, Statement('s', 1, False, echoes=((3, root),)))
-    assert robot.wanted() == [(3, root, (), 0b0110)]
+    assert robot.missing_pieces() == [(3, root, (), 0b0110)]
     for sender in (1, 2):
         robot.receive(sender, votes(StatementKind.END, 0, 0, 3))
-    assert robot.wanted() == []
+    assert robot.missing_pieces() == []
 
 
 @pytest.mark.parametrize(('value', 'text'), [(b'x' * 65, 's/1: an input of 65 bytes')])
@@ -268,7 +268,7 @@ def test_an_input_that_is_too_long_is_refused(value: bytes, text: str) -> None:
 
 def test_messages_about_unknown_robots_are_ignored() -> None:
     robot = alone()
-    before = robot.voice.everything(False)
+    before = robot.statements.full_statement(False)
     root = b'x' * DIGEST_BYTES
     beyond = mask_of([4, 255])
     assert robot.receive(
@@ -283,10 +283,10 @@ def test_messages_about_unknown_robots_are_ignored() -> None:
             ((9, 2, b'share'),),
         ),
     )
-    piece = replace(PIECES.cut('s', 1, 0, b'v')[0], proposer=200)
+    piece = replace(PIECES.split('s', 1, 0, b'v')[0], proposer=200)
     assert robot.receive_piece(1, piece)
     assert robot.pieces(200, root, ()) == ()
-    assert robot.voice.everything(False) == before
+    assert robot.statements.full_statement(False) == before
 
 
 @pytest.mark.parametrize(
@@ -321,10 +321,10 @@ def settled_alone() -> CommonSubset:
     robot.propose(b'0')
     roots = []
     for proposer in range(4):
-        (piece,) = PIECES.cut('s', 1, proposer, b'%d' % proposer)
+        (piece,) = PIECES.split('s', 1, proposer, b'%d' % proposer)
         if proposer:
             robot.receive_piece(proposer, piece)
-        roots.append((proposer, PIECES.root(piece)))
+        roots.append((proposer, PIECES.root_hash(piece)))
     for sender in (1, 2):
         robot.receive(sender, Statement('s', 1, False, echoes=tuple(roots), readies=tuple(roots)))
     for kind in (StatementKind.SUPPORT, StatementKind.AUX):
@@ -336,20 +336,20 @@ def settled_alone() -> CommonSubset:
 
 def test_support_is_still_relayed_after_local_decision() -> None:
     robot = settled_alone()
-    assert not robot.over
+    assert not robot.is_finished
     for sender in (1, 2):
-        assert (StatementKind.SUPPORT, 0, 0) not in robot.voice.votes(2)
+        assert (StatementKind.SUPPORT, 0, 0) not in robot.statements.votes(2)
         robot.receive(sender, votes(StatementKind.SUPPORT, 0, 0, 2))
-    assert (StatementKind.SUPPORT, 0, 0) in robot.voice.votes(2)
+    assert (StatementKind.SUPPORT, 0, 0) in robot.statements.votes(2)
 
 
 def test_subset_finishes_at_2f_plus_1_ENDs_for_every_agreement() -> None:
     robot = settled_alone()
     robot.receive(1, votes(StatementKind.END, 0, 1, 0, 1, 2, 3))
     robot.receive(2, votes(StatementKind.END, 0, 1, 0, 1, 2))
-    assert not robot.over
+    assert not robot.is_finished
     robot.receive(3, votes(StatementKind.END, 0, 1, 3))
-    assert robot.over
+    assert robot.is_finished
 
 
 def test_coin_name_is_unique_per_agreement_and_round() -> None:

@@ -79,7 +79,7 @@ def test_agreement_finishes_at_END_threshold(agreement: str) -> None:
     expected = [(None, False), (None, False), (1, False), (1, True)]
     for sender, (decision, over) in enumerate(expected, start=1):
         net.tell(sender, 0, (StatementKind.END, 0, 1))
-        assert (net[0].decision, net[0].over) == (decision, over)
+        assert (net[0].decision, net[0].is_finished) == (decision, over)
     # Further votes have no effect.
     before = len(net.said)
     for sender in range(1, 7):
@@ -91,4 +91,4 @@ def test_agreement_finishes_at_END_threshold(agreement: str) -> None:
 def test_crash_mode_finishes_after_one_END() -> None:
     net = BinaryNet(graded(QuorumSizes(3, 1, False), Random(1)), {0: 0})
     net.tell(2, 0, (StatementKind.END, 0, 1))
-    assert net[0].decision == 1 and net[0].over
+    assert net[0].decision == 1 and net[0].is_finished

@@ -164,13 +164,13 @@ def test_restart_after_completed_disk_recovery_needs_no_recovery() -> None:
     swarm.world.start('r4')
     swarm.world.network.heal()
     swarm.run(5)
-    assert not swarm.runtime('r4')._agreed.agreement.recovering
+    assert not swarm.runtime('r4')._agreed.agreement.is_recovering
     key = swarm.propose('r1', 'home', 'goal')
     swarm.run(0.3)
     assert swarm.decision_for(key) is not None
     swarm.world.crash('r4')
     swarm.world.start('r4')
-    assert not swarm.runtime('r4')._agreed.agreement.recovering
+    assert not swarm.runtime('r4')._agreed.agreement.is_recovering
 
 
 @pytest.mark.slow

@@ -30,9 +30,9 @@ from swarm_consensus.features.objects.node.convert import (
 from swarm_consensus.features.objects.perception.tracker import Tracks
 from swarm_consensus.features.objects.perception.tracking import FrameTracks, Look
 from swarm_consensus.inference.node.detection_messages import (
-    Things,
+    DetectedObjects,
     boxes_to_serialized,
-    things_to_serialized,
+    objects_to_serialized,
 )
 
 NAMES = ('', 'a', 'bo', 'cat', 'dora', 'robot_1/camera', 'küche', 'x' * 200)
@@ -132,7 +132,7 @@ def test_box_rotation_is_parsed_and_invalid_quaternion_is_identity() -> None:
 
 def test_serialized_detections_are_readable_by_generated_code() -> None:
     for name in NAMES:
-        things = Things(
+        things = DetectedObjects(
             name, 7_000_000_005, [name, '2'],
             np.array([[1.0, 2.0, 3.0], [4.0, 5.0, 6.0]]),
             np.arange(18.0).reshape(2, 3, 3),
@@ -140,7 +140,7 @@ def test_serialized_detections_are_readable_by_generated_code() -> None:
             np.array([[0.1, 0.2, 0.3], [0.0, 0.0, 0.0]]),
             (0.0, 0.0, 1.0, 0.0),
         )  # fmt: skip
-        message = deserialize_message(things_to_serialized(things), Detection3DArray)
+        message = deserialize_message(objects_to_serialized(things), Detection3DArray)
         assert (message.header.stamp.sec, message.header.stamp.nanosec) == (7, 5)
         first, second = message.detections
         assert (first.id, second.id, second.results) == (name, '2', [])
@@ -153,7 +153,7 @@ def test_serialized_detections_are_readable_by_generated_code() -> None:
             assert np.allclose(covariance[3:, 3:], np.eye(3) * math.pi**2 / 3)
             assert each.pose.pose.position == first.bbox.center.position
         assert (first.bbox.size.x, first.bbox.center.orientation.z) == (0.1, 1.0)
-        look = look_from_serialized(things_to_serialized(things))
+        look = look_from_serialized(objects_to_serialized(things))
         assert np.array_equal(look.positions, things.positions)
 
 

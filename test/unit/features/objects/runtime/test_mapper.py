@@ -193,7 +193,9 @@ def test_keep_forgets_only_the_labels_of_objects_off_the_map(level: Level) -> No
 
     def decided(numbers: set[int]) -> set[int]:
         deciding = swarm.runtime('r1')._deciding
-        return {number for number in numbers if deciding.current(f'animal/object_{number}')}
+        return {
+            number for number in numbers if deciding.decision_in_force(f'animal/object_{number}')
+        }
 
     team.run(10.0, **dict.fromkeys(NAMES, range(3)))
     on_map = set(team.robots['r1'].objects())

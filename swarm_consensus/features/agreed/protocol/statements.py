@@ -23,7 +23,7 @@ from swarm_consensus.features.agreed.protocol.messages import (
     Vote,
 )
 
-_REPEATING = frozenset(kind for kind in StatementKind if kind.repeats)
+_REPEATING = frozenset(kind for kind in StatementKind if kind.allows_several_values)
 _BINDING = frozenset({StatementKind.AUX, StatementKind.CONF, StatementKind.GRADE})
 # Placeholder for slots whose key does not include the value.
 _ANY = -1
@@ -32,15 +32,15 @@ _ANY = -1
 _VoteSlot = tuple[StatementKind, int, int, int]
 
 
-class Voice:
+class OwnStatements:
     """
     The slots of one robot in one instance.
 
     :param robots: number of robots in the swarm.
     :param said: statements from before the last reboot.
-    :ivar ripe: whether the new statements complete a step for every robot's input, so that waiting
-        to batch more is pointless.
-    :ivar binds: whether any new statement is binding.
+    :ivar is_batch_complete: whether the new statements complete a step for every robot's input, so
+        that waiting to batch more is pointless.
+    :ivar needs_persisting: whether any new statement is binding.
     """
 
     def __init__(
@@ -57,15 +57,15 @@ class Voice:
         self._new_readies: list[Link] = []
         self._new_votes: list[tuple[StatementKind, int, int, int]] = []
         self._new_shares: list[Share] = []
-        self._settled_told = False
+        self._completion_sent = False
         self._robots = robots
         self._counts: dict[tuple[StatementKind, int], int] = {}
-        self.ripe = False
-        self.binds = False
+        self.is_batch_complete = False
+        self.needs_persisting = False
         if said is not None:
-            self._recall(said)
+            self._restore(said)
 
-    def _recall(self, said: Statement) -> None:
+    def _restore(self, said: Statement) -> None:
         self._echoes.update(said.echoes)
         self._readies.update(said.readies)
         for kind, round_, value, mask in said.votes:
@@ -75,7 +75,7 @@ class Voice:
         for proposer, round_, share in said.shares:
             self._shares[proposer, round_] = share
         self._settled = said.settled
-        self._settled_told = bool(said.settled)
+        self._completion_sent = bool(said.settled)
 
     # -- sending -----------------------------------------------------------------------------------
 
@@ -86,8 +86,8 @@ class Voice:
             said = root
             self._echoes[proposer] = root
             self._new_echoes.append((proposer, root))
-            self.binds = True
-            self.ripe |= len(self._echoes) == self._robots
+            self.needs_persisting = True
+            self.is_batch_complete |= len(self._echoes) == self._robots
         return said
 
     def ready(self, proposer: int, root: bytes) -> bytes:
@@ -97,7 +97,7 @@ class Voice:
             said = root
             self._readies[proposer] = root
             self._new_readies.append((proposer, root))
-            self.ripe |= len(self._readies) == self._robots
+            self.is_batch_complete |= len(self._readies) == self._robots
         return said
 
     def vote(self, kind: StatementKind, proposer: int, round_: int, value: int) -> int:
@@ -108,10 +108,10 @@ class Voice:
             return said
         self._votes[slot] = value
         self._new_votes.append((kind, proposer, round_, value))
-        self.binds |= kind in _BINDING
+        self.needs_persisting |= kind in _BINDING
         count = self._counts.get((kind, round_), 0) + 1
         self._counts[kind, round_] = count
-        self.ripe |= count >= self._robots
+        self.is_batch_complete |= count >= self._robots
         return value
 
     def share(self, proposer: int, round_: int, share: bytes) -> None:
@@ -127,15 +127,15 @@ class Voice:
 
     # -- sent statements ---------------------------------------------------------------------------
 
-    def echoed(self, proposer: int) -> bytes | None:
+    def echoed_hash(self, proposer: int) -> bytes | None:
         """Return the hash that was echoed for a proposer."""
         return self._echoes.get(proposer)
 
-    def was_ready(self, proposer: int) -> bytes | None:
+    def ready_hash(self, proposer: int) -> bytes | None:
         """Return the hash that was declared ready for a proposer."""
         return self._readies.get(proposer)
 
-    def voted(self, kind: StatementKind, proposer: int, round_: int, value: int = _ANY) -> bool:
+    def has_voted(self, kind: StatementKind, proposer: int, round_: int, value: int = _ANY) -> bool:
         """Return whether a slot is filled; `value` is part of the slot for repeating kinds."""
         return (kind, proposer, round_, value if kind in _REPEATING else _ANY) in self._votes
 
@@ -146,14 +146,14 @@ class Voice:
                 yield kind, round_, value
 
     @property
-    def silent(self) -> bool:
+    def has_nothing_new(self) -> bool:
         """Whether there is nothing new to send, except possibly the completion."""
         return not (self._new_echoes or self._new_readies or self._new_votes or self._new_shares)
 
     @property
-    def settled_untold(self) -> bool:
+    def has_unsent_completion(self) -> bool:
         """Whether the instance's completion has yet to be announced."""
-        return bool(self._settled) and not self._settled_told
+        return bool(self._settled) and not self._completion_sent
 
     def take_new(self, end: bool = True) -> Statement:
         """
@@ -161,7 +161,7 @@ class Voice:
 
         :param end: whether to also announce completion if the instance is settled.
         """
-        settled = b'' if self._settled_told or not end else self._settled
+        settled = b'' if self._completion_sent or not end else self._settled
         statement = Statement(
             self._subject,
             self._epoch,
@@ -176,12 +176,12 @@ class Voice:
         self._new_readies = []
         self._new_votes = []
         self._new_shares = []
-        self._settled_told |= bool(settled)
-        self.ripe = False
-        self.binds = False
+        self._completion_sent |= bool(settled)
+        self.is_batch_complete = False
+        self.needs_persisting = False
         return statement
 
-    def everything(self, again: bool) -> Statement:
+    def full_statement(self, again: bool) -> Statement:
         """
         Return a statement with everything sent in this instance so far.
 

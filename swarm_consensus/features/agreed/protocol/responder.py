@@ -22,20 +22,20 @@ from swarm_consensus.features.agreed.protocol.messages import (
     StandingsWanted,
     Statement,
 )
-from swarm_consensus.features.agreed.protocol.pending import Pending
+from swarm_consensus.features.agreed.protocol.pending import PendingEffects
 from swarm_consensus.features.agreed.protocol.subject import SubjectEpochs, SubjectTable
 
 # Responses to a robot stop once this many bytes were sent to it in a tick.
-BYTES_A_TICK = 65_536
+BYTES_PER_TICK = 65_536
 # Bytes charged per message in addition to its data.
 OVERHEAD_BYTES = 64
 # Maximum number of subjects per robot with a recorded response time.
-TOLD_MAX = 1024
+TRACKED_SUBJECTS_MAX = 1024
 
 Post = Callable[[tuple[str, ...], Message], None]
 
 
-class Telling:
+class CatchUpResponder:
     """
     One robot's responses to lagging peers.
 
@@ -50,10 +50,10 @@ class Telling:
     ) -> None:
         self._robots = robots
         self._subjects = subjects
-        self._pause = max(1, resend_ticks // 2)
+        self._pause_ticks = max(1, resend_ticks // 2)
         self._post = post
         self._spent: Counter[int] = Counter()
-        self._told: dict[int, dict[str, int]] = {}
+        self._next_outcome_at: dict[int, dict[str, int]] = {}
         self._paged: set[int] = set()
 
     def tick(self) -> None:
@@ -61,42 +61,44 @@ class Telling:
         self._spent.clear()
         self._paged.clear()
 
-    def _may_spend(self, place: int, size: int) -> bool:
-        if self._spent[place] >= BYTES_A_TICK:
+    def _try_spend_bytes(self, place: int, size: int) -> bool:
+        if self._spent[place] >= BYTES_PER_TICK:
             return False
         self._spent[place] += size + OVERHEAD_BYTES
         return True
 
-    def pieces(self, place: int, pieces: Iterable[Piece]) -> None:
+    def send_pieces(self, place: int, pieces: Iterable[Piece]) -> None:
         """Send pieces of a value to a robot that lacks them."""
         for piece in pieces:
-            if not self._may_spend(place, len(piece.data)):
+            if not self._try_spend_bytes(place, len(piece.data)):
                 return
             self._post((self._robots[place],), piece)
 
-    def standings(self, place: int, wanted: StandingsWanted) -> None:
+    def on_standings_wanted(self, place: int, wanted: StandingsWanted) -> None:
         """Send a robot the requested page of standings, at most one per tick."""
         if place in self._paged:
             return
         self._paged.add(place)
         page, more = self._subjects.page(wanted.after, STANDINGS_MAX)
-        standings = tuple((each.name, each.outcome_epoch, each.newest) for each in page)
+        standings = tuple((each.name, each.outcome_epoch, each.newest_epoch) for each in page)
         self._post((self._robots[place],), Standings(wanted.after, standings, more))
 
-    def outcome(self, place: int, record: SubjectEpochs, now: int) -> None:
+    def send_outcome(self, place: int, record: SubjectEpochs, now: int) -> None:
         """Send a subject's latest outcome to a lagging robot."""
-        told = self._told.setdefault(place, {})
+        told = self._next_outcome_at.setdefault(place, {})
         if not record.outcome_epoch or now < told.get(record.name, 0):
             return
-        if not self._may_spend(place, len(record.outcome)):
+        if not self._try_spend_bytes(place, len(record.outcome)):
             return
-        if len(told) >= TOLD_MAX:
+        if len(told) >= TRACKED_SUBJECTS_MAX:
             told.clear()
-        told[record.name] = now + self._pause
+        told[record.name] = now + self._pause_ticks
         message = OutcomeNotification(record.name, record.recent, record.outcome)
         self._post((self._robots[place],), message)
 
-    def over(self, place: int, record: SubjectEpochs, message: Statement, now: int) -> None:
+    def on_removed_instance(
+        self, place: int, record: SubjectEpochs, message: Statement, now: int
+    ) -> None:
         """Respond to a retransmission for an instance that was already removed."""
         outcome = record.digest(message.epoch)
         if message.settled and outcome is not None:
@@ -104,15 +106,15 @@ class Telling:
             end = Statement(record.name, message.epoch, False, settled=outcome)
             self._post((self._robots[place],), end)
         else:
-            self.outcome(place, record, now)
+            self.send_outcome(place, record, now)
 
-    def answer(
+    def resend_statements(
         self,
         place: int,
         record: SubjectEpochs,
         instance: Instance,
         message: Statement,
-        pending: Pending,
+        pending: PendingEffects,
         now: int,
     ) -> None:
         """Send all of this robot's statements to a robot that is missing some."""
@@ -120,26 +122,28 @@ class Telling:
             # Persist and broadcast new statements first, so that only durable ones are repeated.
             instance.flush(pending, now)
             to = () if instance.budgeted else (self._robots[place],)
-            self._post(to, instance.subset.voice.everything(False))
-            if not instance.subset.holders_of_mine() >> place & 1:
-                self.pieces(place, instance.offer())
+            self._post(to, instance.subset.statements.full_statement(False))
+            if not instance.subset.holders_of_own_input() >> place & 1:
+                self.send_pieces(place, instance.next_own_piece())
         elif not instance.budgeted:
             return
         if message.epoch <= record.settled and not message.settled:
-            self.outcome(place, record, now)
+            self.send_outcome(place, record, now)
 
-    def pieces_wanted(self, place: int, wanted: PiecesWanted, now: int) -> None:
+    def on_pieces_wanted(self, place: int, wanted: PiecesWanted, now: int) -> None:
         """Send the requested pieces, or the outcome if they were already removed."""
         record = self._subjects.get(wanted.subject)
         instance = None if record is None else record.live.get(wanted.epoch)
         if instance is None:
             if record is not None and wanted.epoch <= record.settled:
-                self.outcome(place, record, now)
+                self.send_outcome(place, record, now)
             return
-        self.pieces(place, instance.subset.pieces(wanted.proposer, wanted.root, wanted.indexes))
+        self.send_pieces(
+            place, instance.subset.pieces(wanted.proposer, wanted.root, wanted.indexes)
+        )
 
-    def outcome_wanted(self, place: int, wanted: OutcomeWanted, now: int) -> None:
+    def on_outcome_wanted(self, place: int, wanted: OutcomeWanted, now: int) -> None:
         """Send the requested outcome if it is newer than the requester's."""
         record = self._subjects.get(wanted.subject)
         if record is not None and record.settled > wanted.epoch:
-            self.outcome(place, record, now)
+            self.send_outcome(place, record, now)

@@ -12,16 +12,16 @@ import pytest
 
 from swarm_consensus.features.agreed.protocol.messages import Statement, StatementKind
 from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes
-from swarm_consensus.features.agreed.protocol.voice import Voice, mask_of, members
+from swarm_consensus.features.agreed.protocol.statements import OwnStatements, mask_of, members
 
 FOUR = QuorumSizes(4, 1, True)
 SEVEN = QuorumSizes(7, 2, True)
 THREE_CRASH = QuorumSizes(3, 1, False)
-ONCE = [kind for kind in StatementKind if not kind.repeats]
+ONCE = [kind for kind in StatementKind if not kind.allows_several_values]
 
 
 def test_only_support_kinds_allow_multiple_values() -> None:
-    assert {kind for kind in StatementKind if kind.repeats} == {
+    assert {kind for kind in StatementKind if kind.allows_several_values} == {
         StatementKind.SUPPORT,
         StatementKind.SUPPORT_GRADE,
     }
@@ -29,16 +29,16 @@ def test_only_support_kinds_allow_multiple_values() -> None:
 
 @pytest.mark.parametrize('kind', ONCE)
 def test_second_vote_in_a_slot_is_not_sent(kind: StatementKind) -> None:
-    voice = Voice('s', 1, 4)
-    assert voice.vote(kind, 2, 5, 1) == 1
-    assert voice.vote(kind, 2, 5, 0) == 1
-    assert voice.take_new().votes == ((kind, 5, 1, mask_of([2])),)
-    assert voice.vote(kind, 2, 5, 0) == 1
-    assert voice.silent and voice.take_new().votes == ()
+    statements = OwnStatements('s', 1, 4)
+    assert statements.vote(kind, 2, 5, 1) == 1
+    assert statements.vote(kind, 2, 5, 0) == 1
+    assert statements.take_new().votes == ((kind, 5, 1, mask_of([2])),)
+    assert statements.vote(kind, 2, 5, 0) == 1
+    assert statements.has_nothing_new and statements.take_new().votes == ()
 
 
 def test_vote_slots_are_keyed_by_kind_proposer_and_round() -> None:
-    voice = Voice('s', 1, 4)
+    statements = OwnStatements('s', 1, 4)
     for place, (kind, proposer, round_) in enumerate(
         [
             (StatementKind.AUX, 0, 0),
@@ -47,73 +47,77 @@ def test_vote_slots_are_keyed_by_kind_proposer_and_round() -> None:
             (StatementKind.CONF, 0, 0),
         ]
     ):
-        assert not voice.voted(kind, proposer, round_)
-        assert voice.vote(kind, proposer, round_, 1 - place % 2) == 1 - place % 2
-        assert voice.voted(kind, proposer, round_)
+        assert not statements.has_voted(kind, proposer, round_)
+        assert statements.vote(kind, proposer, round_, 1 - place % 2) == 1 - place % 2
+        assert statements.has_voted(kind, proposer, round_)
 
 
 @pytest.mark.parametrize('kind', [StatementKind.SUPPORT, StatementKind.SUPPORT_GRADE])
 def test_support_is_sent_once_per_value(kind: StatementKind) -> None:
-    voice = Voice('s', 1, 4)
+    statements = OwnStatements('s', 1, 4)
     for _ in range(2):
         for value in (0, 1):
-            assert voice.vote(kind, 0, 0, value) == value
-    assert voice.take_new().votes == ((kind, 0, 0, b'\x01'), (kind, 0, 1, b'\x01'))
-    assert voice.voted(kind, 0, 0, 1) and not voice.voted(kind, 0, 0, 2)
+            assert statements.vote(kind, 0, 0, value) == value
+    assert statements.take_new().votes == ((kind, 0, 0, b'\x01'), (kind, 0, 1, b'\x01'))
+    assert statements.has_voted(kind, 0, 0, 1) and not statements.has_voted(kind, 0, 0, 2)
 
 
 def test_second_echo_or_ready_returns_first_hash() -> None:
-    voice = Voice('s', 1, 4)
-    assert voice.echo(0, b'a') == b'a' and voice.echo(0, b'b') == b'a'
-    assert voice.ready(0, b'a') == b'a' and voice.ready(0, b'b') == b'a'
-    assert voice.echo(1, b'b') == b'b'
-    assert (voice.echoed(0), voice.was_ready(0), voice.was_ready(1)) == (b'a', b'a', None)
-    statement = voice.take_new()
+    statements = OwnStatements('s', 1, 4)
+    assert statements.echo(0, b'a') == b'a' and statements.echo(0, b'b') == b'a'
+    assert statements.ready(0, b'a') == b'a' and statements.ready(0, b'b') == b'a'
+    assert statements.echo(1, b'b') == b'b'
+    assert (statements.echoed_hash(0), statements.ready_hash(0), statements.ready_hash(1)) == (
+        b'a',
+        b'a',
+        None,
+    )
+    statement = statements.take_new()
     assert (statement.echoes, statement.readies) == (((0, b'a'), (1, b'b')), ((0, b'a'),))
 
 
 def test_coin_share_is_sent_once() -> None:
-    voice = Voice('s', 1, 4)
+    statements = OwnStatements('s', 1, 4)
     for share in (b'first', b'second'):
-        voice.share(0, 2, share)
-    assert voice.take_new().shares == ((0, 2, b'first'),) and voice.silent
+        statements.share(0, 2, share)
+    assert statements.take_new().shares == ((0, 2, b'first'),) and statements.has_nothing_new
 
 
 def test_batch_is_ready_once_every_input_has_a_new_vote_until_taken() -> None:
     for say in (
-        lambda voice, about: voice.echo(about, b'hash'),
-        lambda voice, about: voice.ready(about, b'hash'),
-        lambda voice, about: voice.vote(StatementKind.AUX, about, 3, about % 2),
+        lambda statements, about: statements.echo(about, b'hash'),
+        lambda statements, about: statements.ready(about, b'hash'),
+        lambda statements, about: statements.vote(StatementKind.AUX, about, 3, about % 2),
     ):
-        voice = Voice('s', 1, 4)
-        voice.vote(StatementKind.AUX, 0, 0, 1)
+        statements = OwnStatements('s', 1, 4)
+        statements.vote(StatementKind.AUX, 0, 0, 1)
         for about in range(4):
-            assert not voice.ripe
-            say(voice, about)
-            say(voice, about)
-        assert voice.ripe
-        voice.take_new()
-        assert not voice.ripe
+            assert not statements.is_batch_complete
+            say(statements, about)
+            say(statements, about)
+        assert statements.is_batch_complete
+        statements.take_new()
+        assert not statements.is_batch_complete
 
 
 def test_outcome_is_announced_once_and_never_overwritten() -> None:
-    voice = Voice('s', 1, 4)
-    assert not voice.settled_untold
-    voice.settle(b'outcome')
-    voice.settle(b'other')
+    statements = OwnStatements('s', 1, 4)
+    assert not statements.has_unsent_completion
+    statements.settle(b'outcome')
+    statements.settle(b'other')
     # The outcome triggers no message of its own; it is sent with the next statement.
-    assert voice.silent and voice.settled_untold
-    assert voice.take_new().settled == b'outcome'
-    assert not voice.settled_untold
-    assert voice.take_new().settled == b''
-    assert voice.everything(False).settled == b'outcome'
+    assert statements.has_nothing_new and statements.has_unsent_completion
+    assert statements.take_new().settled == b'outcome'
+    assert not statements.has_unsent_completion
+    assert statements.take_new().settled == b''
+    assert statements.full_statement(False).settled == b'outcome'
 
 
 def test_votes_are_merged_by_proposer_and_ordered_by_round() -> None:
-    voice = Voice('s', 1, 4)
+    statements = OwnStatements('s', 1, 4)
     for round_, proposer in ((0, 0), (0, 9), (1, 3), (0, 2)):
-        voice.vote(StatementKind.AUX, proposer, round_, 1)
-    assert voice.take_new().votes == (
+        statements.vote(StatementKind.AUX, proposer, round_, 1)
+    assert statements.take_new().votes == (
         (StatementKind.AUX, 0, 1, mask_of([0, 2, 9])),
         (StatementKind.AUX, 1, 1, mask_of([3])),
     )
@@ -161,7 +165,7 @@ def slots_of(statement: Statement) -> dict[tuple[object, ...], object]:
         slots['ready', proposer] = root
     for kind, round_, value, mask in statement.votes:
         for proposer in members(mask):
-            slots[kind, proposer, round_, value if kind.repeats else None] = value
+            slots[kind, proposer, round_, value if kind.allows_several_values else None] = value
     for proposer, round_, share in statement.shares:
         slots['share', proposer, round_] = share
     return slots
@@ -170,33 +174,38 @@ def slots_of(statement: Statement) -> dict[tuple[object, ...], object]:
 @pytest.mark.slow
 @given(acts)
 def test_each_slot_is_filled_once_across_restarts(acts: list) -> None:
-    voice = Voice('s', 1, 4)
+    statements = OwnStatements('s', 1, 4)
     said: dict[tuple[object, ...], object] = {}
     for name, *arguments in acts:
         if name == 'reboot':
             # A reboot neither resends nor loses any vote.
-            kept = voice.everything(False)
-            voice = Voice('s', 1, 4, kept)
-            assert voice.silent and slots_of(voice.everything(False)) == slots_of(kept)
-            assert voice.everything(True).settled == kept.settled
+            kept = statements.full_statement(False)
+            statements = OwnStatements('s', 1, 4, kept)
+            assert statements.has_nothing_new and slots_of(
+                statements.full_statement(False)
+            ) == slots_of(kept)
+            assert statements.full_statement(True).settled == kept.settled
         elif name == 'take_new':
-            fresh = slots_of(voice.take_new())
+            fresh = slots_of(statements.take_new())
             assert not fresh.keys() & said.keys()
             said.update(fresh)
         else:
-            getattr(voice, name)(*arguments)
-        everything = slots_of(voice.everything(False))
+            getattr(statements, name)(*arguments)
+        everything = slots_of(statements.full_statement(False))
         assert said.items() <= everything.items()
-    for kind, round_, value in voice.votes(1):
-        assert voice.voted(kind, 1, round_, value)
+    for kind, round_, value in statements.votes(1):
+        assert statements.has_voted(kind, 1, round_, value)
 
 
 def test_only_full_statement_can_request_a_resend() -> None:
-    voice = Voice('s', 7, 4)
-    voice.vote(StatementKind.AUX, 0, 0, 1)
-    assert voice.everything(True).again and not voice.everything(False).again
-    assert not voice.take_new().again
-    assert (voice.everything(True).subject, voice.everything(True).epoch) == ('s', 7)
+    statements = OwnStatements('s', 7, 4)
+    statements.vote(StatementKind.AUX, 0, 0, 1)
+    assert statements.full_statement(True).again and not statements.full_statement(False).again
+    assert not statements.take_new().again
+    assert (statements.full_statement(True).subject, statements.full_statement(True).epoch) == (
+        's',
+        7,
+    )
 
 
 # -- agreements across reboots ---------------------------------------------------------------------
@@ -270,4 +279,4 @@ def test_restarted_robot_replays_rounds_and_keeps_its_decision() -> None:
     assert {word for word in net.said if word[1][0] is StatementKind.END} <= said, (
         'END is said once'
     )
-    assert all(net[robot].over for robot in range(4))
+    assert all(net[robot].is_finished for robot in range(4))

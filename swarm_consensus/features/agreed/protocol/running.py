@@ -15,7 +15,7 @@ from swarm_consensus.features.agreed.protocol.subset import CommonSubset, Subset
 OPENED_ALONE_MIN = 8
 
 
-class UnderWay(dict[tuple[str, int], Instance]):
+class RunningInstances(dict[tuple[str, int], Instance]):
     """
     The running instances, by subject and epoch.
 
@@ -62,25 +62,26 @@ class UnderWay(dict[tuple[str, int], Instance]):
         """Return whether more instances of a subject would exceed the limits."""
         if is_census(subject):
             return False
-        if not self._subjects.room(subject):
+        if not self._subjects.has_room(subject):
             return True
         return len(self) - len(self.censuses) + more > self._config.instances_max
 
-    def alone(self, place: int) -> bool:
+    def has_used_open_quota(self, place: int) -> bool:
         """Return whether a robot has used its quota of instances that no peer has joined."""
         share = max(OPENED_ALONE_MIN, self._config.instances_max // len(self._config.robots))
         alone = sum(
-            instance.opener == place and instance.subset.speakers <= 1 for instance in self.values()
+            instance.opener == place and instance.subset.proposer_count <= 1
+            for instance in self.values()
         )
         return alone >= share
 
     def open(self, record: SubjectEpochs, epoch: int, opener: int, now: int) -> Instance:
         """Create an instance and register it as running."""
-        instance = self.make(record, epoch, opener, now)
+        instance = self.create_instance(record, epoch, opener, now)
         self.add(instance)
         return instance
 
-    def make(
+    def create_instance(
         self,
         record: SubjectEpochs,
         epoch: int,
