@@ -19,7 +19,7 @@ from std_msgs.msg import String
 from swarm_consensus.client import Decision, Status, SwarmClient
 
 
-class Behaviour(Node):
+class BehaviourNode(Node):
     """Node that obeys the sign that the swarm agrees on and claims the object."""
 
     def __init__(self) -> None:
@@ -50,7 +50,7 @@ class Behaviour(Node):
 def main() -> None:
     """Run the node until shutdown."""
     rclpy.init()
-    node = Behaviour()
+    node = BehaviourNode()
     try:
         rclpy.spin(node)
     except (KeyboardInterrupt, ExternalShutdownException):

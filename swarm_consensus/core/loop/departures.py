@@ -73,7 +73,7 @@ class Departures(Feature):
         core = self._core
         if self._deadline_ns is not None:
             self._depart(self._deadline_ns, now_ns, outputs)
-        if core.raft.leader != core.config.robot or core.replays_older:
+        if core.raft.leader != core.config.robot or not core.behaviour.replaces_departing_voters:
             return
         voters = set(core.raft.membership.voters)
         announced = self._announced(now_ns)

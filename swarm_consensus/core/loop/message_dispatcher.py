@@ -70,8 +70,6 @@ class MessageDispatcher:
     """
     Entry point for a robot's incoming frames.
 
-    :param lean: whether the result of `frame` leaves out the work for evidence, about which the
-        caller then asks `EvidenceExchange`.
     :ivar ended: whether this boot must end, because another robot has its name or a new generation
         has replaced its own.
     :ivar fence: None until this robot belongs to a later generation than the first or hears of one.
@@ -91,7 +89,6 @@ class MessageDispatcher:
         work: RaftDriver,
         formats: Formats,
         admission: Admission,
-        lean: bool,
     ) -> None:
         self._config = config = core.config
         self._named = frozenset(config.robots)
@@ -113,7 +110,7 @@ class MessageDispatcher:
         self._deciding = core.deciding
         self._formats = formats
         self._admission = admission
-        self._lean = lean
+        self._skips_idle_work = core.behaviour.skips_idle_work
         self.ended = False
         self._core = core
         self._recovery_hash = recovery_hash(config.swarm)
@@ -178,7 +175,7 @@ class MessageDispatcher:
         for message in receipt.messages:
             routine = routine and type(message) is Items
             self._message(receipt, message, now_ns, outputs)
-        return receipt.direct or not (routine and self._lean)
+        return receipt.direct or not (routine and self._skips_idle_work)
 
     def _new_boot(self, header: FrameHeader, receipt: Receipt[object], now_ns: int) -> None:
         if receipt.contact is _REBOOTED:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 
 from swarm_consensus.core.base.reasons import TOO_LARGE
-from swarm_consensus.core.decisions.types import LIVE_FORMAT, Decision, Status
+from swarm_consensus.core.decisions.types import Decision, Status
 from swarm_consensus.core.loop.feature_loader import FeatureSet
 from swarm_consensus.core.loop.forgetting import Forgetting
 from swarm_consensus.core.loop.leadership_transfers import LeadershipTransfers
@@ -110,7 +110,9 @@ class RaftDriver:
         self._lease_clock = core.lease_clock
         self._limits = StateLimits(core)
         self._raft.host.objection = self._limits.objection
-        self._snapshots = SnapshotTaker(core, self._limits, in_steps=formats.known >= LIVE_FORMAT)
+        self._snapshots = SnapshotTaker(
+            core, self._limits, in_steps=core.behaviour.encodes_state_in_steps
+        )
         self._forgetting = Forgetting(core)
         features.add(_FEATURES_ORDER, self._limits, self._snapshots, self._forgetting)
         self._features = features.all

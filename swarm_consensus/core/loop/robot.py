@@ -11,6 +11,7 @@ from collections.abc import Sequence
 from random import Random
 from typing import TYPE_CHECKING, Any, TypeVar
 
+from swarm_consensus.core.base.behaviour import CURRENT, Behaviour
 from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record, has_generation
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.comparison.exchange import ProfileExchange
@@ -32,9 +33,7 @@ from swarm_consensus.core.loop.usual_voters import UsualVoters
 from swarm_consensus.core.loop.voter_changes import VoterChanges, begin
 from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.membership.admission import Admission
-from swarm_consensus.core.membership.handover import HANDOVER_FORMAT
 from swarm_consensus.core.membership.log_members import LogMembers
-from swarm_consensus.core.membership.messages import RESYNC_FORMAT
 from swarm_consensus.core.membership.past import LossNotices, Past
 from swarm_consensus.core.membership.peer_tracker import PeerTracker
 from swarm_consensus.core.membership.reach import Reach
@@ -77,7 +76,6 @@ from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.frame import (
     DIRECT_BIT,
     DIRECT_FORMAT,
-    MAC_FORMAT,
     FrameCounters,
     TrafficClass,
 )
@@ -94,12 +92,6 @@ _AGREEMENT = TrafficClass.AGREEMENT
 # Places of the core's own features in the step order (`RuntimePart.order`).
 SUBJECTS_ORDER = 0
 MEMBERSHIP_ORDER = 20
-# Recordings of earlier releases must replay. Those do all work in every step and tick, wait for
-# every live robot's evidence, never delay a commit notice, and may refuse a repeated request.
-LEAN_STEPS_FORMAT = 17
-# Earlier releases send no extra probes, do not announce the decisions of their own snapshot, and
-# publish those of a peer's snapshot in the order of their subjects.
-PROBES_FORMAT = 18
 
 
 def input_types() -> list[type[Any]]:
@@ -128,9 +120,7 @@ class RobotRuntime:
     :param keyring: the keyring to keep up to date; by default a new one from `keys`.
     :param codec: codec for the message batches in frames.
     :param commands: codec for the commands in the log.
-    :param release_format: newest format whose frames are read; a replay passes that of the release
-        that made the recording.
-    :param replays_older: see `Core`.
+    :param behaviour: a replay passes that of the recorded release.
     :param arguments: arguments for features, as their manifests declare them.
     :ivar features: the robot's features.
     :ivar keyring: the valid keys and their roles; None if the swarm has no keys.
@@ -154,13 +144,14 @@ class RobotRuntime:
         keyring: Keyring | None = None,
         codec: Codec[Any] = MESSAGES,
         commands: Codec[AnyCommand] = COMMANDS,
-        release_format: int = NEWEST_FORMAT,
-        replays_older: bool = False,
+        behaviour: Behaviour = CURRENT,
         **arguments: Any,
     ) -> None:
         now_ns = clock.now_ns()
         self._config = config
         self._clock = clock
+        behaviour = behaviour.limited_to(known_format(config))
+        self._behaviour = behaviour
         self.disk = storage = AttendedStorage(storage)
         self._incarnation = incarnation
         nonce = random.getrandbits(63)
@@ -181,8 +172,6 @@ class RobotRuntime:
         if keys is not None and keyring is not None:
             signer, verifier, macs = keys.authentication(keyring)
         self._allowances = Allowances()
-        # The replay of an older release's recording accepts the frames that it accepted.
-        current = release_format >= MAC_FORMAT
         self._guard: Guard[object] = Guard(
             robot=config.robot,
             nonce=nonce,
@@ -193,9 +182,9 @@ class RobotRuntime:
             verifier=verifier,
             counters=counters,
             guests_max=config.members_max if config.open_membership else 0,
-            format_max=release_format,
-            macs=macs if current else None,
-            allowances=self._allowances if current else None,
+            format_max=behaviour.newest_format or NEWEST_FORMAT,
+            macs=macs if behaviour.checks_macs else None,
+            allowances=self._allowances if behaviour.limits_senders else None,
             stations=bool(arguments.get('stations')),
             station_swarm=name_hash,
         )
@@ -208,7 +197,7 @@ class RobotRuntime:
         if kept is not None:
             restored = kept.start_from(restored, config.robot)
         self._raft = Raft(raft_config(config), restored, random)
-        self._raft.host.skips_repeated_replies = release_format >= RESYNC_FORMAT
+        self._raft.host.skips_repeated_replies = behaviour.skips_repeated_replies
         self._state = ReplicatedState()
         if restored.snapshot is not None and restored.snapshot.mark.index:
             restore_state(self._state, restored.snapshot.data)
@@ -247,15 +236,14 @@ class RobotRuntime:
             self._formats,
             lambda: self._state.index,
             now_ns,
-            link_outages=not replays_older,
+            behaviour=behaviour,
         )
-        self._sender.links.probes = probes = release_format >= PROBES_FORMAT
-        self._sender.links.early_repair = not replays_older
-        self._restored = self._state.ledger.newest_in_force() if probes else ()
+        self._restored = (
+            self._state.ledger.newest_in_force() if behaviour.publishes_restored_decisions else ()
+        )
         self._touched: set[str] = set()
         self._requests = Requests()
         self._log_members = LogMembers(config, self._raft)
-        lean = release_format >= LEAN_STEPS_FORMAT
         self._proposals = Proposals(
             config,
             self._raft,
@@ -263,7 +251,7 @@ class RobotRuntime:
             self._request_ids,
             self._refusal_reason,
             commands,
-            admits_repeats=lean,
+            admits_repeats=behaviour.admits_repeated_requests,
         )
         self._lease_clock = LeaseClock(config.time_period_ns, self._state.keyvalue.leases.time_ms)
         core = Core(
@@ -277,7 +265,7 @@ class RobotRuntime:
             records=records,
             records_lost=records_lost,
             disk_is_new=new or bool(restored.hard_state.lost),
-            replays_older=replays_older,
+            behaviour=behaviour,
             keys=keys,
             keyring=keyring,
             verifier=verifier,
@@ -300,7 +288,7 @@ class RobotRuntime:
         )
         self._deciding.peers_keep_tables = self._peers_keep_tables
         self._evidence = EvidenceExchange(core, swarm=swarm, signer=signer)
-        if lean:
+        if behaviour.tracks_absences:
             absences = self._deciding.subjects.absences
             absences.silence_ns = self._evidence.silence_ns
             absences.incarnation = lambda robot: self._members.silence(robot, 0)[1]
@@ -308,9 +296,7 @@ class RobotRuntime:
         self._agreed = features.loaded(AgreedLevel)
         self._admission = Admission(config, self._raft, self._members, self._log_members)
         flow = BeliefFlow(now_ns)
-        self._subjects = SubjectRequests(
-            core, self._agreed, self._evidence, self._admission, flow, lean
-        )
+        self._subjects = SubjectRequests(core, self._agreed, self._evidence, self._admission, flow)
         self._transfers = LeadershipTransfers(core)
         voter_changes = VoterChanges(core)
         features.add(SUBJECTS_ORDER, self._subjects, self._evidence)
@@ -331,10 +317,9 @@ class RobotRuntime:
             transfers=self._transfers,
             voter_changes=voter_changes,
             features=features,
-            linger_ns=config.linger_ns if lean else 0,
-            in_log_order=probes,
+            linger_ns=config.linger_ns if behaviour.delays_commit_notices else 0,
+            in_log_order=behaviour.publishes_in_log_order,
         )
-        self._handovers = release_format >= HANDOVER_FORMAT
         self._reporter = Reporter(
             core,
             flow=flow,
@@ -344,7 +329,7 @@ class RobotRuntime:
             features=features,
             formats=self._formats,
             admission=self._admission,
-            handovers=self._handovers,
+            handovers=self._behaviour.hands_over_leadership,
         )
         self._message_dispatcher = MessageDispatcher(
             core,
@@ -358,7 +343,6 @@ class RobotRuntime:
             work=self._work,
             formats=self._formats,
             admission=self._admission,
-            lean=lean,
         )
         count = self._message_dispatcher.count
         self._request_dispatcher = RequestDispatcher(
@@ -370,7 +354,7 @@ class RobotRuntime:
         self._origin_ns = now_ns
         self._ticks_done = 0
         self._worked_tick = 0
-        self._skipped_ticks_max = config.heartbeat_ticks - 2 if lean else 0
+        self._skipped_ticks_max = config.heartbeat_ticks - 2 if behaviour.skips_idle_work else 0
         self._planned_ticks = 1
         # Cached next wake-up time; None if it must be recomputed.
         self._wake_ns: int | None = None
@@ -546,7 +530,7 @@ class RobotRuntime:
     def farewell(self) -> None:
         """Notify the peers that this robot is leaving; only `close` may follow."""
         if not self._stopped and not self._members.probing:
-            if self._handovers:
+            if self._behaviour.hands_over_leadership:
                 self._work.hand_over()
             self._swim.leave(self._sender)
         self._stopped = True
@@ -634,8 +618,12 @@ class RobotRuntime:
         self._sender.gossip_later(known)
         leader = self._raft.leader
         neighbours = self._sender.overlay.audience
-        # Releases before this format told only their neighbours, and their recordings must replay.
-        if leader and neighbours and leader not in neighbours and known.newest >= MAC_FORMAT:
+        if (
+            leader
+            and neighbours
+            and leader not in neighbours
+            and self._behaviour.announces_format_to_leader
+        ):
             self._sender.offer(known, () if leader == self._config.robot else (leader,))
 
     def _present(self, now_ns: int) -> None:

@@ -113,7 +113,6 @@ class SubjectRequests(Feature):
     :param evidence: sends this robot's beliefs to its peers.
     :param admission: explains why this robot is not a log member.
     :param flow: belief rate controller.
-    :param lean: whether the robot may sleep through the first tick of a pending subject.
     """
 
     requests = (ProposeRequest, DecisionReadRequest, DecideRequest, DecideCancelled)
@@ -126,7 +125,6 @@ class SubjectRequests(Feature):
         evidence: EvidenceExchange,
         admission: Admission,
         flow: BeliefFlow,
-        lean: bool,
     ) -> None:
         self._config = core.config
         self._raft = core.raft
@@ -154,7 +152,9 @@ class SubjectRequests(Feature):
             for policy in core.config.policies
             for time_ns in (policy.settle_ns, policy.deadline_ns, core.config.propose_patience_ns)
         ]
-        patient = lean and min(timers_ns, default=0) >= 2 * core.config.tick_ns
+        patient = (
+            core.behaviour.skips_idle_work and min(timers_ns, default=0) >= 2 * core.config.tick_ns
+        )
         self._first_tick = 2 if patient else 1
         # Ticks since no subject was pending.
         self._pending_ticks = 0

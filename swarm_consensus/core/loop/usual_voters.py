@@ -44,7 +44,7 @@ class UsualVoters(Feature):
         """Store a new choice, or pass the stored one to Raft."""
         core = self._core
         host = core.raft.host
-        if core.replays_older or not core.config.voters_max:
+        if not core.behaviour.restores_usual_voters or not core.config.voters_max:
             return
         host.usual_voters = ()
         if self._chosen:

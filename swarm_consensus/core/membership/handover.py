@@ -17,8 +17,6 @@ from collections.abc import Collection
 from swarm_consensus.core.raft.quorum import has_quorum
 from swarm_consensus.core.raft.raft import Raft
 
-# Earlier releases did not know handovers, and their recordings must replay.
-HANDOVER_FORMAT = 17
 # Time for two elections, in election timeouts, since the first may end in a split vote.
 ELECTION_TIMEOUTS = 4
 

@@ -8,6 +8,7 @@ from pathlib import Path
 from random import Random
 from typing import TYPE_CHECKING, Any
 
+from swarm_consensus.core.base.behaviour import behaviour_of
 from swarm_consensus.core.base.parameter import Value
 from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.core.manifest import manifests
@@ -32,8 +33,6 @@ if TYPE_CHECKING:
 KNOWN_FORMAT = 'known_format'
 # Recordings of release 0.2 lack it.
 _FORMAT_OF_0_2 = 12
-# Recordings of release 0.4 and older lack this key.
-LINK_OUTAGES = 'link_outages'
 
 
 def record_folder_from(values: Mapping[str, Value]) -> Path | None:
@@ -54,7 +53,7 @@ def record_folder_from(values: Mapping[str, Value]) -> Path | None:
 
 def settings_of(values: Mapping[str, Value]) -> dict[str, Any]:
     """Return the parameters as plain data."""
-    return {KNOWN_FORMAT: NEWEST_FORMAT, LINK_OUTAGES: True} | {
+    return {KNOWN_FORMAT: NEWEST_FORMAT} | {
         name: list(value) if isinstance(value, (list, tuple)) else value
         for name, value in values.items()
     }
@@ -101,7 +100,6 @@ def runtime_maker(begun: Begun, keys_folder: str | None = None) -> Make:
         EvidenceDetector,
         UncorrectedRobot,
         gossips_only_now,
-        uncorrected_release,
     )
     from swarm_consensus.core.recording.replay import OtherRelease
 
@@ -125,6 +123,7 @@ def runtime_maker(begun: Begun, keys_folder: str | None = None) -> Make:
                 arguments |= manifest.load(manifest.part.replay)(values)
     except KeyError as error:
         raise OtherRelease(f'the recording has no parameter {error}') from None
+    behaviour = behaviour_of(known)
     detector = EvidenceDetector()
 
     def make(clock: Clock, transport: Transport, storage: Storage, random: Random) -> RobotRuntime:
@@ -141,10 +140,9 @@ def runtime_maker(begun: Begun, keys_folder: str | None = None) -> Make:
             before=begun.before,
             keys=keys,
             codec=detector,
-            release_format=known,
-            replays_older=not values.get(LINK_OUTAGES),
+            behaviour=behaviour,
             **arguments,
         )
 
-    release = uncorrected_release(known)
+    release = behaviour.release
     return UncorrectedRobot(release, detector, make, gossips_only_now(config)) if release else make

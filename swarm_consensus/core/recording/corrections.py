@@ -43,8 +43,6 @@ from swarm_consensus.core.transport.codec import Buffer, Codec
 from swarm_consensus.core.transport.frame import TrafficClass
 
 CORRECTED_IN = '0.6.0'
-# The earlier releases that can be replayed, by their newest format.
-_RELEASES = {12: '0.2.0', 17: '0.3.0', 24: '0.4.0', 28: '0.5.0'}
 
 _EVIDENCE_MESSAGES = (RobotEvidence, Items, Shares, Estimate)
 # These classes carry beliefs, ballots and proposed verdicts.
@@ -61,11 +59,6 @@ _EVIDENCE_STATUS = re.compile(
 )
 # A proposed value has no contributing robots, and no deadline that could leave it undecided.
 _FROM_EVIDENCE = re.compile(r'robots=[1-9]|voters=\([^)]|, revision=0, |\.FUSED: ')
-
-
-def uncorrected_release(known_format: int) -> str:
-    """Return the release that brought a format, or '' if that release has the correction."""
-    return next((name for newest, name in _RELEASES.items() if known_format <= newest), '')
 
 
 def gossips_only_now(config: RuntimeConfig) -> bool:

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from random import Random
 from typing import TYPE_CHECKING, Any, TypeVar
 
+from swarm_consensus.core.base.behaviour import Behaviour
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.membership.log_members import LogMembers
 from swarm_consensus.core.membership.peer_tracker import PeerTracker
@@ -71,8 +72,7 @@ class Core:
     :param records: records restored from storage, which are persisted separately from the log.
     :param records_lost: whether some of the records were lost.
     :param disk_is_new: whether the robot has no stored history: it is new, replaced or damaged.
-    :param replays_older: whether it replays a recording of release 0.4 or older, and so must behave
-        as that release did.
+    :param behaviour: that of this release, or of the recorded one in a replay.
     :param keys: this robot's keys; None if the swarm has no keys.
     :param keyring: the valid keys and their roles; None if the swarm has no keys.
     :param verifier: signature verifier; None if the swarm has no keys.
@@ -96,7 +96,7 @@ class Core:
     records: Sequence[Record]
     records_lost: bool
     disk_is_new: bool
-    replays_older: bool
+    behaviour: Behaviour
     keys: Keys | None
     keyring: Keyring | None
     verifier: Verifier | None

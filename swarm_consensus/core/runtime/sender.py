@@ -7,6 +7,7 @@ from collections.abc import Callable, Collection, Sequence
 import sys
 from typing import TYPE_CHECKING
 
+from swarm_consensus.core.base.behaviour import Behaviour
 from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.membership.admission import NotNamed
@@ -98,8 +99,6 @@ class Sender:
     :param dropped: counter of messages that could not be sent.
     :param formats: tracks the format that all robots support.
     :param applied: returns the applied log index.
-    :param link_outages: whether the link statistics tell an outage from loss, and slow timers from
-        congestion.
     :ivar now_ns: current time, used by the byte budget.
     :ivar budgeted: whether there is a byte budget, so that messages may have to wait.
     :ivar notice: commit notice that is waiting to be piggybacked.
@@ -118,7 +117,7 @@ class Sender:
         applied: Callable[[], int],
         now_ns: int,
         *,
-        link_outages: bool = True,
+        behaviour: Behaviour,
     ) -> None:
         self.now_ns = now_ns
         self._outbox = outbox
@@ -133,11 +132,15 @@ class Sender:
             MESSAGES,
             frame_bytes_max=config.frame_bytes_max,
             name_bytes=config.name_bytes,
-            tick_ns=config.tick_ns if link_outages else 0,
-            outage_ns=outage_ns(config.peer_timeout_ns) if link_outages else sys.maxsize,
+            tick_ns=config.tick_ns if behaviour.detects_link_outages else 0,
+            outage_ns=outage_ns(config.peer_timeout_ns)
+            if behaviour.detects_link_outages
+            else sys.maxsize,
             applied=applied,
             dropped=dropped,
         )
+        self.links.probes = behaviour.probes_lossy_links
+        self.links.early_repair = behaviour.repairs_early
         # `bytes_per_second` does not count acknowledgements and retransmissions.
         self.links.repair.enabled = config.loss_repair and not config.bytes_per_second
         credit = CREDIT_SWARM // max(SMALL_SWARM, len(config.robots))

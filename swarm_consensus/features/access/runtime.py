@@ -19,7 +19,6 @@ from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.raft.quorum import majority
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import Feature, ticks_until
-from swarm_consensus.core.runtime.formats import known_format
 from swarm_consensus.core.runtime_types.events import FrameArrived, Notice, Output
 from swarm_consensus.core.state.commands import keyvalue_command
 from swarm_consensus.core.state.replicated import Event, Outcome
@@ -57,8 +56,6 @@ LOG_PREFIX = f'{RESERVED_PREFIX}keys/'
 _LOG_END = f'{RESERVED_PREFIX}keys0'
 # Limits of one read of the store.
 _READ_COUNT_MAX, _READ_BYTES_MAX = 10_000, 4_000_000
-# Recordings of this format and older ones replay with the behaviour of their release.
-_EARLIER_FORMAT = 17
 
 
 def log_key(swarm: str, change: KeyringChange) -> str:
@@ -87,7 +84,7 @@ class AccessFeature(Feature):
         self._problems: tuple[str, ...] = ()
         # The proposals of each change that are in flight or have an unknown outcome.
         self._undecided: Counter[KeyringChange] = Counter()
-        self._earlier_release = known_format(config) <= _EARLIER_FORMAT
+        self._reports_uncertainty = core.behaviour.reports_uncertain_key_changes
         self._exclude_revoked()
 
     # -- requests ----------------------------------------------------------------------------------
@@ -139,7 +136,7 @@ class AccessFeature(Feature):
         change = request.change
         if self._holds(change):
             return KeyChangeResponse(request.key, Status.DECIDED)
-        is_open = change.number > self._history.count and not self._earlier_release
+        is_open = change.number > self._history.count and self._reports_uncertainty
         if is_open and status is not Status.UNKNOWN and self._may_hold(change):
             status, reason = Status.UNKNOWN, f'{reason}; an earlier request for it may take effect'
         return KeyChangeResponse(request.key, status, reason)
@@ -159,7 +156,11 @@ class AccessFeature(Feature):
         voters, count = self._core.raft.membership.voters, self._history.count
         standings = (self._gossip.standing(*boot) for boot in self._alive(now_ns).items())
         ahead = sorted(x.robot for x in standings if x.count > count and x.robot in voters)
-        if self._earlier_release or not ahead or len(voters) - len(ahead) >= majority(len(voters)):
+        if (
+            not self._reports_uncertainty
+            or not ahead
+            or len(voters) - len(ahead) >= majority(len(voters))
+        ):
             return ''
         return f'this robot lacks changes of keys; ask {ahead[0]}'
 
@@ -236,7 +237,7 @@ class AccessFeature(Feature):
         for message in receipt.messages:
             if isinstance(message, KeyNews):
                 self._gossip.asked_by_station(message.count, now_ns)
-        if not receipt.messages and self._history.count and not self._earlier_release:
+        if not receipt.messages and self._history.count and self._reports_uncertainty:
             # An operator who has revoked their own key learns the outcome only from broadcasts.
             last = self._history.changes[-1]
             if last.revoked and header.sender == last.name == last.author:
@@ -269,7 +270,7 @@ class AccessFeature(Feature):
 
     def _answer_settled(self, outputs: list[Output]) -> None:
         """Answer for changes that came by gossip. A revoked leader cannot report their commit."""
-        if not self._core.replays_older:
+        if self._core.behaviour.answers_gossiped_key_changes:
             settled = self._core.proposals.withdraw(self, lambda each: self._holds(each.change))
             outputs += [KeyChangeResponse(each.key, Status.DECIDED) for each in settled]
 

@@ -5,10 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 import math
 
-from swarm_consensus.core.decisions.types import LIVE_FORMAT, Status
+from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import NEVER, Feature
-from swarm_consensus.core.runtime.formats import known_format
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.state.snapshots import STEP_WORK, encode_state_in_steps
 from swarm_consensus.core.transport.errors import EncodeError
@@ -36,7 +35,7 @@ class BackupFeature(Feature):
         self._barriers: dict[str, _Barrier] = {}
         # The responses whose state is being encoded, in turn; the node limits their number.
         self._encoding: list[tuple[BackupResponse, Steps[bytes]]] = []
-        self._step_work = _STEP_WORK if known_format(core.config) >= LIVE_FORMAT else math.inf
+        self._step_work = _STEP_WORK if core.behaviour.encodes_state_in_steps else math.inf
 
     def handle(self, request: BackupRequest, now_ns: int, outputs: list[Output]) -> None:
         """Respond at once, or start the linearizable read."""

@@ -12,7 +12,6 @@ from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import NEVER, Feature, ticks_until
-from swarm_consensus.core.runtime.formats import known_format
 from swarm_consensus.core.runtime.proposals import OperationKind
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.transport.errors import EncodeError
@@ -67,8 +66,6 @@ RESUME_NS = 5 * SECOND
 CHECK_NS = SECOND
 # The work is only an estimate, and the table refuses a route with weeks of it.
 WORK_MAX_S = 24.0 * HOUR_S
-# The first format of release 0.6. A replay supports only the formats of the recorded release.
-QUICK_REPLAN_FORMAT = 29
 NO_GOAL = messages.RouteGoal(number=0, point=None, work_s=0.0, speed=0.5)
 OFF = 'right of way is off; set `site: {right_of_way: true}` in swarm.yaml'
 OLD = f'routes need format {FORMAT}, and a robot is absent, has `format_max` or is not updated'
@@ -199,7 +196,7 @@ class RouteFeature(Feature):
         self._follow_leadership()
         if self._agent is None and self._pose and not self.refusal():
             self._start_agent()
-        if self._next_leg.goal != self._expected and not self._core.replays_older:
+        if self._next_leg.goal != self._expected and self._core.behaviour.prepares_next_leg:
             self._expected = self._next_leg.goal
             self._stepped_view = None
         if self._agent and self._agent.must_park != self._parking.is_ordered:
@@ -208,7 +205,7 @@ class RouteFeature(Feature):
         stopped = bool(self._core.interlock.stopped)
         if self._is_path_due(view, stopped, now_ns):
             self._publish(self._held_path(view, stopped, now_ns, outputs), now_ns, outputs)
-            if not (self.refusal() or self._core.replays_older):
+            if not self.refusal() and self._core.behaviour.reports_blockages:
                 self._floor.blocked = self._blockages.observe(view, now_ns)
                 self._floor.lacks_route = self._agent is not None and self._agent.lacks_route
                 self._publish_demand(view, now_ns, outputs)
@@ -335,8 +332,7 @@ class RouteFeature(Feature):
             graph=site.graph.digest[:12],
             tolerance_m=max(MARGIN_MIN_M, site.margin) / 2,
             docks=dock_lines(site.locations, self._settings.dock_distance),
-            quick_replan=known_format(self._core.config) >= QUICK_REPLAN_FORMAT,
-            replays_older=self._core.replays_older,
+            behaviour=self._core.behaviour,
         )
         self._pass_goal()
 

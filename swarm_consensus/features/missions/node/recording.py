@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from swarm_consensus.core.base.behaviour import behaviour_of
 from swarm_consensus.core.node.recording import KNOWN_FORMAT
 from swarm_consensus.features.missions.engine.registry import Registry, named_entry, search_folder
 
@@ -12,8 +13,6 @@ from swarm_consensus.features.missions.engine.registry import Registry, named_en
 # the activity names. Activities are not rerun; their results are recorded.
 CODES = 'mission_codes'
 ACTIVITIES = 'activity_names'
-# The format of the first release whose missions tolerate rounding.
-_ROUNDING_FORMAT = 29
 
 
 def code_of(registry: Registry | None) -> dict[str, Any]:
@@ -37,7 +36,7 @@ def registry_from(settings: Mapping[str, Any]) -> Registry:
     :raises ValueError: a mission's code is missing or differs from the recorded code.
     """
     search_folder(settings)
-    registry = Registry(exact=settings.get(KNOWN_FORMAT, 0) < _ROUNDING_FORMAT)
+    registry = Registry(exact=not behaviour_of(settings.get(KNOWN_FORMAT, 0)).tolerates_rounding)
     for entry in settings['missions']:
         name, found = named_entry(entry)
         registry.add_mission(found, name)

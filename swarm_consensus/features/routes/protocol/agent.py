@@ -65,6 +65,7 @@ import math
 from random import Random
 from typing import TYPE_CHECKING
 
+from swarm_consensus.core.base.behaviour import CURRENT, Behaviour
 from swarm_consensus.core.base.units import MM_PER_M, to_metres, to_mm
 from swarm_consensus.core.geometry.segments import Segment
 from swarm_consensus.core.geometry.types import Point, PointMm, point_to_metres
@@ -156,8 +157,6 @@ class RouteAgent:
     :param tolerance_m: a robot that is further than this from its path is somewhere else. It has
         reached a point within half of that.
     :param docks: a robot that is on one of these lines claims all of it.
-    :param quick_replan: False behaves as release 0.5, which drove further on an outdated route.
-    :param replays_older: see `Core`.
     """
 
     def __init__(
@@ -171,8 +170,7 @@ class RouteAgent:
         graph: str = '',
         tolerance_m: float = 0.1,
         docks: tuple[DockLine, ...] = (),
-        quick_replan: bool = True,
-        replays_older: bool = False,
+        behaviour: Behaviour = CURRENT,
     ) -> None:
         self.robot = robot
         self.speed_mps = speed_mps
@@ -189,8 +187,7 @@ class RouteAgent:
         self._planner = planner
         self._width = FloorWidth(robot, rule)
         self._graph = graph
-        self._quick_replan = quick_replan
-        self._replays_older = replays_older
+        self._behaviour = behaviour
 
         self._now_s = 0.0
         self._heartbeat_due_s = 0.0
@@ -501,7 +498,7 @@ class RouteAgent:
                 self.leave_route()
         if self._route and row:
             return self._drive(view, row, self._route, at)
-        if self._quick_replan:
+        if self._behaviour.replans_quickly:
             # Otherwise the robot would count as driving at full speed just after its claim.
             self._shortening.observe_rest(self._now_s, at)
         if at_rest and self._may_request(view):
@@ -611,7 +608,7 @@ class RouteAgent:
     ) -> None:
         """Claim one point, or the line from a dock."""
         horizon_m = HORIZON_S * self.speed_mps + HORIZON_STEP_M
-        if self._replays_older:
+        if not self._behaviour.holds_floor_by_horizon:
             horizon_m = OLDER_HORIZON_S * self.speed_mps
         claim = ops.ClaimFloor(
             robot=self.robot,
@@ -633,7 +630,7 @@ class RouteAgent:
         # The table may have cut the route back to what it holds.
         tracker.points = row.points
         route.take_up(self._goal)
-        is_outdated = self._quick_replan and self._is_outdated(route)
+        is_outdated = self._behaviour.replans_quickly and self._is_outdated(route)
         if not (self._pending.freezes_path or route.prepared or is_outdated):
             tracker.extend(row.held)
         if route.kind is not RouteKind.ORDINARY or route.leads_to(self._goal):
@@ -730,7 +727,7 @@ class RouteAgent:
         row = view.routes[self.robot]
         if row.held >= route.goal_index:
             return False
-        if self._replays_older:
+        if not self._behaviour.holds_floor_by_horizon:
             return row.held < row.reached + OLDER_AHEAD_STEPS
         return bool(view.waiting_for(self.robot))
 

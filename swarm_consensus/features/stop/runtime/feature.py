@@ -23,7 +23,6 @@ from swarm_consensus.core.runtime.wire import KINDS
 from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.state.commands import PAUSE_FORMAT
 from swarm_consensus.core.storage.errors import StorageFull
-from swarm_consensus.core.transport.frame import DIRECT_FORMAT
 from swarm_consensus.core.transport.guard import Receipt
 from swarm_consensus.features.stop.messages import (
     ButtonUpdate,
@@ -134,6 +133,7 @@ class StopFeature(Feature):
         self._told: StopNotification | None = None
         self._disk_full = False
         self._new_stop = False
+        self._behaviour = core.behaviour
         self._routes = StopRoutes(config.robot)
         self._ping_ns = 0
 
@@ -286,8 +286,7 @@ class StopFeature(Feature):
 
     def _announce(self, text: str, outputs: list[Output]) -> None:
         outputs.append(Notice(text, warning=True))
-        # A robot of an older format persists the stop in this step, so its recordings replay.
-        self._new_stop = known_format(self._config) >= DIRECT_FORMAT
+        self._new_stop = self._behaviour.publishes_stop_before_write
 
     def look_around(self) -> None:
         """Resend the active stops because a robot has reconnected."""

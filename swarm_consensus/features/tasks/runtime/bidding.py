@@ -41,7 +41,7 @@ class TaskBidding:
         )
         self.offers = TaskOffers(core, self.bidder)
         self.reports = TaskReports(self.bidder, scoring)
-        self._busy_bids = settings.busy_bids or core.replays_older
+        self._busy_bids = settings.busy_bids or not core.behaviour.limits_busy_bids
         # The interval at which all bids are computed again; 0 for never.
         self._rebid_ns = settings.rebid_ns
         self._rebid_at_ns = 0

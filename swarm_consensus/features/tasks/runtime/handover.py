@@ -35,7 +35,7 @@ class TaskHandover:
         self._work = work
         self._distances = distances_of(core)
         gain_ns = core.config.of(TaskSettings).handover_gain_ns
-        self._gain_s = 0.0 if core.replays_older else gain_ns / SECOND
+        self._gain_s = gain_ns / SECOND if core.behaviour.hands_over_tasks else 0.0
         self._due_ns = 0
         # Since when each robot has been seen without a task.
         self._free_since_ns: dict[str, int] = {}

@@ -34,7 +34,9 @@ class LoadMemory:
         self._state = core.state
         self._load: OwnRecord[KeptLoad] = OwnRecord(core, MANIFEST, LOAD_KEY)
         self._unchecked: OwnRecord[LoadUnchecked] = OwnRecord(core, MANIFEST, NEW_DISK_KEY)
-        has_no_history = core.disk_is_new and self._load.value is None and not core.replays_older
+        has_no_history = (
+            core.disk_is_new and self._load.value is None and core.behaviour.distrusts_new_disk
+        )
         self.is_new = has_no_history or self._unchecked.value is not None
 
     @property
@@ -49,7 +51,7 @@ class LoadMemory:
         """Store that the robot has a load, or is about to; return False if the disk is full."""
         kept = self._load.value
         is_stored = kept is not None and (kept.task, kept.generation) == (task, self._core.swarm)
-        if is_stored or self._core.replays_older:
+        if is_stored or not self._core.behaviour.stores_load:
             return True
         return self._load.store(KeptLoad(task, self._core.swarm, self._state.index))
 

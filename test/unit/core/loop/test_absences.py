@@ -8,6 +8,7 @@ from functools import partial
 import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm, policy
 
+from swarm_consensus.core.base.behaviour import RELEASE_0_2
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decisions.types import Decision, Level, Status
 from swarm_consensus.core.loop.robot import RobotRuntime
@@ -118,7 +119,7 @@ def test_absence_is_tracked_per_policy() -> None:
 def test_replay_of_earlier_release_always_waits_settle_time(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setitem(RobotRuntime.__init__.__kwdefaults__, 'release_format', 12)
+    monkeypatch.setitem(RobotRuntime.__init__.__kwdefaults__, 'behaviour', RELEASE_0_2)
     swarm = VirtualSwarm(3, policies=[policy(3, settle_ns=int(SETTLE_S * SECOND))], format_max=12)
     leader = swarm.elect()
     dead, other = (robot for robot in swarm.robots if robot != leader)

@@ -8,6 +8,7 @@ from random import Random
 import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
+from swarm_consensus.core.base.behaviour import Behaviour
 from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.loop import robot
@@ -40,7 +41,8 @@ def totals(**settings):
 
 def without_and_with_probes(monkeypatch, **settings):
     with_probes = totals(**settings)
-    monkeypatch.setattr(robot, 'PROBES_FORMAT', 10**6)
+    behaviour = Behaviour(probes_lossy_links=False)
+    monkeypatch.setitem(robot.RobotRuntime.__init__.__kwdefaults__, 'behaviour', behaviour)
     return totals(**settings), with_probes
 
 

@@ -13,6 +13,7 @@ from swarm_testing import released_recordings
 from swarm_testing.released import FIFTH_RELEASE, FOURTH_RELEASE, THIRD_RELEASE, sources_of
 
 from swarm_consensus.cli.main import main
+from swarm_consensus.core.base.behaviour import behaviour_of
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.decisions.types import Decision, Level, Status
 from swarm_consensus.core.loop.robot import RobotRuntime
@@ -22,7 +23,6 @@ from swarm_consensus.core.recording.corrections import (
     CorrectionComparer,
     EvidenceDetector,
     UncorrectedRobot,
-    uncorrected_release,
 )
 from swarm_consensus.core.recording.replay import replay
 from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
@@ -62,7 +62,7 @@ def compared(*calls: tuple[CallEffects, CallEffects], inputs=(BELIEF,)):
 
 
 def test_recordings_of_this_release_are_compared_exactly():
-    assert not uncorrected_release(NEWEST_FORMAT)
+    assert not behaviour_of(NEWEST_FORMAT).release
 
 
 def test_age_alone_is_no_difference():
