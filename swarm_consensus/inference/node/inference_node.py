@@ -14,22 +14,17 @@ import sys
 import time
 from typing import TYPE_CHECKING, Any
 
-from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus
 from rclpy.callback_groups import MutuallyExclusiveCallbackGroup
 from rclpy.clock import Clock, ClockType
-from rclpy.qos_overriding_options import QoSOverridingOptions
 from rclpy.task import Future
 
 from swarm_consensus.core.base.parameter import Value
-from swarm_consensus.core.health.nodes import failed_detector
 from swarm_consensus.core.ros.executor import program
 from swarm_consensus.core.ros.host_addresses import AddressWatch
-from swarm_consensus.core.ros.inference_status import BLIND, inference_status
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.core.ros.parking import YieldingFuture
 from swarm_consensus.core.ros.sensor_subscription import SensorSubscription
-from swarm_consensus.core.ros.silent_topics import SilentTopics, findings_value
 from swarm_consensus.inference.adoption import AdoptionAttempt
 from swarm_consensus.inference.errors import (
     FrameError,
@@ -42,17 +37,17 @@ from swarm_consensus.inference.errors import (
 from swarm_consensus.inference.loading import Network, load
 from swarm_consensus.inference.node.belief_rate import BeliefRate
 from swarm_consensus.inference.node.camera_health import CameraHealth
-from swarm_consensus.inference.node.diagnostics import Diagnostics, InferenceReport, status_values
+from swarm_consensus.inference.node.diagnostics import InferenceReport
 from swarm_consensus.inference.node.model_adoption import AdoptionRequest, ModelAdoption
 from swarm_consensus.inference.node.model_following import ModelFollowing, accuracy
 from swarm_consensus.inference.node.model_topics import ModelTopics
 from swarm_consensus.inference.node.output import ActiveModel, Arrival, InferenceOutput
 from swarm_consensus.inference.node.sensors import TOPICS, Sensor, sensor_for, stamp_and_frame
+from swarm_consensus.inference.node.status import FrameStatistics, InferenceStatusTopics
 from swarm_consensus.inference.node.validation import TEXT_CHARACTERS_MAX, validate_inference
 from swarm_consensus.inference.pushed.offers import FileOffer
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
 from swarm_consensus.inference.spec import Spec
-from swarm_consensus.inference.statistics import Counters, DurationWindow
 from swarm_consensus.inference.worker import InferenceWorker
 from swarm_consensus.srv import AdoptModel
 
@@ -60,9 +55,6 @@ if TYPE_CHECKING:
     from swarm_consensus.inference.node.place_topics import PlaceTopics
 
 DIAGNOSTICS_PERIOD = 1.0  # s
-WARNING_PERIOD = 5.0  # seconds between two logged warnings
-REMINDER_PERIOD = 300.0  # seconds between two identical warnings
-DIAGNOSTICS_DEPTH = 10
 
 
 class InferenceNode(ManagedNode):
@@ -76,6 +68,8 @@ class InferenceNode(ManagedNode):
         super().__init__('inference_node', **arguments)
         # Read once per frame and replaced atomically, so a single model processes each frame.
         self._loaded: ActiveModel | None = None
+        # The model that the output is set up for; the worker changes it between two frames.
+        self._in_use: ActiveModel
         self._adoption: ModelAdoption | None = None
         self._service: Any = None
         self._following: ModelFollowing | None = None
@@ -85,8 +79,7 @@ class InferenceNode(ManagedNode):
         self._subscription: SensorSubscription | None = None
         self._rate: BeliefRate | None = None
         self._output: InferenceOutput | None = None
-        self._diagnostics_publisher: Any = None
-        self._status_publisher: Any = None
+        self._status: InferenceStatusTopics | None = None
         self._timer: Any = None
         self._address_watch: AddressWatch | None = None
         # Belief numbering continues when the node is reconfigured.
@@ -97,6 +90,81 @@ class InferenceNode(ManagedNode):
         values = self._settings.declare(INFERENCE_PARAMETERS)
         self._settings.warn_of_unknown()
         self.autostart = bool(values['autostart'])
+
+    # -- from a frame to a result ------------------------------------------------------------------
+
+    def _on_frame(self, message: Any) -> None:
+        """Queue a sensor message for the worker; called in the executor's thread."""
+        worker = self._worker
+        if worker is None or not worker.running:
+            return
+        self._frames.restart_input_timeout()
+        self._frames.counters.received += 1
+        stamp, frame_id = stamp_and_frame(message)
+        if stamp is None:
+            self._frames.counters.unstamped += 1
+            stamp = self.get_clock().now().to_msg()
+        stamp_ns = stamp.sec * 1_000_000_000 + stamp.nanosec
+        subject = self._subject
+        if self._has_subject_per_frame_id and frame_id:
+            subject = f'{subject}/{frame_id}'
+            if len(subject) > TEXT_CHARACTERS_MAX:
+                self._frames.counters.malformed += 1
+                self._frames.warn(
+                    f'frame dropped: a subject of {len(subject)} characters by its frame_id, '
+                    f'{TEXT_CHARACTERS_MAX} are allowed'
+                )
+                return
+        worker.put(subject, Arrival(message, stamp, stamp_ns, frame_id, subject))
+
+    def process(self, arrival: Arrival) -> None:
+        """Fill the model input, run the model and publish; called in the worker's thread."""
+        loaded = self._loaded
+        assert loaded is not None and self._output is not None
+        assert self._model_topics is not None and self._camera is not None
+        if loaded is not self._in_use:
+            self._in_use = loaded
+            self._output.set_model(loaded.model)
+            self._apply_parameters({})
+        self._output.prepare(arrival)
+        begun = time.perf_counter()
+        try:
+            pixels = loaded.sensor.write(arrival.message)
+        except FrameError as error:
+            self._frames.counters.malformed += 1
+            self._frames.warn(f'frame dropped: {error}')
+            return
+        if not self._camera.accepts_image(arrival, pixels):
+            self._frames.counters.blind += 1
+            return
+        if (switch := self._model_topics.switch) is not None:
+            switch.usable_message = arrival.message
+            if switch.is_outdated(loaded.model):
+                return
+        written = time.perf_counter()
+        if loaded.sensor.warning and (warning := loaded.sensor.warning(arrival.message)):
+            self._frames.warn(warning)
+        try:
+            answer = loaded.model.run()
+        except Exception as error:  # noqa: BLE001 -- onnxruntime's errors have no common type
+            self._frames.counters.failed += 1
+            self._frames.warn(f'the model failed: {describe_error(error)}')
+            return
+        done = time.perf_counter()
+        self._frames.preprocess.add(written - begun)
+        self._frames.run.add(done - written)
+        try:
+            latency = self._output.publish(arrival, loaded, answer)
+        except NonFiniteOutputError as error:
+            self._frames.counters.non_finite += 1
+            self._frames.warn(f'answer dropped: {error}')
+            return
+        except InvalidOutputError as error:
+            self._frames.counters.invalid += 1
+            self._frames.warn(f'answer dropped: {error}')
+            return
+        self._frames.counters.published += 1
+        self._frames.latency.add(latency)
 
     # -- lifecycle --------------------------------------------------------------------------------
 
@@ -122,17 +190,7 @@ class InferenceNode(ManagedNode):
         except ModelError as error:
             raise StartError(with_model(error, str(values['model']))) from error
         sensor = sensor_for(model)
-        self._counters = Counters()
-        self._latency, self._preprocess, self._run = (
-            DurationWindow(),
-            DurationWindow(),
-            DurationWindow(),
-        )
-        self._last_error = ''
-        # Level of the last diagnostic status; text and time of the last warning.
-        self._level = DiagnosticStatus.OK
-        self._complained = ''
-        self._complained_at = 0.0
+        self._frames = FrameStatistics(self)
         self._worker = InferenceWorker(
             self.process,
             self.raise_in_executor,
@@ -140,7 +198,6 @@ class InferenceNode(ManagedNode):
         )
         self._adoption = self._make_adoption(spec)
         self._loaded = ActiveModel(model, sensor)
-        # The model that the output is set up for; the worker changes it between two frames.
         self._in_use = self._loaded
         self._output = self._make_output(model)
         self._create_entities(sensor, values, values['topic'] or TOPICS[spec.input])
@@ -150,7 +207,7 @@ class InferenceNode(ManagedNode):
     def activate(self) -> None:
         rate = self._rate
         assert self._worker is not None and rate is not None
-        self._last_frame = time.monotonic()
+        self._frames.restart_input_timeout()
         self._worker.start()
         self._timer.reset()
         # consensus_node may have restarted on the new address, where this node cannot reach it.
@@ -197,11 +254,9 @@ class InferenceNode(ManagedNode):
         if self._output is not None:
             self._output.destroy()
             self._output = None
-        for publisher in (self._diagnostics_publisher, self._status_publisher):
-            if publisher is not None:
-                self.destroy_lifecycle_publisher(publisher)
-        self._diagnostics_publisher = None
-        self._status_publisher = None
+        if self._status is not None:
+            self._status.destroy()
+            self._status = None
         self._loaded = None
 
     def _make_adoption(self, spec: Spec) -> ModelAdoption:
@@ -235,21 +290,7 @@ class InferenceNode(ManagedNode):
 
     def _create_entities(self, source: Sensor, values: Mapping[str, Any], topic: str) -> None:
         assert self._worker is not None
-        self._diagnostics_publisher = self.create_lifecycle_publisher(
-            DiagnosticArray, '/diagnostics', DIAGNOSTICS_DEPTH
-        )
-        self._status_publisher = self.create_lifecycle_publisher(
-            DiagnosticStatus,
-            'inference_status',
-            DIAGNOSTICS_DEPTH,
-            qos_overriding_options=QoSOverridingOptions.with_default_policies(),
-        )
-        self._silent_topics = SilentTopics(self)
-        self._diagnostics = Diagnostics(
-            self.get_fully_qualified_name().lstrip('/'),
-            self._robot,
-            f'inference of {self._subject}' if self._subject else 'detection',
-        )
+        self._status = InferenceStatusTopics(self, self._robot, self._subject, self._frames)
         group = MutuallyExclusiveCallbackGroup()
         self._subscription = SensorSubscription(
             self,
@@ -260,7 +301,7 @@ class InferenceNode(ManagedNode):
             depth=values['subjects_max'] if self._has_subject_per_frame_id else 1,
             reliability=values['reliability'],
             settings=self._settings,
-            lost=self._on_messages_lost,
+            lost=self._frames.on_messages_lost,
             group=group,
         )
         self._rate = BeliefRate(
@@ -300,32 +341,6 @@ class InferenceNode(ManagedNode):
 
     # -- in the executor's thread -----------------------------------------------------------------
 
-    def _on_frame(self, message: Any) -> None:
-        worker = self._worker
-        if worker is None or not worker.running:
-            return
-        self._last_frame = time.monotonic()
-        self._counters.received += 1
-        stamp, frame_id = stamp_and_frame(message)
-        if stamp is None:
-            self._counters.unstamped += 1
-            stamp = self.get_clock().now().to_msg()
-        stamp_ns = stamp.sec * 1_000_000_000 + stamp.nanosec
-        subject = self._subject
-        if self._has_subject_per_frame_id and frame_id:
-            subject = f'{subject}/{frame_id}'
-            if len(subject) > TEXT_CHARACTERS_MAX:
-                self._counters.malformed += 1
-                self._complain(
-                    f'frame dropped: a subject of {len(subject)} characters by its frame_id, '
-                    f'{TEXT_CHARACTERS_MAX} are allowed'
-                )
-                return
-        worker.put(subject, Arrival(message, stamp, stamp_ns, frame_id, subject))
-
-    def _on_messages_lost(self, event: Any) -> None:
-        self._counters.lost += event.total_count_change
-
     def _apply_parameters(self, changed: Mapping[str, Value]) -> None:
         """Apply parameters that may change while the node is active."""
         if self._output is None or self._rate is None:
@@ -338,12 +353,12 @@ class InferenceNode(ManagedNode):
     def _publish_diagnostics(self) -> None:
         assert self._loaded is not None and self._worker is not None
         assert self._adoption is not None and self._subscription is not None
-        assert self._rate is not None and self._output is not None
+        assert self._rate is not None and self._output is not None and self._status is not None
         self._subscription.follow_publishers()
         self._rate.expire_flow_limit()
         if self._following is not None:
             self._following.retry_waiting_version()
-        self._counters.superseded = self._worker.superseded
+        self._frames.counters.superseded = self._worker.superseded
         values: Mapping[str, Any] = self._settings.values
         assert self._model_topics is not None and self._camera is not None
         self._model_topics.report(self._loaded)
@@ -354,12 +369,12 @@ class InferenceNode(ManagedNode):
             dropping = dropping or 'it waits for the model file that the swarm has chosen'
         report = InferenceReport(
             info=self._loaded.model.info,
-            counters=self._counters,
+            counters=self._frames.counters,
             adoption=self._adoption.counters,
-            latency=self._latency,
-            preprocess=self._preprocess,
-            run=self._run,
-            since_frame=time.monotonic() - self._last_frame,
+            latency=self._frames.latency,
+            preprocess=self._frames.preprocess,
+            run=self._frames.run,
+            since_frame=self._frames.since_frame_s,
             input_timeout=values['input_timeout'],
             topic=self._subscription.topic_name,
             unit=self._output.unit,
@@ -367,37 +382,11 @@ class InferenceNode(ManagedNode):
             output=self._output.diagnostic_values(),
             rate_max=values['rate_max'],
             flow_rate=self._rate.flow_hz,
-            last_error=self._last_error,
+            last_error=self._frames.last_error,
             busy_s=self._worker.busy_s,
             dropping=dropping,
         )
-        status = self._diagnostics.status(report)
-        if self._diagnostics_publisher.get_subscription_count():
-            status.values = status_values(report)
-            if status.level == DiagnosticStatus.STALE:
-                status.values.append(findings_value([self._silent_topics.finding(report.topic)]))
-            elif blind and blind.text in status.message:
-                status.values.append(findings_value([blind]))
-            elif status.level == DiagnosticStatus.ERROR and not self._subject:
-                status.values.append(findings_value([failed_detector(status.message)]))
-            message = DiagnosticArray(status=[status])
-            message.header.stamp = self.get_clock().now().to_msg()
-            self._diagnostics_publisher.publish(message)
-        if self._subject:
-            self._status_publisher.publish(inference_status(status, self._subject))
-        self._say_blind(status)
-        if blind and blind.text in status.message:
-            self._complain(str(blind))
-
-    def _say_blind(self, status: DiagnosticStatus) -> None:
-        """Log once when frames stop arriving, and again when inference recovers."""
-        assert self._subscription is not None
-        if status.level == DiagnosticStatus.STALE != self._level:
-            self.get_logger().warning(f'{status.message}: is there a camera that publishes it?')
-        elif self._level in BLIND and status.level not in BLIND:
-            self.get_logger().info(f'frames on {self._subscription.topic_name} are usable now')
-            self._complained = ''
-        self._level = status.level
+        self._status.publish(report, blind)
 
     async def _on_adopt(
         self, request: AdoptModel.Request, response: AdoptModel.Response
@@ -446,66 +435,6 @@ class InferenceNode(ManagedNode):
             f'from the next frame on, using model {model.info.sha256[:12]} for {self._subject!r}, '
             f'{model.info.run_time * 1000.0:.2f} ms a run'
         )
-
-    # -- in the worker's thread -------------------------------------------------------------------
-
-    def process(self, arrival: Arrival) -> None:
-        """Process one frame: fill the model input, run the model and publish."""
-        loaded = self._loaded
-        assert loaded is not None and self._output is not None
-        assert self._model_topics is not None and self._camera is not None
-        if loaded is not self._in_use:
-            self._in_use = loaded
-            self._output.set_model(loaded.model)
-            self._apply_parameters({})
-        self._output.prepare(arrival)
-        begun = time.perf_counter()
-        try:
-            pixels = loaded.sensor.write(arrival.message)
-        except FrameError as error:
-            self._counters.malformed += 1
-            self._complain(f'frame dropped: {error}')
-            return
-        if not self._camera.accepts_image(arrival, pixels):
-            self._counters.blind += 1
-            return
-        if (switch := self._model_topics.switch) is not None:
-            switch.usable_message = arrival.message
-            if switch.is_outdated(loaded.model):
-                return
-        written = time.perf_counter()
-        if loaded.sensor.warning and (warning := loaded.sensor.warning(arrival.message)):
-            self._complain(warning)
-        try:
-            answer = loaded.model.run()
-        except Exception as error:  # noqa: BLE001 -- onnxruntime's errors have no common type
-            self._counters.failed += 1
-            self._complain(f'the model failed: {describe_error(error)}')
-            return
-        done = time.perf_counter()
-        self._preprocess.add(written - begun)
-        self._run.add(done - written)
-        try:
-            latency = self._output.publish(arrival, loaded, answer)
-        except NonFiniteOutputError as error:
-            self._counters.non_finite += 1
-            self._complain(f'answer dropped: {error}')
-            return
-        except InvalidOutputError as error:
-            self._counters.invalid += 1
-            self._complain(f'answer dropped: {error}')
-            return
-        self._counters.published += 1
-        self._latency.add(latency)
-
-    def _complain(self, message: str) -> None:
-        self._last_error = message
-        now = time.monotonic()
-        waited = WARNING_PERIOD if message != self._complained else REMINDER_PERIOD
-        if not self._complained or now - self._complained_at >= waited:
-            self._complained = message
-            self._complained_at = now
-            self.get_logger().warning(message)
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
