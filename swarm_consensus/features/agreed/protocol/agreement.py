@@ -1,20 +1,29 @@
 """
-Concurrent agreement instances on one robot, with persistence and retransmission.
+The level AGREED on one robot: all robots agree on a set of inputs, without a leader.
 
-Each subject advances through epochs; a few run concurrently, and they are settled in order. The
-caller passes in messages, gives each opened instance this robot's input, and executes the effects
-(effects.py). The transport may lose, duplicate and reorder messages. A robot that makes no progress
-resends its statements and asks its peers to do the same, with exponential backoff.
+Each subject advances through *epochs*; a few run concurrently, and they are settled in order. An
+*instance* is the protocol run of one epoch. The callers, in ../runtime/, take it through four
+steps:
 
-Settled instances are retained for peers for a while (settled.py), missed epochs are caught up
-(catch_up.py), and lagging peers are informed (responder.py). A census forgets the subjects that no
-robot needs (census.py). All retained state is bounded.
+1. `propose` gives it this robot's input, a ballot with its belief (runtime/voting.py).
+2. `receive` passes it the peers' messages. It broadcasts each input reliably, and votes on whether
+   to include it (subset.py). Of n robots, f of them faulty, at least n - f are included.
+3. `take_effects` returns what to store and to send (effects.py), and finally `Decided`: the vector
+   of included inputs, which is the same on every honest robot.
+4. The caller computes the outcome from the vector (rules.py), calls `settle`, and publishes the
+   decision (runtime/subjects.py).
+
+The transport may lose, duplicate and reorder messages. A robot that makes no progress resends its
+statements and asks its peers to do the same, with exponential backoff. Settled instances are
+retained for peers for a while (settled.py), missed epochs are caught up (catch_up.py), and lagging
+peers are informed (responder.py). A census forgets the subjects that no robot needs (census.py).
+All retained state is bounded.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable
 from random import Random
 
 from swarm_consensus.features.agreed.protocol.broadcast import digest
@@ -22,9 +31,7 @@ from swarm_consensus.features.agreed.protocol.catch_up import CatchUp
 from swarm_consensus.features.agreed.protocol.census import (
     census_ballot,
     census_names,
-    census_of,
     is_census,
-    life_of,
     subject_key,
 )
 from swarm_consensus.features.agreed.protocol.coin import CommonCoin
@@ -33,11 +40,7 @@ from swarm_consensus.features.agreed.protocol.effects import (
     AgreementEffects,
     CaughtUp,
     Decided,
-    InputKept,
-    InstanceOpened,
     Kept,
-    SubjectKept,
-    input_key,
 )
 from swarm_consensus.features.agreed.protocol.errors import AgreementInvariantError
 from swarm_consensus.features.agreed.protocol.instance import Instance
@@ -51,6 +54,7 @@ from swarm_consensus.features.agreed.protocol.messages import (
     StandingsWanted,
     Statement,
 )
+from swarm_consensus.features.agreed.protocol.opener import InstanceOpener
 from swarm_consensus.features.agreed.protocol.pending import PendingEffects
 from swarm_consensus.features.agreed.protocol.responder import CatchUpResponder
 from swarm_consensus.features.agreed.protocol.running import RunningInstances
@@ -96,80 +100,40 @@ class Agreement:
         self._subjects = SubjectTable(config.subjects_max)
         rules = SubsetRules(self.robots, self._me, config.thresholds, config.pieces, coin)
         self._running = RunningInstances(config, rules, self._subjects, random)
-        self._touched: dict[tuple[str, int], Instance] = {}
         self._pending = PendingEffects()
         # Subjects that have advanced; their next epoch may already be decided.
         self._advanced: dict[str, SubjectEpochs] = {}
         self._muted: set[int] = set()
         self.dropped: Counter[str] = Counter()
-        self.standing_hash = 0
         self._settled = SettledInstances(config, self._me, self._subjects, self._pending)
         post = self._pending.post
         self._catch_up = CatchUp(config, self.robots, self._me, self._subjects, post)
         self._responder = CatchUpResponder(self.robots, self._subjects, config.resend_ticks, post)
-        self._restore(self._without_forgotten(tuple(restored)))
+        self._opener = InstanceOpener(
+            config=config,
+            me=self._me,
+            censuses=self._censuses,
+            subjects=self._subjects,
+            running=self._running,
+            settled=self._settled,
+            catch_up=self._catch_up,
+            responder=self._responder,
+            pending=self._pending,
+            dropped=self.dropped,
+        )
+        # Instances that may have new statements or a result, by subject and epoch.
+        self._touched = self._opener.restore(tuple(restored), self._now)
+        self.standing_hash = 0
+        for record in self._subjects:
+            self.standing_hash ^= standing_hash(record.name, record.outcome_epoch)
 
-    def _without_forgotten(self, restored: Collection[Kept]) -> Iterator[Kept]:
-        """Apply the stored censuses. A merged backup may hold subjects that they have removed."""
-        for kept in restored:
-            if isinstance(kept, SubjectKept) and is_census(kept.subject):
-                self._subjects.apply_census(kept.subject, kept.outcome)
-        for kept in restored:
-            if isinstance(kept, SubjectKept) and kept.epoch <= self._subjects.base_epoch(
-                kept.subject
-            ):
-                self._pending.drop(kept.key)
-            else:
-                yield kept
-
-    def _restore(self, restored: Iterable[Kept]) -> None:
-        said: list[Statement] = []
-        inputs: dict[tuple[str, int], dict[int, bytes]] = {}
-        for kept in restored:
-            if isinstance(kept, SubjectKept):
-                subject = self._subjects.open(kept.subject)
-                subject.settle(kept.epoch, kept.outcome, kept.recent)
-                subject.missed = kept.missed
-                self.standing_hash ^= standing_hash(kept.subject, kept.epoch)
-            elif isinstance(kept, InputKept):
-                values = inputs.setdefault((kept.subject, kept.epoch), {})
-                values[kept.proposer] = kept.value
-            else:
-                said.append(kept.statement)
-        for statement in sorted(said, key=lambda each: (each.subject, each.epoch)):
-            where = statement.subject, statement.epoch
-            subject = self._subjects.open(where[0])
-            held = inputs.pop(where, {})
-            instance = self._running.create_instance(
-                subject, where[1], self._me, self._now, statement, held
-            )
-            instance.mark_inputs_stored(held)
-            if where[1] <= subject.settled:
-                self._settled.add(subject, instance)
-            else:
-                self._running.add(instance)
-                if not instance.subset.proposed and not is_census(subject.name):
-                    self._pending.opened.append(InstanceOpened(*where))
-            self._touched[where] = instance
-        for subject in self._subjects:
-            self._open_up_to(subject, subject.newest_epoch, self._me)
-        for subject_name, epoch in inputs:
-            # The echo that promised to hold these inputs was never sent.
-            for proposer in inputs[subject_name, epoch]:
-                self._pending.drop(input_key(subject_name, epoch, proposer))
-
-    # -- caller interface --------------------------------------------------------------------------
-
-    @property
-    def is_recovering(self) -> bool:
-        """Whether this robot lost its state and must still stay silent in some epoch."""
-        return self._catch_up.is_recovering
+    # -- the steps of an epoch ---------------------------------------------------------------------
 
     def next_free_epoch(self, subject: str) -> int | None:
         """Return the next epoch that accepts this robot's input, or None if none does now."""
         record = self._subjects.get(subject)
         settled = self._subjects.settled_epoch(subject)
-        for epoch in range(settled + 1, settled + 1 + self._concurrent_epochs_max(subject)):
+        for epoch in range(settled + 1, settled + 1 + self.config.concurrent_epochs_max(subject)):
             instance = None if record is None else record.live.get(epoch)
             if self._catch_up.must_stay_silent(subject, epoch):
                 continue
@@ -181,13 +145,9 @@ class Agreement:
                 return epoch
         return None
 
-    def _concurrent_epochs_max(self, subject: str) -> int:
-        # A ballot of a census is a promise about the lives that its previous epoch gave.
-        return 1 if is_census(subject) else self.config.window
-
     def propose(self, subject: str, epoch: int, value: bytes) -> None:
         """
-        Propose this robot's input in an epoch named by `free_epoch` or `InstanceOpened`.
+        Propose this robot's input in an epoch named by `next_free_epoch` or `InstanceOpened`.
 
         :raises AgreementInvariantError: the epoch is not open, already has this robot's input, or
             the value is too long.
@@ -206,112 +166,6 @@ class Agreement:
             self._pending.post((), piece)
         instance.on_progress(self._now)
         self._touched[subject, epoch] = instance
-
-    def settle(self, subject: str, epoch: int, outcome: bytes) -> None:
-        """
-        Answer `Decided` with the outcome, which is the same at every honest robot.
-
-        :raises AgreementInvariantError: the epoch is not the next one, or the outcome is too long.
-        """
-        record = self._subjects.get(subject)
-        instance = self._running.get((subject, epoch))
-        if (
-            record is None
-            or epoch != record.settled + 1
-            or instance is None
-            or not instance.is_delivered
-        ):
-            raise AgreementInvariantError(f'{subject}/{epoch} is not the one that was decided')
-        if len(outcome) > self.config.outcome_bytes_max:
-            raise AgreementInvariantError(f'an outcome of {len(outcome)} bytes is too large')
-        self._record_outcome(record, epoch, outcome, ((epoch, digest(outcome)),))
-        self._advanced[record.name] = record
-
-    def vote_in_census(self, census: str, unused: Collection[str]) -> bool:
-        """Vote to keep all but these subjects; return False if the census takes no ballot now."""
-        epoch = self.next_free_epoch(census)
-        if epoch is None:
-            return False
-        keys = {
-            subject_key(record.name)
-            for record in self._subjects.subjects_in_census(census)
-            if record.name not in unused or record.newest_epoch > record.settled
-        }
-        self._running.listed[census] = keys
-        self.propose(census, epoch, census_ballot(keys, self.config.value_bytes_max))
-        return True
-
-    @property
-    def running_censuses(self) -> dict[str, bool]:
-        """Return the running censuses, each with whether it has this robot's ballot."""
-        return {name: census.subset.proposed for name, census in self._running.censuses.items()}
-
-    def has_room(self, subject: str) -> bool:
-        """Return whether a subject is stored already, or fits within `subjects_max`."""
-        return self._subjects.has_room(subject)
-
-    @property
-    def subject_count(self) -> int:
-        """Return the number of stored subjects."""
-        return self._subjects.count
-
-    def on_reconnected(self) -> None:
-        """Start catching up after this robot or a peer was unreachable."""
-        self._catch_up.request_standings(self._now)
-
-    def resend(self) -> None:
-        """Retransmit the stalled instances now, because a robot has missed their messages."""
-        for (name, epoch), instance in self._running.items():
-            if instance.is_stalled(self._now):
-                self._retransmit(name, epoch, instance)
-
-    def mute(self, robot: str) -> None:
-        """
-        Ignore a robot from now on; it counts as crashed, and the swarm size is unchanged.
-
-        :raises AgreementInvariantError: the robot is this one or is not in the swarm.
-        """
-        if self._indexes.get(robot, self._me) == self._me:
-            raise AgreementInvariantError(f"'{robot}' is not another robot of the swarm")
-        self._muted.add(self._indexes[robot])
-
-    def count_unmuted(self, robots: Collection[str]) -> int:
-        """Return how many of the given robots are not muted."""
-        return len(robots) - sum(self.robots[place] in robots for place in self._muted)
-
-    def inputs(self, subject: str) -> dict[str, bytes]:
-        """Return the inputs delivered so far in the oldest open epoch of a subject."""
-        record = self._subjects.get(subject)
-        instance = None if record is None else record.live.get(record.settled + 1)
-        if instance is None:
-            return {}
-        pairs = zip(self.robots, instance.subset.inputs, strict=True)
-        return {robot: value for robot, value in pairs if value is not None}
-
-    def latest_outcome(self, subject: str) -> tuple[int, bytes]:
-        """Return the newest settled or forgotten epoch, or 0, and its outcome, or b''."""
-        record = self._subjects.get(subject)
-        return self._subjects.settled_epoch(subject), b'' if record is None else record.outcome
-
-    @property
-    def settled_subjects(self) -> tuple[str, ...]:
-        """Return the sorted subjects that have a settled epoch."""
-        names = (record.name for record in self._subjects if record.outcome_epoch)
-        return tuple(sorted(name for name in names if not is_census(name)))
-
-    @property
-    def running_count(self) -> int:
-        """Return the number of instances in progress."""
-        return len(self._running)
-
-    def lacks_input(self, subject: str, epoch: int) -> bool:
-        """Return whether an opened instance is still waiting for this robot's input."""
-        instance = self._running.get((subject, epoch))
-        if instance is None or instance.subset.proposed:
-            return False
-        return instance.subset.vector is None
-
-    # -- input -------------------------------------------------------------------------------------
 
     def receive(self, sender: str, message: Message, witness: object = None) -> None:
         """
@@ -349,7 +203,7 @@ class Agreement:
         epoch = message.epoch
         record = self._subjects.get(message.subject)
         if record is None or epoch not in record.live:
-            record = self._join_instance(place, message)
+            record = self._opener.join_instance(place, message, self._now)
             if record is None:
                 return
         instance = record.live[epoch]
@@ -373,140 +227,6 @@ class Agreement:
             )
         self._settled.remove_if_unneeded(record, instance)
 
-    def _join_instance(self, place: int, message: Statement | Piece) -> SubjectEpochs | None:
-        """Open the instance that a message refers to; return None if it cannot be opened now."""
-        name = message.subject
-        epoch = message.epoch
-        record = self._subjects.get(name)
-        settled = self._subjects.settled_epoch(name)
-        if life_of(epoch) != life_of(settled):
-            self._on_census_mismatch(place, name, epoch)
-        if epoch <= settled:
-            if record is None or not isinstance(message, Statement) or not message.again:
-                return None
-            if epoch in record.missed and not message.settled:
-                return self._join_missed_instance(record, epoch, place)
-            self._responder.on_removed_instance(place, record, message, self._now)
-            return None
-        if epoch > settled + self._concurrent_epochs_max(name):
-            # The sender's open epoch implies that it has settled earlier ones.
-            self._catch_up.on_peer_ahead(
-                place, name, epoch - self._concurrent_epochs_max(name), self._now
-            )
-            return None
-        if not self._catch_up.must_stay_silent(name, epoch) and not self._running.awaits_census(
-            name
-        ):
-            full = self._running.is_full(name, epoch - settled)
-            if is_census(name) or (not full and not self._running.has_used_open_quota(place)):
-                record = self._subjects.open(name)
-                self._open_up_to(record, epoch, place)
-                return record
-            self.dropped[
-                'INSTANCES_FULL' if self._subjects.has_room(name) else 'SUBJECTS_FULL'
-            ] += 1
-        if isinstance(message, Statement) and message.settled:
-            self._catch_up.on_peer_ahead(place, name, epoch, self._now)
-        return None
-
-    def _on_census_mismatch(self, place: int, subject: str, epoch: int) -> None:
-        """Handle an epoch of another life: its sender or this robot has missed a census."""
-        census = census_of(subject)
-        if census not in self._censuses:
-            return
-        if life_of(epoch) > self._subjects.settled_epoch(census):
-            self._catch_up.on_peer_ahead(place, census, life_of(epoch), self._now)
-        else:
-            self._responder.on_outcome_wanted(
-                place, OutcomeWanted(census, life_of(epoch)), self._now
-            )
-
-    def _join_missed_instance(
-        self, record: SubjectEpochs, epoch: int, opener: int
-    ) -> SubjectEpochs:
-        """
-        Join an instance whose outcome this robot learned without taking part.
-
-        A robot that has not finished it needs votes from n - f robots, or the outcome from f + 1.
-        The f + 1 that sent us the outcome may not send it to others, since all but one may be
-        faulty. Our own input is not needed, because an honest robot has already finished.
-        """
-        record.missed = tuple(each for each in record.missed if each != epoch)
-        self._pending.store(record.to_record())
-        instance = self._running.create_instance(record, epoch, opener, self._now)
-        self._settled.add(record, instance)
-        return record
-
-    def _open_up_to(self, record: SubjectEpochs, epoch: int, opener: int) -> None:
-        """
-        Open an instance that peers have started, and all earlier unsettled ones.
-
-        Without the earlier ones it could finish but never be settled. An honest robot has started
-        them too.
-        """
-        for each in range(record.settled + 1, epoch + 1):
-            if each not in record.live and not self._catch_up.must_stay_silent(record.name, each):
-                self._running.open(record, each, opener, self._now)
-                if not is_census(record.name):
-                    self._pending.opened.append(InstanceOpened(record.name, each))
-
-    def _on_outcome(self, place: int, told: OutcomeNotification) -> None:
-        record = self._subjects.get(told.subject)
-        newest = told.recent[-1][0] if told.recent else 0
-        for epoch, instance in () if record is None else tuple(record.live.items()):
-            if record is not None and epoch <= newest:
-                # The sender may have reached a newer epoch without finishing this one.
-                instance.settled_peers |= 1 << place
-                self._settled.remove_if_unneeded(record, instance)
-        caught_up = self._catch_up.on_outcome(place, told, self._now)
-        if caught_up is not None and not self._subjects.has_room(told.subject):
-            self.dropped['SUBJECTS_FULL'] += 1
-        elif caught_up is not None:
-            record = self._subjects.open(told.subject)
-            epoch = caught_up.epoch
-            self._record_outcome(record, epoch, caught_up.outcome, caught_up.recent)
-            if not is_census(record.name):
-                self._pending.caught_up.append(CaughtUp(record.name, epoch, caught_up.outcome))
-            self._advanced[record.name] = record
-
-    # -- time -----------------------------------------------------------------------------------
-
-    def tick(self) -> None:
-        """Advance time by one tick."""
-        self._now += 1
-        self._pending.tick()
-        self._responder.tick()
-        self._settled.tick(self._now)
-        for (name, epoch), instance in self._running.items():
-            if self._now % self.config.resend_ticks == 0:
-                instance.request_missing_values(self._pending, self._muted)
-            if instance.poll_retransmission(self._now):
-                self._retransmit(name, epoch, instance)
-        self._catch_up.tick(self._now)
-
-    def _retransmit(self, name: str, epoch: int, instance: Instance) -> None:
-        instance.flush(self._pending, self._now)
-        self._pending.post((), instance.subset.statements.full_statement(True))
-        for piece in instance.next_own_piece():
-            self._pending.post((), piece)
-        record = self._subjects[name]
-        if epoch > record.settled + 1 and record.settled + 1 not in record.live:
-            # This robot is silent in the next epoch and needs its outcome from the peers.
-            self._catch_up.on_peer_ahead(self._me, name, record.settled + 1, self._now)
-
-    @property
-    def is_idle(self) -> bool:
-        """Whether no timer-driven work is pending."""
-        waits = self._running or not self._pending.is_idle
-        return not waits and self._catch_up.is_idle and self._settled.is_idle
-
-    # -- effects -----------------------------------------------------------------------------------
-
-    @property
-    def has_unsent_statements(self) -> bool:
-        """Whether there are new statements that `take_effects` has not returned yet."""
-        return bool(self._touched)
-
     def take_effects(self, hold: bool = False, hold_ripe: bool = False) -> AgreementEffects | None:
         """
         Return the pending effects, or None if there are none.
@@ -529,9 +249,9 @@ class Agreement:
             else:
                 instance.flush(self._pending, self._now)
         # Do this last, since the subjects may have caught up further in the meantime.
-        gone_on = self._advanced
+        advanced = self._advanced
         self._advanced = {}
-        for record in gone_on.values():
+        for record in advanced.values():
             self._emit_decided(record)
         return self._pending.take()
 
@@ -553,6 +273,26 @@ class Agreement:
                 self.settle(record.name, decided.epoch, after.encode())
             else:
                 self._pending.decided.append(decided)
+
+    def settle(self, subject: str, epoch: int, outcome: bytes) -> None:
+        """
+        Answer `Decided` with the outcome, which is the same at every honest robot.
+
+        :raises AgreementInvariantError: the epoch is not the next one, or the outcome is too long.
+        """
+        record = self._subjects.get(subject)
+        instance = self._running.get((subject, epoch))
+        if (
+            record is None
+            or epoch != record.settled + 1
+            or instance is None
+            or not instance.is_delivered
+        ):
+            raise AgreementInvariantError(f'{subject}/{epoch} is not the one that was decided')
+        if len(outcome) > self.config.outcome_bytes_max:
+            raise AgreementInvariantError(f'an outcome of {len(outcome)} bytes is too large')
+        self._record_outcome(record, epoch, outcome, ((epoch, digest(outcome)),))
+        self._advanced[record.name] = record
 
     def _record_outcome(
         self,
@@ -586,6 +326,81 @@ class Agreement:
             for removed in self._subjects.apply_census(record.name, outcome):
                 self._forget(removed)
 
+    # -- retransmission and catching up ------------------------------------------------------------
+
+    def tick(self) -> None:
+        """Advance time by one tick."""
+        self._now += 1
+        self._pending.tick()
+        self._responder.tick()
+        self._settled.tick(self._now)
+        for (name, epoch), instance in self._running.items():
+            if self._now % self.config.resend_ticks == 0:
+                instance.request_missing_values(self._pending, self._muted)
+            if instance.poll_retransmission(self._now):
+                self._retransmit(name, epoch, instance)
+        self._catch_up.tick(self._now)
+
+    def resend(self) -> None:
+        """Retransmit the stalled instances now, because a robot has missed their messages."""
+        for (name, epoch), instance in self._running.items():
+            if instance.is_stalled(self._now):
+                self._retransmit(name, epoch, instance)
+
+    def _retransmit(self, name: str, epoch: int, instance: Instance) -> None:
+        instance.flush(self._pending, self._now)
+        self._pending.post((), instance.subset.statements.full_statement(True))
+        for piece in instance.next_own_piece():
+            self._pending.post((), piece)
+        record = self._subjects[name]
+        if epoch > record.settled + 1 and record.settled + 1 not in record.live:
+            # This robot is silent in the next epoch and needs its outcome from the peers.
+            self._catch_up.on_peer_ahead(self._me, name, record.settled + 1, self._now)
+
+    def on_reconnected(self) -> None:
+        """Start catching up after this robot or a peer was unreachable."""
+        self._catch_up.request_standings(self._now)
+
+    def _on_outcome(self, place: int, report: OutcomeNotification) -> None:
+        record = self._subjects.get(report.subject)
+        newest, _ = report.recent[-1] if report.recent else (0, b'')
+        for epoch, instance in () if record is None else tuple(record.live.items()):
+            if record is not None and epoch <= newest:
+                # The sender may have reached a newer epoch without finishing this one.
+                instance.settled_peers |= 1 << place
+                self._settled.remove_if_unneeded(record, instance)
+        caught_up = self._catch_up.on_outcome(place, report, self._now)
+        if caught_up is not None and not self._subjects.has_room(report.subject):
+            self.dropped['SUBJECTS_FULL'] += 1
+        elif caught_up is not None:
+            record = self._subjects.open(report.subject)
+            epoch = caught_up.epoch
+            self._record_outcome(record, epoch, caught_up.outcome, caught_up.recent)
+            if not is_census(record.name):
+                self._pending.caught_up.append(CaughtUp(record.name, epoch, caught_up.outcome))
+            self._advanced[record.name] = record
+
+    # -- forgetting subjects -----------------------------------------------------------------------
+
+    def vote_in_census(self, census: str, unused: Collection[str]) -> bool:
+        """Vote to keep all but these subjects; return False if the census takes no ballot now."""
+        epoch = self.next_free_epoch(census)
+        if epoch is None:
+            return False
+        keys = {
+            subject_key(record.name)
+            for record in self._subjects.subjects_in_census(census)
+            if record.name not in unused or record.newest_epoch > record.settled
+        }
+        self._running.listed[census] = keys
+        self.propose(census, epoch, census_ballot(keys, self.config.value_bytes_max))
+        return True
+
+    @property
+    def running_censuses(self) -> dict[str, bool]:
+        """Return the running censuses, each with whether it has this robot's ballot."""
+        return {name: census.subset.proposed for name, census in self._running.censuses.items()}
+
     def _forget(self, record: SubjectEpochs) -> None:
         """Delete a subject, in the same write as the census that removed it."""
         self.standing_hash ^= standing_hash(record.name, record.outcome_epoch)
@@ -594,3 +409,78 @@ class Agreement:
         self._settled.discard(record)
         self._pending.drop(record.to_record().key)
         self._pending.forget(record.name)
+
+    # -- proven liars ------------------------------------------------------------------------------
+
+    def mute(self, robot: str) -> None:
+        """
+        Ignore a robot from now on; it counts as crashed, and the swarm size is unchanged.
+
+        :raises AgreementInvariantError: the robot is this one or is not in the swarm.
+        """
+        if self._indexes.get(robot, self._me) == self._me:
+            raise AgreementInvariantError(f"'{robot}' is not another robot of the swarm")
+        self._muted.add(self._indexes[robot])
+
+    def count_unmuted(self, robots: Collection[str]) -> int:
+        """Return how many of the given robots are not muted."""
+        return len(robots) - sum(self.robots[place] in robots for place in self._muted)
+
+    # -- queries -----------------------------------------------------------------------------------
+
+    @property
+    def is_recovering(self) -> bool:
+        """Whether this robot lost its state and must still stay silent in some epoch."""
+        return self._catch_up.is_recovering
+
+    def has_room(self, subject: str) -> bool:
+        """Return whether a subject is stored already, or fits within `subjects_max`."""
+        return self._subjects.has_room(subject)
+
+    @property
+    def subject_count(self) -> int:
+        """Return the number of stored subjects."""
+        return self._subjects.count
+
+    def inputs(self, subject: str) -> dict[str, bytes]:
+        """Return the inputs delivered so far in the oldest open epoch of a subject."""
+        record = self._subjects.get(subject)
+        instance = None if record is None else record.live.get(record.settled + 1)
+        if instance is None:
+            return {}
+        pairs = zip(self.robots, instance.subset.inputs, strict=True)
+        return {robot: value for robot, value in pairs if value is not None}
+
+    def latest_outcome(self, subject: str) -> tuple[int, bytes]:
+        """Return the newest settled or forgotten epoch, or 0, and its outcome, or b''."""
+        record = self._subjects.get(subject)
+        return self._subjects.settled_epoch(subject), b'' if record is None else record.outcome
+
+    @property
+    def settled_subjects(self) -> tuple[str, ...]:
+        """Return the sorted subjects that have a settled epoch."""
+        names = (record.name for record in self._subjects if record.outcome_epoch)
+        return tuple(sorted(name for name in names if not is_census(name)))
+
+    @property
+    def running_count(self) -> int:
+        """Return the number of instances in progress."""
+        return len(self._running)
+
+    def lacks_input(self, subject: str, epoch: int) -> bool:
+        """Return whether an opened instance is still waiting for this robot's input."""
+        instance = self._running.get((subject, epoch))
+        if instance is None or instance.subset.proposed:
+            return False
+        return instance.subset.vector is None
+
+    @property
+    def is_idle(self) -> bool:
+        """Whether no timer-driven work is pending."""
+        waits = self._running or not self._pending.is_idle
+        return not waits and self._catch_up.is_idle and self._settled.is_idle
+
+    @property
+    def has_unsent_statements(self) -> bool:
+        """Whether there are new statements that `take_effects` has not returned yet."""
+        return bool(self._touched)

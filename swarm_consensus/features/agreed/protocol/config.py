@@ -5,6 +5,7 @@ from __future__ import annotations
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.tolerance import ROBOTS_MAX
 from swarm_consensus.features.agreed.protocol.broadcast import PieceRules
+from swarm_consensus.features.agreed.protocol.census import is_census
 from swarm_consensus.features.agreed.protocol.errors import AgreementConfigError
 from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes
 
@@ -98,3 +99,8 @@ class AgreementConfig:
             return PieceRules(self.value_bytes_max, self.piece_bytes)
         except ValueError as error:
             raise AgreementConfigError(str(error)) from None
+
+    def concurrent_epochs_max(self, subject: str) -> int:
+        """Return how many epochs of a subject may run at once."""
+        # A ballot of a census is a promise about the lives that its previous epoch gave.
+        return 1 if is_census(subject) else self.window

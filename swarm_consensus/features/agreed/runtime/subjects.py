@@ -21,17 +21,9 @@ from dataclasses import replace
 from functools import partial
 
 from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.rule_names import MIDDLES, is_entry_point
 from swarm_consensus.core.decisions.subjects import EvidenceResult
 from swarm_consensus.core.decisions.tuning import tuned_policy
-from swarm_consensus.core.decisions.types import (
-    LIVE_FORMAT,
-    Decision,
-    Level,
-    RoundView,
-    Status,
-    no_answer,
-)
+from swarm_consensus.core.decisions.types import Decision, Level, RoundView
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.subjects.coordinator import DecisionCoordinator
@@ -43,12 +35,7 @@ from swarm_consensus.core.subjects.messages import (
 )
 from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.features.agreed.protocol.agreement import Agreement
-from swarm_consensus.features.agreed.protocol.ballots import (
-    Ballot,
-    EpochOutcome,
-    TunedBallot,
-    in_force,
-)
+from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome, in_force
 from swarm_consensus.features.agreed.protocol.census import life_of
 from swarm_consensus.features.agreed.protocol.effects import CaughtUp, Decided
 from swarm_consensus.features.agreed.runtime.beliefs import Beliefs, belief_problem
@@ -58,17 +45,13 @@ from swarm_consensus.features.agreed.runtime.judge import (
     split_outcome,
 )
 from swarm_consensus.features.agreed.runtime.limit import limit_reason
-from swarm_consensus.features.agreed.runtime.outcomes import (
-    BALLOTS,
-    OUTCOMES,
-    encode_outcome,
-    within_bounds,
-)
+from swarm_consensus.features.agreed.runtime.outcomes import OUTCOMES, encode_outcome, within_bounds
 from swarm_consensus.features.agreed.runtime.requests import AgreedRequests
 from swarm_consensus.features.agreed.runtime.retention import Retention
 from swarm_consensus.features.agreed.runtime.subject import AgreedSubject, is_final
 from swarm_consensus.features.agreed.runtime.tables import AgreedTables
 from swarm_consensus.features.agreed.runtime.tuning import SWITCHING
+from swarm_consensus.features.agreed.runtime.voting import BallotCaster
 
 _NOTHING = EpochOutcome(epoch=0)
 
@@ -93,7 +76,7 @@ class AgreedSubjects:
         retention: Retention,
         format_in_force: Callable[[], int],
     ) -> None:
-        self._format_in_force = format_in_force
+        self._voting = BallotCaster(config, agreement, deciding.policies, format_in_force)
         self._config = config
         self._policies = deciding.policies
         self._agreement = agreement
@@ -131,71 +114,6 @@ class AgreedSubjects:
             open_subject=self._open_if_room,
         )
         deciding.attach_agreed_level(self._tables)
-
-    # -- current state -----------------------------------------------------------------------------
-
-    def is_agreed_subject(self, subject: str) -> bool:
-        """Return whether a subject is decided at this level."""
-        policy = self._policies.find(subject)
-        return policy is not None and policy.level is Level.AGREED
-
-    def _outcome(self, subject: str) -> EpochOutcome:
-        return self._outcomes.get(subject, _NOTHING)
-
-    def decision_in_force(self, subject: str) -> Decision | None:
-        """Return the current decision."""
-        return in_force(subject, self._outcome(subject))
-
-    def answers_at_boot(self) -> list[Decision]:
-        """Return the answers at boot, when no evidence supports them yet, sorted by subject."""
-        found = (self._deciding.answer(subject, 0) for subject in sorted(self._outcomes))
-        return [decision for decision in found if decision is not None]
-
-    @property
-    def open(self) -> Collection[str]:
-        """Return the subjects with pending work on this robot."""
-        return self._subjects.keys()
-
-    def take_changed(self) -> Collection[str]:
-        """Return the subjects that have changed since the last call."""
-        news = self._changed
-        self._changed = {}
-        return news
-
-    def has_quorum(self, alive: Collection[str]) -> bool:
-        """Return whether enough robots are reachable to finish an epoch."""
-        return self._agreement.count_unmuted(alive) >= self._agreement.config.thresholds.responsive
-
-    def no_quorum_reason(self, alive: Collection[str]) -> str:
-        """Return why an epoch cannot finish, or '' if it can."""
-        if self.has_quorum(alive):
-            return ''
-        thresholds = self._agreement.config.thresholds
-        return (
-            f'{self._agreement.count_unmuted(alive)} of {thresholds.robots} robots are heard, '
-            f'{thresholds.responsive} must be for `agreed` with {thresholds.faults} that may be '
-            f'{"lying" if thresholds.lies else "down"}'
-        )
-
-    def round_view(self, subject: str, now_ns: int) -> RoundView:
-        """Summarize the inputs received so far, for display only."""
-        policy = self._policies.find(subject)
-        agreed = self._subjects.get(subject)
-        ballots = {
-            robot: ballot
-            for robot, value in self._agreement.inputs(subject).items()
-            if (ballot := self._judge.decode_ballot(value)) is not None and ballot.has_content
-        }
-        if agreed is not None and self._config.robot not in ballots:
-            evidence = agreed.valid_evidence(now_ns, self._outcome(subject))
-            if evidence is not None:
-                ballots[self._config.robot] = Ballot(
-                    labels_hash=evidence.labels_hash, log_likelihood=evidence.log_likelihood
-                )
-        if policy is None or not ballots:
-            return RoundView((), '', 0.0)
-        outcome = self._judge.provisional_outcome(policy, ballots)
-        return RoundView(tuple(sorted(ballots)), outcome.choice, outcome.confidence)
 
     # -- inputs ------------------------------------------------------------------------------------
 
@@ -285,7 +203,7 @@ class AgreedSubjects:
             An input that does not fit starts no epoch, since the peers would finish that epoch and
             the following ones without it.
         """
-        has_quorum = self.has_quorum(alive)
+        no_quorum = self.no_quorum_reason(alive)
         for subject in tuple(subjects):
             agreed = self._subjects.get(subject)
             if agreed is None:
@@ -297,104 +215,14 @@ class AgreedSubjects:
             agreed.is_unchallenged = self._tables.is_unchallenged(subject, agreed.belief, now_ns)
             if agreed.is_unchallenged:
                 agreed.close_round()
-            self._join_epochs(subject, agreed, outcome, now_ns)
-            while agreed.wants_epoch(now_ns, outcome, has_quorum):
-                if room is not None and not agreed.may_begin_epoch(room, now_ns):
-                    break
-                epoch = self._agreement.next_free_epoch(subject)
-                if epoch is None:
-                    break
-                self._cast_ballot(subject, agreed, epoch, outcome, now_ns)
-            self._check_deadline(subject, agreed, outcome, now_ns, alive, outputs)
+            self._voting.cast_ballots(
+                subject, agreed, outcome, now_ns, has_quorum=not no_quorum, room=room
+            )
+            self._voting.check_deadline(
+                subject, agreed, outcome, now_ns, no_quorum=no_quorum, outputs=outputs
+            )
             if agreed.is_idle:
                 del self._subjects[subject]
-
-    def _join_epochs(
-        self, subject: str, agreed: AgreedSubject, outcome: EpochOutcome, now_ns: int
-    ) -> None:
-        """Submit our input to the epochs that peers have started."""
-        for epoch, at_ns in tuple(agreed.opened.items()):
-            if not self._agreement.lacks_input(subject, epoch):
-                del agreed.opened[epoch]
-            elif (
-                now_ns - at_ns >= self._settle_ns(agreed.policy)
-                or agreed.next_proposal() is not None
-                or agreed.valid_evidence(now_ns, outcome) is not None
-            ):
-                self._cast_ballot(subject, agreed, epoch, outcome, now_ns)
-
-    def _settle_ns(self, policy: Policy) -> int:
-        """Return how long to wait for local input after a peer has started an epoch."""
-        thresholds = self._agreement.config.thresholds
-        if policy.labels or policy.fusion in MIDDLES or is_entry_point(policy.fusion):
-            return policy.settle_ns
-        # A single proposal is enough to decide, so do not wait.
-        return 0 if (policy.support or thresholds.one_honest) == 1 else policy.settle_ns
-
-    def _cast_ballot(
-        self, subject: str, agreed: AgreedSubject, epoch: int, outcome: EpochOutcome, now_ns: int
-    ) -> None:
-        ballot, mine = agreed.next_ballot(now_ns, outcome)
-        if agreed.policy.labels and self._format_in_force() >= LIVE_FORMAT:
-            ballot = ballot.with_contradiction_check()
-        tuning = self._policies.tunings.get(agreed.policy.name)
-        cast = ballot if tuning is None else TunedBallot(ballot, tuning)
-        self._agreement.propose(subject, epoch, BALLOTS.encode(cast))
-        agreed.own_ballots[epoch] = replace(mine, begun_ns=agreed.opened.pop(epoch, now_ns))
-        agreed.put_ns = now_ns
-        if mine.request_id:
-            agreed.proposals[mine.request_id].epoch = epoch
-
-    def _check_deadline(
-        self,
-        subject: str,
-        agreed: AgreedSubject,
-        outcome: EpochOutcome,
-        now_ns: int,
-        alive: Collection[str],
-        outputs: list[Output],
-    ) -> None:
-        if agreed.first_ns is None:
-            return
-        evidence = agreed.valid_evidence(now_ns, outcome)
-        lacking = '' if self.has_quorum(alive) else self.no_quorum_reason(alive)
-        if any(mine.evidence for mine in agreed.own_ballots.values()) or (lacking and evidence):
-            waited_ns = now_ns - agreed.first_ns - agreed.policy.settle_ns
-            if lacking and waited_ns >= self._config.proposal_timeout_ns:
-                self._report_no_quorum(subject, agreed, lacking, outputs)
-            return
-        if not agreed.is_past_deadline(now_ns):
-            return
-        since_ns = now_ns - agreed.first_ns - agreed.policy.deadline_ns
-        if evidence is None or since_ns >= self._grace_ns(agreed):
-            # The final ballots at the deadline were undecided, or the evidence is stale.
-            if lacking:
-                self._report_no_quorum(subject, agreed, lacking, outputs)
-            elif not self._agreement.has_room(subject):
-                reason = limit_reason(self._agreement)
-                outputs.append(
-                    DecisionMade(no_answer(subject, Level.AGREED, Status.REFUSED, reason))
-                )
-            elif not outcome.revision and not agreed.has_reported_no_quorum:
-                if agreed.belief is not None:
-                    agreed.belief.was_undecided = True
-                reason = agreed.reason or 'the deadline passed before enough robots had spoken'
-                told = no_answer(subject, Level.AGREED, Status.UNDECIDED, reason)
-                outputs.append(DecisionMade(told))
-            agreed.close_round()
-
-    def _report_no_quorum(
-        self, subject: str, agreed: AgreedSubject, reason: str, outputs: list[Output]
-    ) -> None:
-        """Report NO_QUORUM for the round's evidence, once per round."""
-        if not agreed.has_reported_no_quorum:
-            agreed.has_reported_no_quorum = True
-            told = no_answer(subject, Level.AGREED, Status.NO_QUORUM, reason)
-            outputs.append(DecisionMade(told))
-
-    def _grace_ns(self, agreed: AgreedSubject) -> int:
-        """Return the grace period after our deadline for the peers to reach theirs."""
-        return agreed.policy.settle_ns + 2 * self._config.belief_resend_ns
 
     # -- outcomes ----------------------------------------------------------------------------------
 
@@ -403,7 +231,8 @@ class AgreedSubjects:
         deferred = self._deferred
         self._deferred = {}
         for ended in deferred.values():
-            if self._agreement.latest_outcome(ended.subject)[0] < ended.epoch:
+            settled_epoch, _ = self._agreement.latest_outcome(ended.subject)
+            if settled_epoch < ended.epoch:
                 self.on_decided(ended, now_ns, outputs)
 
     def on_decided(self, ended: Decided, now_ns: int, outputs: list[Output]) -> None:
@@ -558,6 +387,71 @@ class AgreedSubjects:
         """Expire the requests whose deadline has passed; their epochs continue."""
         if not self._subjects:
             return
-        lacking = '' if self.has_quorum(alive) else self.no_quorum_reason(alive)
+        lacking = self.no_quorum_reason(alive)
         for agreed in self._subjects.values():
             self._requests.expire(agreed, now_ns, lacking, outputs)
+
+    # -- current state -----------------------------------------------------------------------------
+
+    def is_agreed_subject(self, subject: str) -> bool:
+        """Return whether a subject is decided at this level."""
+        policy = self._policies.find(subject)
+        return policy is not None and policy.level is Level.AGREED
+
+    def _outcome(self, subject: str) -> EpochOutcome:
+        return self._outcomes.get(subject, _NOTHING)
+
+    def decision_in_force(self, subject: str) -> Decision | None:
+        """Return the current decision."""
+        return in_force(subject, self._outcome(subject))
+
+    def answers_at_boot(self) -> list[Decision]:
+        """Return the answers at boot, when no evidence supports them yet, sorted by subject."""
+        found = (self._deciding.answer(subject, 0) for subject in sorted(self._outcomes))
+        return [decision for decision in found if decision is not None]
+
+    @property
+    def open(self) -> Collection[str]:
+        """Return the subjects with pending work on this robot."""
+        return self._subjects.keys()
+
+    def take_changed(self) -> Collection[str]:
+        """Return the subjects that have changed since the last call."""
+        news = self._changed
+        self._changed = {}
+        return news
+
+    def has_quorum(self, alive: Collection[str]) -> bool:
+        """Return whether enough robots are reachable to finish an epoch."""
+        return self._agreement.count_unmuted(alive) >= self._agreement.config.thresholds.responsive
+
+    def no_quorum_reason(self, alive: Collection[str]) -> str:
+        """Return why an epoch cannot finish, or '' if it can."""
+        if self.has_quorum(alive):
+            return ''
+        thresholds = self._agreement.config.thresholds
+        return (
+            f'{self._agreement.count_unmuted(alive)} of {thresholds.robots} robots are heard, '
+            f'{thresholds.responsive} must be for `agreed` with {thresholds.faults} that may be '
+            f'{"lying" if thresholds.lies else "down"}'
+        )
+
+    def round_view(self, subject: str, now_ns: int) -> RoundView:
+        """Summarize the inputs received so far, for display only."""
+        policy = self._policies.find(subject)
+        agreed = self._subjects.get(subject)
+        ballots = {
+            robot: ballot
+            for robot, value in self._agreement.inputs(subject).items()
+            if (ballot := self._judge.decode_ballot(value)) is not None and ballot.has_content
+        }
+        if agreed is not None and self._config.robot not in ballots:
+            evidence = agreed.valid_evidence(now_ns, self._outcome(subject))
+            if evidence is not None:
+                ballots[self._config.robot] = Ballot(
+                    labels_hash=evidence.labels_hash, log_likelihood=evidence.log_likelihood
+                )
+        if policy is None or not ballots:
+            return RoundView((), '', 0.0)
+        outcome = self._judge.provisional_outcome(policy, ballots)
+        return RoundView(tuple(sorted(ballots)), outcome.choice, outcome.confidence)
