@@ -126,7 +126,7 @@ class RaftDriver:
         # Live views of the pending requests. Most entries have no local caller, so a lookup is
         # cheaper than a call.
         self._under_way = core.raft.under_way
-        self._in_flight = core.deciding.proposals_in_flight
+        self._in_flight = core.deciding.attempts.in_flight
         self._proposed = core.proposals.under_way
         self._commands = core.proposals.commands
         # Effects whose write failed on a full disk; the log is blocked until it succeeds.
@@ -398,7 +398,7 @@ class RaftDriver:
         self, request_id: str, outcome: object, now_ns: int, outputs: list[Output]
     ) -> None:
         """End the proposal of a verdict, and publish why the log has refused it, if it has."""
-        if (refusal := self._deciding.on_proposal_applied(request_id, outcome, now_ns)) is not None:
+        if (refusal := self._deciding.attempts.on_applied(request_id, outcome, now_ns)) is not None:
             outputs.append(DecisionMade(refusal))
             self._requests.decided(refusal, outputs)
 
@@ -435,7 +435,7 @@ class RaftDriver:
         self._proposals.failed(result.request_id, status, reason, now_ns, outputs)
         if status is Status.UNKNOWN and not self._raft.status().has_quorum:
             status = Status.NO_QUORUM
-        told = self._deciding.on_proposal_failed(result.request_id, status, reason, now_ns)
+        told = self._deciding.attempts.on_failed(result.request_id, status, reason, now_ns)
         if told is not None:
             outputs.append(DecisionMade(told))
             if result.objection:

@@ -290,7 +290,7 @@ class RobotRuntime:
         self._evidence = EvidenceExchange(core, swarm=swarm, signer=signer)
         if behaviour.tracks_absences:
             absences = self._deciding.subjects.absences
-            absences.silence_ns = self._evidence.silence_ns
+            absences.silence_ns = self._evidence.present.silence_ns
             absences.incarnation = lambda robot: self._members.silence(robot, 0)[1]
         self.features = features = FeatureSet(core)
         self._agreed = features.loaded(AgreedLevel)
@@ -593,7 +593,7 @@ class RobotRuntime:
         self._members.expire(now_ns)
         self._sender.overlay.update(now_ns)
         self._present(now_ns)
-        self._evidence.update_present_robots(self._members.alive(now_ns), self._members.left)
+        self._evidence.present.update(self._members.alive(now_ns), self._members.left)
         if not self._members.probing:
             if (known := self._formats.message_due(now_ns)) is not None:
                 self._announce_format(known)

@@ -189,7 +189,7 @@ class SubjectRequests(Feature):
 
     def _belief(self, belief: BeliefSeen, now_ns: int) -> None:
         self._flow.count_belief()
-        serves = self._evidence.may_use_evidence(self._config.robot, belief.subject)
+        serves = self._evidence.present.may_use_evidence(self._config.robot, belief.subject)
         self._deciding.belief_health.on_own_belief(belief, serves, now_ns)
         if not serves:
             self._deciding.dropped['GUEST'] += 1
@@ -245,7 +245,7 @@ class SubjectRequests(Feature):
     def _evaluate(self, subjects: Collection[str], now_ns: int, outputs: list[Output]) -> None:
         leads = self._raft.leader == self._config.robot
         members = self._members
-        present = self._evidence.update_present_robots(members.alive(now_ns), members.left)
+        present = self._evidence.present.update(members.alive(now_ns), members.left)
         alive = self._log_members.among(present)
         proposals, decisions = self._deciding.evaluate(subjects, now_ns, alive, leads)
         for command in proposals:

@@ -1,19 +1,22 @@
 """
-Turns evidence into answers: judges the table of each subject against the decision in force.
+Turns evidence into answers. The entry points, in the order in which a belief meets them:
 
-A table that agrees with the decision only renews its support (support.py). A table that challenges
-it gives a verdict, which becomes a fused answer, a proposal for the log (attempts.py), or an epoch
-of the level AGREED. A verdict must also meet the policies of a majority of the voters
-(approval.py).
+1. `add_evidence` puts a belief of any robot into the table of its subject (called by core/fusion/).
+2. `evaluate` judges tables (called by core/loop/subject_requests.py). A table that agrees with the
+   decision in force only renews its support (support.py). Any other gives a *verdict*, which must
+   also meet the policies of a majority of the voters (approval.py). At the level FUSED the verdict
+   is the answer. At COMMITTED it becomes a command (attempts.py), which the caller proposes to
+   Raft. At AGREED it starts an epoch (agreed_hooks.py), in which ballots decide.
+3. `on_committed` takes a decision from the log, and `on_decision` one from the agreement, on every
+   robot. The caller publishes the answer that they return.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Collection, Iterable, KeysView
+from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass, field
 
-from swarm_consensus.core.base.confidence import format_confidence
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.decisions.electorate import ALONE, Electorate
 from swarm_consensus.core.decisions.policy import Policy
@@ -36,10 +39,16 @@ from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.request_ids import RequestIds
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.subjects.agreed_hooks import AgreedHooks
-from swarm_consensus.core.subjects.approval import approved_verdict, replaces_decision
+from swarm_consensus.core.subjects.approval import approved_verdict
 from swarm_consensus.core.subjects.attempts import CommitAttempts
-from swarm_consensus.core.subjects.belief_health import BeliefHealth, describe_evidence_count
+from swarm_consensus.core.subjects.belief_health import BeliefHealth
+from swarm_consensus.core.subjects.challenges import is_challenged, may_be_transient
 from swarm_consensus.core.subjects.fused_answers import FusedAnswers
+from swarm_consensus.core.subjects.reasons import (
+    describe_table,
+    low_confidence_reason,
+    undecided_reason,
+)
 from swarm_consensus.core.subjects.recent_evidence import RecentEvidence
 from swarm_consensus.core.subjects.support import DecisionSupport, Support, is_proposed
 
@@ -68,6 +77,7 @@ class DecisionCoordinator:
     :param request_ids: id generator for this robot's own proposals.
     :ivar policies: the policies in force; the log may change those of swarm.yaml.
     :ivar subjects: the open subjects and their evidence.
+    :ivar attempts: the verdicts that wait to be committed.
     :ivar support: when evidence last supported each decision.
     :ivar belief_health: tracks whether this robot's beliefs are accepted, and if not, why.
     :ivar on_evidence: called with each decision, its policy, its votes and whether it was made from
@@ -89,7 +99,7 @@ class DecisionCoordinator:
         self._state = state
         self._configured = {policy.name: policy for policy in config.policies}
         self.policies = PoliciesInForce(config.policies, len(config.robots))
-        self._attempts = CommitAttempts(config, state, request_ids)
+        self.attempts = CommitAttempts(config, state, request_ids)
         self._fused = FusedAnswers(config.robot)
         self._recent = RecentEvidence()
         self._agreed: AgreedHooks | None = None
@@ -98,7 +108,7 @@ class DecisionCoordinator:
             self.policies,
             grace_ns=2 * config.belief_resend_ns,
             decision=self.decision_in_force,
-            describe=self._describe,
+            describe=self._describe_evidence,
         )
         self.dropped: Counter[str] = Counter()
         self.weight = config.weight
@@ -111,10 +121,246 @@ class DecisionCoordinator:
         self.electorate: Callable[[Level, int], Electorate] = lambda level, now_ns: ALONE
         self.policies_differ = False
 
-    def attach_agreed_level(self, agreed: AgreedHooks) -> None:
-        """Connect the level AGREED."""
-        self._agreed = agreed
-        self.subjects.policy_and_rule = agreed.policy_and_rule
+    # -- evidence ----------------------------------------------------------------------------------
+
+    def add_evidence(
+        self, evidence: RobotEvidence, now_ns: int, bounds: BeliefBounds | None = None
+    ) -> EvidenceResult:
+        """Process evidence from any robot; see `Subjects.offer` for `bounds`."""
+        outcome = self._add_to_table(evidence, now_ns, bounds)
+        if outcome is not EvidenceResult.ACCEPTED:
+            self.dropped[outcome.name] += 1
+        if evidence.robot != self._config.robot:
+            self.note_evidence(evidence.subject, now_ns)
+            self.subjects.absences.on_evidence(evidence.robot)
+            self.belief_health.on_peer_evidence(evidence.robot, evidence.subject, outcome, now_ns)
+        return outcome
+
+    def _add_to_table(
+        self, evidence: RobotEvidence, now_ns: int, bounds: BeliefBounds | None
+    ) -> EvidenceResult:
+        policy = self.policies.find(evidence.subject)
+        if policy is not None and policy.level is Level.AGREED:
+            weight = self.agreed_weight(evidence.robot)
+            if weight is None or not self.has_table(policy):
+                return EvidenceResult.AGREED
+            evidence = replace(evidence, weight=weight)
+        elif self.is_final(evidence.subject):
+            return EvidenceResult.DECIDED
+        return self.subjects.add_evidence(evidence, now_ns, bounds)
+
+    def set_swarm_fusion(self, subject: str, fused: Fused | None, now_ns: int) -> None:
+        """Set the swarm-wide fused result of a subject; None if it is currently unknown."""
+        if fused is not None:
+            self.belief_health.on_subject_observed(subject, now_ns)
+            self.note_evidence(subject, now_ns)
+        self.subjects.set_swarm_fusion(subject, fused, now_ns)
+
+    def remove_robots(self, robots: Collection[str]) -> list[str]:
+        """Drop the evidence of departed robots and return the affected open subjects."""
+        self.belief_health.remove_robots(robots)
+        return self.subjects.remove_robots(robots)
+
+    # -- verdicts ----------------------------------------------------------------------------------
+
+    def evaluate(
+        self, subjects: Collection[str], now_ns: int, alive: Collection[str], leads: bool
+    ) -> tuple[list[Command], list[Decision]]:
+        """
+        Evaluate open subjects against their policies.
+
+        :param subjects: subjects to evaluate; those that are not open are skipped.
+        :param alive: robots whose evidence is worth waiting for.
+        :param leads: whether this robot is the leader.
+        :returns: commands for the log, and decisions to publish.
+        """
+        evaluation = _Evaluation(now_ns, alive, leads)
+        for subject in subjects:
+            if subject in self.subjects.pending:
+                self._evaluate_pending(subject, evaluation)
+            elif subject in self.subjects.open:
+                self._refresh_support(subject, now_ns)
+                self.subjects.put_at_rest(subject, now_ns)
+        return evaluation.proposals, [answer for answer in evaluation.answers if answer is not None]
+
+    def _evaluate_pending(self, subject: str, evaluation: _Evaluation) -> None:
+        """Put a subject at rest if its decision holds; otherwise pass its verdict to its level."""
+        now_ns = evaluation.now_ns
+        policy = self.policies.find(subject)
+        assert policy is not None
+        current = None if policy.level is Level.FUSED else self.decision_in_force(subject)
+        is_settled = self.subjects.has_settled_quorum(subject, now_ns, evaluation.alive)
+        if is_settled or self.subjects.is_past_deadline(subject, policy, now_ns):
+            support = self._note_support(subject, policy, now_ns)
+            if current is not None and not is_challenged(
+                self.subjects, current, support, policy, now_ns
+            ):
+                self._put_at_rest(subject, now_ns)
+                return
+        elif current is not None and self.subjects.quorum_fusion(subject, now_ns) is None:
+            self._put_at_rest(subject, now_ns)
+            return
+        verdict = self.subjects.verdict(subject, now_ns, evaluation.alive)
+        if current is not None and may_be_transient(
+            self.subjects, current, verdict, policy, now_ns
+        ):
+            verdict = None
+        if policy.level is Level.AGREED:
+            self._challenge_agreed(subject, verdict, evaluation)
+            return
+        if verdict is not None and verdict.status.answered and not self._lacks_evidence(policy):
+            verdict = self._check_voter_policies(subject, verdict, current, evaluation)
+        if verdict is None:
+            return
+        if verdict.status is Status.UNDECIDED:
+            evaluation.answers.append(self._end_undecided(subject, verdict, now_ns))
+        elif policy.level is Level.FUSED:
+            evaluation.answers.append(self._decide_fused(subject, verdict, now_ns))
+        else:
+            self._decide_committed(subject, verdict, evaluation)
+
+    def _lacks_evidence(self, policy: Policy) -> bool:
+        return self.has_partial_evidence and policy.level is Level.COMMITTED
+
+    def _note_support(self, subject: str, policy: Policy, now_ns: int) -> Support | None:
+        """Record and return what the evidence of a quorum says; None without a quorum."""
+        fused = self.subjects.quorum_fusion(subject, now_ns)
+        if fused is None:
+            return None
+        support = Support(
+            label=policy.labels[fused.best],
+            is_firm=fused.is_sure(policy) and not fused.doubt,
+            confidence=fused.confidence,
+            born_ns=now_ns - fused.oldest_ns,
+            disagreement=fused.disagreement,
+        )
+        if not self._lacks_evidence(policy):
+            self.support.record(subject, support)
+        return support
+
+    def _refresh_support(self, subject: str, now_ns: int) -> None:
+        """Let the remaining beliefs support a decision, after the oldest has expired."""
+        policy = self.policies.find(subject)
+        if policy is not None and self.support.can_expire(subject):
+            self._note_support(subject, policy, now_ns)
+
+    def _put_at_rest(self, subject: str, now_ns: int) -> None:
+        self.attempts.end(subject)
+        self.subjects.put_at_rest(subject, now_ns)
+        if self._agreed is not None:
+            self._agreed.set_challenging_verdict(subject, None, now_ns)
+
+    def _challenge_agreed(
+        self, subject: str, verdict: Verdict | None, evaluation: _Evaluation
+    ) -> None:
+        assert self._agreed is not None
+        now_ns = evaluation.now_ns
+        if verdict is None or verdict.status is not Status.UNDECIDED:
+            self._agreed.set_challenging_verdict(subject, verdict, now_ns)
+            return
+        self._agreed.set_challenging_verdict(subject, None, now_ns)
+        answer = self._end_undecided(subject, verdict, now_ns)
+        if self._agreed.only_table_opens_rounds(subject, now_ns):
+            evaluation.answers.append(answer)
+
+    def _check_voter_policies(
+        self, subject: str, verdict: Verdict, current: Decision | None, evaluation: _Evaluation
+    ) -> Verdict | None:
+        now_ns = evaluation.now_ns
+        own = self.policies.find(subject)
+        assert own is not None
+        if own.level not in evaluation.electorates:
+            evaluation.electorates[own.level] = self.electorate(own.level, now_ns)
+        return approved_verdict(
+            subject,
+            verdict,
+            evaluation.electorates[own.level],
+            subjects=self.subjects,
+            own=own,
+            tuned=self.policies.tuned,
+            file_labels=self._configured[own.name].labels,
+            current=current,
+            alive=evaluation.alive,
+            now_ns=now_ns,
+        )
+
+    def _end_undecided(self, subject: str, verdict: Verdict, now_ns: int) -> Decision | None:
+        has_answered = self.attempts.end(subject)
+        elapsed_ns = self.subjects.elapsed_ns(subject, now_ns) or 0
+        self.subjects.put_at_rest(subject, now_ns)
+        if has_answered or self.decision_in_force(subject) is not None:
+            return None
+        reason = undecided_reason(self.belief_health, subject, verdict)
+        answer = no_answer(subject, self.level(subject), Status.UNDECIDED, reason)
+        latency_s = elapsed_ns * 1e-9
+        return replace(answer, voters=verdict.voters, latency_s=latency_s, robots=verdict.robots)
+
+    def _decide_fused(self, subject: str, verdict: Verdict, now_ns: int) -> Decision | None:
+        self.subjects.mark_answered(subject)
+        if self._fused.is_unchanged(subject, verdict):
+            return None
+        has_same_basis = self._fused.has_same_basis(subject, verdict)
+        decision = self._fused.revise(
+            subject,
+            verdict,
+            reason=verdict.reason or low_confidence_reason(self.belief_health, subject, verdict),
+            latency_ns=self.subjects.elapsed_ns(subject, now_ns) or 0,
+        )
+        self.note_evidence(subject, now_ns)
+        if not has_same_basis:
+            # With averaging, each robot holds only its own evidence.
+            votes = self._votes_of(subject, verdict.voters or (self._config.robot,), now_ns)
+            self._report_evidence(decision, votes, exact=True)
+        return self.support.prepare_publication(decision, now_ns)
+
+    def _decide_committed(self, subject: str, verdict: Verdict, evaluation: _Evaluation) -> None:
+        now_ns = evaluation.now_ns
+        is_due = self.attempts.begin(subject, now_ns, leads=evaluation.is_leader)
+        if verdict.status is Status.NO_QUORUM:
+            evaluation.answers.append(self.attempts.fail_if_overdue(subject, UNCONFIRMED, now_ns))
+        elif is_due and not self.has_partial_evidence:
+            votes = self._votes_of(subject, verdict.voters, now_ns)
+            elapsed_ns = self.subjects.elapsed_ns(subject, now_ns) or 0
+            evaluation.proposals.append(self.attempts.propose(subject, verdict, votes, elapsed_ns))
+
+    # -- results from the log and the agreement ----------------------------------------------------
+
+    def take_no_quorum_answers(self, reason: str, now_ns: int) -> list[Decision]:
+        """Return NO_QUORUM, once, for each verdict that has waited too long for the voters."""
+        answers = [
+            self.attempts.fail_if_overdue(name, reason, now_ns) for name in self.subjects.pending
+        ]
+        return [answer for answer in answers if answer is not None]
+
+    def on_committed(self, decision: Decision, now_ns: int) -> Decision | None:
+        """Process a decision from the log, and return the answer to publish, if any."""
+        subject = decision.subject
+        if (votes := self.attempts.votes_of(decision)) is not None:
+            self._report_evidence(decision, votes, exact=True)
+        elif votes := self._votes_of(subject, decision.voters, now_ns):
+            self._report_evidence(decision, votes, exact=False)
+        self.attempts.end(subject)
+        reason = decision.reason or low_confidence_reason(self.belief_health, subject, decision)
+        elapsed_ns = self.subjects.elapsed_ns(subject, now_ns)
+        latency_s = elapsed_ns * 1e-9 if elapsed_ns else decision.latency_s
+        return self.on_decision(replace(decision, reason=reason, latency_s=latency_s), now_ns)
+
+    def on_decision(self, decision: Decision, now_ns: int) -> Decision | None:
+        """Process a new agreed or committed decision, and return the answer to publish, if any."""
+        subject = decision.subject
+        policy = self.policies.find(subject)
+        if policy is None or not policy.labels:
+            return decision
+        if is_proposed(decision):
+            # Only what the sensors see after a proposal may overrule it.
+            self.subjects.close(subject, barred_ns=now_ns)
+        else:
+            self._note_support(subject, policy, now_ns)
+            if self.is_final(subject):
+                self.subjects.close(subject)
+            else:
+                self.subjects.on_decision(decision, now_ns)
+        return self.support.prepare_publication(decision, now_ns)
 
     # -- subjects ----------------------------------------------------------------------------------
 
@@ -172,6 +418,20 @@ class DecisionCoordinator:
         """
         return self.level(subject) is Level.COMMITTED and not self._state.ledger.revision(subject)
 
+    def agreed_weight(self, robot: str) -> float | None:
+        """Return a robot's weight at the level AGREED, or None if its evidence does not count."""
+        return None if self._agreed is None else self._agreed.weight(robot)
+
+    def own_evidence(self, subject: str, now_ns: int) -> tuple[RobotEvidence, int] | None:
+        """Return this robot's unexpired evidence on a subject and its age in ns."""
+        held = self.subjects.beliefs(subject, now_ns).get(self._config.robot)
+        return None if held is None else (held.evidence, max(0, now_ns - held.born_ns))
+
+    def attach_agreed_level(self, agreed: AgreedHooks) -> None:
+        """Connect the level AGREED."""
+        self._agreed = agreed
+        self.subjects.policy_and_rule = agreed.policy_and_rule
+
     def change_labels(self, policy: Policy, now_ns: int) -> None:
         """Use a policy with other labels. Its evidence is dropped, so no decision mixes both."""
         if policy == self.policies.untuned[policy.name]:
@@ -179,57 +439,8 @@ class DecisionCoordinator:
         self.policies.put(policy)
         tuned = self.policy(policy.name)
         for subject in [name for name in self.subjects.open if self.policy(name) is tuned]:
-            self._attempts.end(subject)
+            self.attempts.end(subject)
             self.subjects.close(subject, barred_ns=now_ns)
-
-    # -- evidence ----------------------------------------------------------------------------------
-
-    def add_evidence(
-        self, evidence: RobotEvidence, now_ns: int, bounds: BeliefBounds | None = None
-    ) -> EvidenceResult:
-        """Process evidence from any robot; see `Subjects.offer` for `bounds`."""
-        outcome = self._add_to_table(evidence, now_ns, bounds)
-        if outcome is not EvidenceResult.ACCEPTED:
-            self.dropped[outcome.name] += 1
-        if evidence.robot != self._config.robot:
-            self.note_evidence(evidence.subject, now_ns)
-            self.subjects.absences.on_evidence(evidence.robot)
-            self.belief_health.on_peer_evidence(evidence.robot, evidence.subject, outcome, now_ns)
-        return outcome
-
-    def _add_to_table(
-        self, evidence: RobotEvidence, now_ns: int, bounds: BeliefBounds | None
-    ) -> EvidenceResult:
-        policy = self.policies.find(evidence.subject)
-        if policy is not None and policy.level is Level.AGREED:
-            weight = self.agreed_weight(evidence.robot)
-            if weight is None or not self.has_table(policy):
-                return EvidenceResult.AGREED
-            evidence = replace(evidence, weight=weight)
-        elif self.is_final(evidence.subject):
-            return EvidenceResult.DECIDED
-        return self.subjects.add_evidence(evidence, now_ns, bounds)
-
-    def agreed_weight(self, robot: str) -> float | None:
-        """Return a robot's weight at the level AGREED, or None if its evidence does not count."""
-        return None if self._agreed is None else self._agreed.weight(robot)
-
-    def set_swarm_fusion(self, subject: str, fused: Fused | None, now_ns: int) -> None:
-        """Set the swarm-wide fused result of a subject; None if it is currently unknown."""
-        if fused is not None:
-            self.belief_health.on_subject_observed(subject, now_ns)
-            self.note_evidence(subject, now_ns)
-        self.subjects.set_swarm_fusion(subject, fused, now_ns)
-
-    def own_evidence(self, subject: str, now_ns: int) -> tuple[RobotEvidence, int] | None:
-        """Return this robot's unexpired evidence on a subject and its age in ns."""
-        held = self.subjects.beliefs(subject, now_ns).get(self._config.robot)
-        return None if held is None else (held.evidence, max(0, now_ns - held.born_ns))
-
-    def remove_robots(self, robots: Collection[str]) -> list[str]:
-        """Drop the evidence of departed robots and return the affected open subjects."""
-        self.belief_health.remove_robots(robots)
-        return self.subjects.remove_robots(robots)
 
     # -- keep --------------------------------------------------------------------------------------
 
@@ -249,7 +460,7 @@ class DecisionCoordinator:
 
     def forget(self, subject: str, now_ns: int) -> None:
         """Drop all local state of a subject whose decision was forgotten."""
-        self._attempts.end(subject)
+        self.attempts.end(subject)
         self._fused.forget(subject)
         self.support.forget(subject, now_ns)
         self.subjects.close(subject)
@@ -261,250 +472,6 @@ class DecisionCoordinator:
                 self.note_evidence(subject, now_ns)
             elif self.level(subject) is Level.FUSED or self.decision_in_force(subject) is None:
                 self.forget(subject, now_ns)
-
-    # -- verdicts ----------------------------------------------------------------------------------
-
-    def evaluate(
-        self, subjects: Collection[str], now_ns: int, alive: Collection[str], leads: bool
-    ) -> tuple[list[Command], list[Decision]]:
-        """
-        Evaluate open subjects against their policies.
-
-        :param subjects: subjects to evaluate; those that are not open are skipped.
-        :param alive: robots whose evidence is worth waiting for.
-        :param leads: whether this robot is the leader.
-        :returns: commands for the log, and decisions to publish.
-        """
-        evaluation = _Evaluation(now_ns, alive, leads)
-        for subject in subjects:
-            if subject in self.subjects.pending:
-                self._evaluate_pending(subject, evaluation)
-            elif subject in self.subjects.open:
-                self._refresh_support(subject, now_ns)
-                self.subjects.put_at_rest(subject, now_ns)
-        return evaluation.proposals, [answer for answer in evaluation.answers if answer is not None]
-
-    def _evaluate_pending(self, subject: str, evaluation: _Evaluation) -> None:
-        now_ns = evaluation.now_ns
-        policy = self.policies.find(subject)
-        assert policy is not None
-        current = None if policy.level is Level.FUSED else self.decision_in_force(subject)
-        is_settled = self.subjects.has_settled_quorum(subject, now_ns, evaluation.alive)
-        if is_settled or self.subjects.is_past_deadline(subject, policy, now_ns):
-            support = self._note_support(subject, policy, now_ns)
-            if current is not None and not self._is_challenged(current, support, policy, now_ns):
-                self._put_at_rest(subject, now_ns)
-                return
-        elif current is not None and self.subjects.quorum_fusion(subject, now_ns) is None:
-            self._put_at_rest(subject, now_ns)
-            return
-        verdict = self.subjects.verdict(subject, now_ns, evaluation.alive)
-        if current is not None and self._may_be_transient(current, verdict, policy, now_ns):
-            verdict = None
-        if policy.level is Level.AGREED:
-            self._challenge_agreed(subject, verdict, evaluation)
-            return
-        if verdict is not None and verdict.status.answered and not self._lacks_evidence(policy):
-            verdict = self._check_voter_policies(subject, verdict, current, evaluation)
-        if verdict is None:
-            return
-        if verdict.status is Status.UNDECIDED:
-            evaluation.answers.append(self._end_undecided(subject, verdict, now_ns))
-        elif policy.level is Level.FUSED:
-            evaluation.answers.append(self._decide_fused(subject, verdict, now_ns))
-        else:
-            self._decide_committed(subject, verdict, evaluation)
-
-    def _lacks_evidence(self, policy: Policy) -> bool:
-        return self.has_partial_evidence and policy.level is Level.COMMITTED
-
-    def _note_support(self, subject: str, policy: Policy, now_ns: int) -> Support | None:
-        """Record and return what the evidence of a quorum says; None without a quorum."""
-        fused = self.subjects.quorum_fusion(subject, now_ns)
-        if fused is None:
-            return None
-        support = Support(
-            label=policy.labels[fused.best],
-            is_firm=fused.is_sure(policy) and not fused.doubt,
-            confidence=fused.confidence,
-            born_ns=now_ns - fused.oldest_ns,
-            disagreement=fused.disagreement,
-        )
-        if not self._lacks_evidence(policy):
-            self.support.record(subject, support)
-        return support
-
-    def _refresh_support(self, subject: str, now_ns: int) -> None:
-        """Let the remaining beliefs support a decision, after the oldest has expired."""
-        policy = self.policies.find(subject)
-        if policy is not None and self.support.can_expire(subject):
-            self._note_support(subject, policy, now_ns)
-
-    def _is_challenged(
-        self, current: Decision, support: Support | None, policy: Policy, now_ns: int
-    ) -> bool:
-        """Return whether the evidence would replace a decision, now or at the deadline."""
-        if support is None:
-            return False
-        if current.status is Status.LOW_CONFIDENCE:
-            subject = current.subject
-            self.subjects.track_leading_label(subject, support.label, support.confidence, now_ns)
-        return replaces_decision(
-            current, support.label, is_firm=support.is_firm, revise=policy.revise
-        )
-
-    def _may_be_transient(
-        self, current: Decision, verdict: Verdict | None, policy: Policy, now_ns: int
-    ) -> bool:
-        """
-        Return whether a change must wait for the deadline, because no robot favours its label.
-
-        While a scene changes, beliefs of the old and the new one can fuse to a third label.
-        """
-        subject = current.subject
-        if verdict is None or self.subjects.is_past_deadline(subject, policy, now_ns):
-            return False
-        is_change = verdict.choice not in ('', current.choice)
-        return is_change and not self.subjects.is_best_label_of_any_robot(
-            subject, verdict.choice, now_ns
-        )
-
-    def _put_at_rest(self, subject: str, now_ns: int) -> None:
-        self._attempts.end(subject)
-        self.subjects.put_at_rest(subject, now_ns)
-        if self._agreed is not None:
-            self._agreed.set_challenging_verdict(subject, None, now_ns)
-
-    def _challenge_agreed(
-        self, subject: str, verdict: Verdict | None, evaluation: _Evaluation
-    ) -> None:
-        assert self._agreed is not None
-        now_ns = evaluation.now_ns
-        if verdict is None or verdict.status is not Status.UNDECIDED:
-            self._agreed.set_challenging_verdict(subject, verdict, now_ns)
-            return
-        self._agreed.set_challenging_verdict(subject, None, now_ns)
-        answer = self._end_undecided(subject, verdict, now_ns)
-        if self._agreed.only_table_opens_rounds(subject, now_ns):
-            evaluation.answers.append(answer)
-
-    def _check_voter_policies(
-        self, subject: str, verdict: Verdict, current: Decision | None, evaluation: _Evaluation
-    ) -> Verdict | None:
-        now_ns = evaluation.now_ns
-        own = self.policies.find(subject)
-        assert own is not None
-        if own.level not in evaluation.electorates:
-            evaluation.electorates[own.level] = self.electorate(own.level, now_ns)
-        return approved_verdict(
-            subject,
-            verdict,
-            evaluation.electorates[own.level],
-            subjects=self.subjects,
-            own=own,
-            tuned=self.policies.tuned,
-            file_labels=self._configured[own.name].labels,
-            current=current,
-            alive=evaluation.alive,
-            now_ns=now_ns,
-        )
-
-    def _end_undecided(self, subject: str, verdict: Verdict, now_ns: int) -> Decision | None:
-        has_answered = self._attempts.end(subject)
-        elapsed_ns = self.subjects.elapsed_ns(subject, now_ns) or 0
-        self.subjects.put_at_rest(subject, now_ns)
-        if has_answered or self.decision_in_force(subject) is not None:
-            return None
-        missing = self.belief_health.describe_missing(subject, verdict.voters)
-        reason = f'the deadline passed with {describe_evidence_count(verdict.robots)}{missing}'
-        reason += _in_front(verdict.choice, verdict.confidence)
-        if verdict.reason:
-            reason += f'; {verdict.reason}'
-        answer = no_answer(subject, self.level(subject), Status.UNDECIDED, reason)
-        latency_s = elapsed_ns * 1e-9
-        return replace(answer, voters=verdict.voters, latency_s=latency_s, robots=verdict.robots)
-
-    def _decide_fused(self, subject: str, verdict: Verdict, now_ns: int) -> Decision | None:
-        self.subjects.mark_answered(subject)
-        if self._fused.is_unchanged(subject, verdict):
-            return None
-        has_same_basis = self._fused.has_same_basis(subject, verdict)
-        decision = self._fused.revise(
-            subject,
-            verdict,
-            reason=verdict.reason or self._doubt(subject, verdict.status, verdict.voters),
-            latency_ns=self.subjects.elapsed_ns(subject, now_ns) or 0,
-        )
-        self.note_evidence(subject, now_ns)
-        if not has_same_basis:
-            # With averaging, each robot holds only its own evidence.
-            votes = self._votes_of(subject, verdict.voters or (self._config.robot,), now_ns)
-            self._report_evidence(decision, votes, exact=True)
-        return self.support.prepare_publication(decision, now_ns)
-
-    def _decide_committed(self, subject: str, verdict: Verdict, evaluation: _Evaluation) -> None:
-        now_ns = evaluation.now_ns
-        is_due = self._attempts.begin(subject, now_ns, leads=evaluation.is_leader)
-        if verdict.status is Status.NO_QUORUM:
-            evaluation.answers.append(self._attempts.fail_if_overdue(subject, UNCONFIRMED, now_ns))
-        elif is_due and not self.has_partial_evidence:
-            votes = self._votes_of(subject, verdict.voters, now_ns)
-            elapsed_ns = self.subjects.elapsed_ns(subject, now_ns) or 0
-            evaluation.proposals.append(self._attempts.propose(subject, verdict, votes, elapsed_ns))
-
-    # -- results from the log and the agreement ----------------------------------------------------
-
-    @property
-    def proposals_in_flight(self) -> KeysView[str]:
-        """Return a live view of the request ids of our in-flight proposals."""
-        return self._attempts.in_flight
-
-    def on_proposal_failed(
-        self, request_id: str, status: Status, reason: str, now_ns: int
-    ) -> Decision | None:
-        """Record that one of our proposals was not committed; return the answer to publish."""
-        return self._attempts.on_failed(request_id, status, reason, now_ns)
-
-    def on_proposal_applied(self, request_id: str, outcome: object, now_ns: int) -> Decision | None:
-        """Record that the log has processed one of our proposals; return the refusal to publish."""
-        return self._attempts.on_applied(request_id, outcome, now_ns)
-
-    def take_no_quorum_answers(self, reason: str, now_ns: int) -> list[Decision]:
-        """Return NO_QUORUM, once, for each verdict that has waited too long for the voters."""
-        answers = [
-            self._attempts.fail_if_overdue(name, reason, now_ns) for name in self.subjects.pending
-        ]
-        return [answer for answer in answers if answer is not None]
-
-    def on_committed(self, decision: Decision, now_ns: int) -> Decision | None:
-        """Process a decision from the log, and return the answer to publish, if any."""
-        subject = decision.subject
-        if (votes := self._attempts.votes_of(decision)) is not None:
-            self._report_evidence(decision, votes, exact=True)
-        elif votes := self._votes_of(subject, decision.voters, now_ns):
-            self._report_evidence(decision, votes, exact=False)
-        self._attempts.end(subject)
-        reason = decision.reason or self._doubt(subject, decision.status, decision.voters)
-        elapsed_ns = self.subjects.elapsed_ns(subject, now_ns)
-        latency_s = elapsed_ns * 1e-9 if elapsed_ns else decision.latency_s
-        return self.on_decision(replace(decision, reason=reason, latency_s=latency_s), now_ns)
-
-    def on_decision(self, decision: Decision, now_ns: int) -> Decision | None:
-        """Process a new agreed or committed decision, and return the answer to publish, if any."""
-        subject = decision.subject
-        policy = self.policies.find(subject)
-        if policy is None or not policy.labels:
-            return decision
-        if is_proposed(decision):
-            # Only what the sensors see after a proposal may overrule it.
-            self.subjects.close(subject, barred_ns=now_ns)
-        else:
-            self._note_support(subject, policy, now_ns)
-            if self.is_final(subject):
-                self.subjects.close(subject)
-            else:
-                self.subjects.on_decision(decision, now_ns)
-        return self.support.prepare_publication(decision, now_ns)
 
     # -- explanations ------------------------------------------------------------------------------
 
@@ -524,29 +491,8 @@ class DecisionCoordinator:
         if self.on_evidence is not None:
             self.on_evidence(decision, policy, votes, exact)
 
-    def _doubt(self, subject: str, status: Status, voters: Collection[str]) -> str:
-        """Describe whose evidence is missing from a low-confidence answer."""
-        missing = (
-            self.belief_health.describe_missing(subject, voters)
-            if status is Status.LOW_CONFIDENCE
-            else ''
-        )
-        return describe_evidence_count(len(voters)) + missing if missing else ''
-
-    def _describe(self, subject: str, now_ns: int) -> str:
+    def _describe_evidence(self, subject: str, now_ns: int) -> str:
         """Describe the present evidence on a subject."""
         if self.has_partial_evidence and self.level(subject) is Level.COMMITTED:
             return 'no report of support from the leader'
-        view = self.subjects.round_view(subject, now_ns)
-        if not view.leading:
-            return describe_evidence_count(0) + self.belief_health.describe_missing(subject, ())
-        # Sums do not name their robots.
-        evidence = describe_evidence_count(len(view.robots)) if view.robots else 'evidence'
-        missing = self.belief_health.describe_missing(subject, view.robots)
-        text = evidence + _in_front(view.leading, view.confidence) + missing
-        fused = self.subjects.quorum_fusion(subject, now_ns)
-        return f'{text}; {fused.disagreement}' if fused and fused.disagreement else text
-
-
-def _in_front(label: str, confidence: float) -> str:
-    return f", '{label}' in front with {format_confidence(confidence)}" if label else ''
+        return describe_table(self.subjects, self.belief_health, subject, now_ns)

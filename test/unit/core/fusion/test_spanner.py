@@ -16,9 +16,9 @@ from swarm_testing.simulations.fusion.graphs import (
     ring,
 )
 
-from swarm_consensus.core.fusion.protocol.averaging import partners
 from swarm_consensus.core.fusion.protocol.messages import Hello
 from swarm_consensus.core.fusion.protocol.neighbours import Neighbours
+from swarm_consensus.core.fusion.protocol.partners import partners
 
 
 def chosen(graph: Graph, served: int = 0) -> Graph:

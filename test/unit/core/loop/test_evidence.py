@@ -14,7 +14,7 @@ from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decisions.fusion import fuse, spread
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.types import Decision, Level, RobotEvidence, Status
-from swarm_consensus.core.fusion.evidence_exchange import BODIES, Evidence
+from swarm_consensus.core.fusion.evidence_items import BODIES, Evidence
 from swarm_consensus.core.fusion.protocol.messages import Items, RelayItem
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.runtime_types.events import FrameArrived

@@ -10,7 +10,7 @@ import re
 
 from nacl import bindings
 
-from swarm_consensus.core.fusion.evidence_exchange import BODIES, Evidence
+from swarm_consensus.core.fusion.evidence_items import BODIES, Evidence
 from swarm_consensus.core.fusion.protocol.messages import RelayItem
 from swarm_consensus.core.raft.entry import Entry, EntryKind
 from swarm_consensus.core.raft.messages import AppendEntries

@@ -17,10 +17,11 @@ import numpy as np
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.averages import bounded, components, pooled, width
 from swarm_consensus.core.decisions.fusion import Floats, fuse
-from swarm_consensus.core.fusion.evidence_exchange import BODIES, Evidence
-from swarm_consensus.core.fusion.protocol.averaging import partners, sums_of
+from swarm_consensus.core.fusion.evidence_items import BODIES, Evidence
+from swarm_consensus.core.fusion.protocol.averaging import sums_of
 from swarm_consensus.core.fusion.protocol.messages import Hello
 from swarm_consensus.core.fusion.protocol.neighbours import Neighbours
+from swarm_consensus.core.fusion.protocol.partners import partners
 from swarm_testing.simulations.fusion.averages import Averages
 from swarm_testing.simulations.fusion.flows import Flows
 from swarm_testing.simulations.fusion.graphs import GRAPHS, Graph, cut

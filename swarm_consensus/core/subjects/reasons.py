@@ -1,0 +1,43 @@
+"""The texts in the field `reason` of an answer: which evidence there is, and whose is missing."""
+
+from __future__ import annotations
+
+from swarm_consensus.core.base.confidence import format_confidence
+from swarm_consensus.core.decisions.subjects import Subjects
+from swarm_consensus.core.decisions.types import Decision, Status, Verdict
+from swarm_consensus.core.subjects.belief_health import BeliefHealth, describe_evidence_count
+
+
+def undecided_reason(health: BeliefHealth, subject: str, verdict: Verdict) -> str:
+    """Describe the evidence that was not enough at the deadline."""
+    missing = health.describe_missing(subject, verdict.voters)
+    reason = f'the deadline passed with {describe_evidence_count(verdict.robots)}{missing}'
+    reason += _describe_lead(verdict.choice, verdict.confidence)
+    if verdict.reason:
+        reason += f'; {verdict.reason}'
+    return reason
+
+
+def low_confidence_reason(health: BeliefHealth, subject: str, result: Verdict | Decision) -> str:
+    """Describe whose evidence is missing from a low-confidence answer; '' for other answers."""
+    if result.status is not Status.LOW_CONFIDENCE:
+        return ''
+    missing = health.describe_missing(subject, result.voters)
+    return describe_evidence_count(len(result.voters)) + missing if missing else ''
+
+
+def describe_table(subjects: Subjects, health: BeliefHealth, subject: str, now_ns: int) -> str:
+    """Describe the present evidence on a subject."""
+    view = subjects.round_view(subject, now_ns)
+    if not view.leading:
+        return describe_evidence_count(0) + health.describe_missing(subject, ())
+    # Sums do not name their robots.
+    evidence = describe_evidence_count(len(view.robots)) if view.robots else 'evidence'
+    missing = health.describe_missing(subject, view.robots)
+    text = evidence + _describe_lead(view.leading, view.confidence) + missing
+    fused = subjects.quorum_fusion(subject, now_ns)
+    return f'{text}; {fused.disagreement}' if fused and fused.disagreement else text
+
+
+def _describe_lead(label: str, confidence: float) -> str:
+    return f", '{label}' in front with {format_confidence(confidence)}" if label else ''
