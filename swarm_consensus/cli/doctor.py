@@ -7,8 +7,9 @@ import argparse
 from swarm_consensus.cli._support.examining import add_examining_arguments, examine
 from swarm_consensus.core.base.json_text import json_text
 from swarm_consensus.core.cli.printing import print_json
-from swarm_consensus.core.health.finding import Finding, Severity
+from swarm_consensus.core.health.finding import Severity
 from swarm_consensus.core.settings.problems import SwarmFileError
+from swarm_consensus.operations.finding_kinds import FILE_INVALID
 
 GROUP = 'operate'
 
@@ -29,7 +30,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def _print_file_error(error: SwarmFileError) -> None:
     findings = [
-        Finding('file-invalid', each.located(error.file), severity=Severity.ERROR).to_json()
+        FILE_INVALID.finding(each.located(error.file), severity=Severity.ERROR).to_json()
         for each in error.problems
     ]
     gap = 'the swarm: its swarm.yaml cannot be used'

@@ -220,6 +220,7 @@ class Manifest:
 
     :param name: name of its directory in `features/`.
     :param requires: features whose modules it may import.
+    :param findings: the module that declares a `FindingKind` for each finding that it reports.
     :param schema: its `YamlSchema`: sections and checks of swarm.yaml.
     :param rights: further rights that stations need at names of other features, by `Name.key`.
     :param reserved: the subjects, keys, streams, memory kinds and tasks that it uses internally.
@@ -234,6 +235,7 @@ class Manifest:
     runtime: tuple[RuntimePart, ...] = ()
     part: Part | None = None
     diagnostics: tuple[Diagnostic, ...] = ()
+    findings: str = ''
     verbs: tuple[Verb, ...] = ()
     client: ClientAttribute | None = None
     schema: str = ''

@@ -8,6 +8,7 @@ INFERENCE_NODE = 'inference_node'
 
 MANIFEST = Manifest(
     name='inference',
+    findings='finding_kinds',
     schema='checks:SCHEMA',
     executables=(
         Executable(

@@ -21,6 +21,17 @@ from swarm_consensus.core.settings.consensus_parameters import with_defaults
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_checks import doubtful_settings, file_warning
+from swarm_consensus.operations.finding_kinds import (
+    CERTIFICATE_DATE,
+    FLEET_TOO_LARGE,
+    OTHER_MIDDLEWARE,
+    RECEIVE_BUFFER_SMALL,
+    SEND_BUFFER_SMALL,
+    SERVICES_OPEN,
+    SETTING_DOUBTFUL,
+    TOO_MANY_NODES,
+    ZENOH_ROUTER,
+)
 from swarm_consensus.operations.network_findings import cyclone_findings
 
 # The kernel charges this much of a receive buffer for one full packet.
@@ -65,9 +76,9 @@ def _subjects_of_models(swarm: Swarm) -> Iterator[str]:
 
 def warning_line(swarm: Swarm, finding: Finding) -> str:
     """Return a finding as `swarm check` and `swarm up` print it."""
-    if finding.code in ('setting-doubtful', 'services-open'):
+    if finding.code in (SETTING_DOUBTFUL.code, SERVICES_OPEN.code):
         return file_warning(swarm, '; '.join(filter(None, (finding.text, finding.fix))))
-    return f'warning: {finding}' if finding.code == 'certificate-date' else str(finding)
+    return f'warning: {finding}' if finding.code == CERTIFICATE_DATE.code else str(finding)
 
 
 def start_findings(
@@ -85,7 +96,7 @@ def start_findings(
         *_crowded(network, nodes),
         *buffer_findings(network, robots, kernel),
         *_routed(network),
-        *(Finding('setting-doubtful', each) for each in doubtful_settings(swarm)),
+        *(SETTING_DOUBTFUL.finding(each) for each in doubtful_settings(swarm)),
         *_budget_findings(swarm, robots),
     ]
 
@@ -102,8 +113,7 @@ def check_findings(
     theirs = swarm.network.middleware
     ours = environ.get('RMW_IMPLEMENTATION') or middleware.ROS_DEFAULT
     if theirs != 'default' and theirs.removesuffix('_cpp') not in ours:
-        yield Finding(
-            'other-middleware',
+        yield OTHER_MIDDLEWARE.finding(
             f'robots use {theirs}, and do not accept requests from {ours}, which programs in this '
             'shell use',
             f'`export RMW_IMPLEMENTATION={theirs}`',
@@ -115,10 +125,9 @@ def check_findings(
 
         robots = {robot.name for robot in swarm.robots}
         for name, problem in date_problems(swarm.network.certificates, members).items():
-            yield Finding('certificate-date', problem, robots=(name,) if name in robots else ())
+            yield CERTIFICATE_DATE.finding(problem, robots=(name,) if name in robots else ())
     if swarm.keys_folder and swarm.network.link == 'shared':
-        yield Finding(
-            'services-open',
+        yield SERVICES_OPEN.finding(
             'the keys protect frames, but services are open: on a shared graph, any program that '
             'reaches a robot can release a stop, change the members and read private data',
             'set `network: {link: private}`',
@@ -135,8 +144,7 @@ def buffer_findings(
     granted, kept = kernel.wmem_max, kernel.unres_qlen_bytes
     room, needed = 2 * min(granted, SEND_BUFFER_BYTES), (robots - 1) * kept
     if needed > room and granted < SEND_BUFFER_BYTES:
-        yield Finding(
-            'send-buffer-small',
+        yield SEND_BUFFER_SMALL.finding(
             f'with {max(1, room // kept)} robots or more out of reach this machine would drop '
             'packets to the reachable robots for several seconds',
             f'`sysctl -w net.core.wmem_max={-(-needed // 2)}` makes room for a swarm of {robots} '
@@ -144,8 +152,7 @@ def buffer_findings(
         )
     packets = 2 * kernel.rmem_max // PACKET_BYTES
     if packets < (robots - 1) * PACKETS_PER_ROBOT:
-        yield Finding(
-            'receive-buffer-small',
+        yield RECEIVE_BUFFER_SMALL.finding(
             f'the receive buffer holds {packets} packets, so a leader of {robots} robots would '
             'lose frames that arrive together',
             f'`sysctl -w net.core.rmem_max={middleware.RECEIVE_BUFFER_BYTES}` '
@@ -168,8 +175,7 @@ def _budget_findings(swarm: Swarm, robots: int) -> Iterator[Finding]:
         period_ns = round(values['tick'] * SECOND) * values['heartbeat_ticks']
         heartbeats = heartbeat_rate(name_bytes, period_ns, robots - 1)
         if budget < HEARTBEATS_IN_BUDGET * heartbeats:
-            yield Finding(
-                'fleet-too-large',
+            yield FLEET_TOO_LARGE.finding(
                 f'the heartbeats of a leader of {robots} robots take {heartbeats / budget:.0%} of '
                 f'radio_bytes_per_second ({budget}), which leaves little for the log and beliefs',
                 f'raise it to {HEARTBEATS_IN_BUDGET * heartbeats} or more, or raise '
@@ -183,24 +189,21 @@ def _routed(network: NetworkSettings) -> Iterator[Finding]:
     if middleware.in_use(network) != 'rmw_zenoh_cpp':
         return
     if network.link == 'shared' and not middleware.stays_here(network):
-        yield Finding(
-            'zenoh-router',
+        yield ZENOH_ROUTER.finding(
             'rmw_zenoh_cpp ignores `discovery`, `static_peers` and `interface`',
             'connect the routers of the robots, or set `network: {link: private}`',
         )
     else:
-        yield Finding(
-            'zenoh-router',
+        yield ZENOH_ROUTER.finding(
             'with rmw_zenoh_cpp the graph does not stay on this machine: its router accepts every '
             'host on port 7447, unless it starts with '
-            '`ZENOH_CONFIG_OVERRIDE=\'listen/endpoints=["tcp/localhost:7447"]\'`',
+            '`ZENOH_CONFIG_OVERRIDE=\'listen/endpoints=["tcp/localhost:7447"]\'`'
         )
 
 
 def _crowded(network: NetworkSettings, nodes: int) -> Iterator[Finding]:
     if middleware.limits_participants(network) and nodes >= LOCALHOST_PARTICIPANTS_MAX:
-        yield Finding(
-            'too-many-nodes',
+        yield TOO_MANY_NODES.finding(
             f'{nodes} nodes on this machine: with `discovery: localhost` Fast DDS connects '
-            f'{LOCALHOST_PARTICIPANTS_MAX} at most; set `network: {{transport: udp}}`',
+            f'{LOCALHOST_PARTICIPANTS_MAX} at most; set `network: {{transport: udp}}`'
         )

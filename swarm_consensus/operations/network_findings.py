@@ -11,8 +11,10 @@ import socket
 import sys
 
 from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.health.finding_kinds import TOPIC_NO_PUBLISHER
 from swarm_consensus.core.processes import cyclone, middleware
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
+from swarm_consensus.operations.finding_kinds import CYCLONE_LOOPBACK
 
 _MIDDLEWARES = 'share/ament_index/resource_index/rmw_typesupport'
 
@@ -31,8 +33,7 @@ def cyclone_findings(network: NetworkSettings, environ: Mapping[str, str]) -> It
     inside = network.graph_interface
     selected = inside and f'"{inside}"' in environ.get('CYCLONEDDS_URI', '')
     if setting and not selected and not cyclone.may_use_loopback(environ):
-        yield Finding(
-            'cyclone-loopback',
+        yield CYCLONE_LOOPBACK.finding(
             'drivers and programs of this shell do not reach the nodes: with its default settings, '
             'Cyclone DDS does not use loopback on a machine that has a network',
             f'start them with {setting}',
@@ -41,7 +42,7 @@ def cyclone_findings(network: NetworkSettings, environ: Mapping[str, str]) -> It
 
 def with_cyclone_setting(finding: Finding, network: NetworkSettings) -> Finding:
     """Add the setting to the fix of a missing publisher, which may be a driver without it."""
-    if finding.code != 'topic-no-publisher' or middleware.in_use(network) != cyclone.RMW:
+    if finding.code != TOPIC_NO_PUBLISHER.code or middleware.in_use(network) != cyclone.RMW:
         return finding
     if not (setting := cyclone_setting(network)):
         return finding

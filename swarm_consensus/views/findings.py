@@ -7,19 +7,28 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 
 from swarm_consensus.core.health.finding import Finding, Severity, merged
+from swarm_consensus.core.health.finding_kinds import (
+    LOGS_DIFFER,
+    NO_PROGRESS,
+    NO_QUORUM,
+    NO_SPARE_VOTER,
+    RELEASE_TOO_OLD,
+    ROBOT_LIED,
+)
 from swarm_consensus.core.health.nodes import failed_detector
-from swarm_consensus.core.health.symptoms import without_symptoms
 from swarm_consensus.core.runtime_types.events import RobotStatus
 from swarm_consensus.core.runtime_types.robot_findings import no_progress, robot_findings
 from swarm_consensus.core.subjects.belief_health import listed
+from swarm_consensus.views.finding_kinds import SEVERAL_LEADERS
 from swarm_consensus.views.links import progress_problems
+from swarm_consensus.views.symptoms import without_symptoms
 from swarm_consensus.views.values import DetectorRow, DetectorState, SwarmView
 
 ALARMS_PER_CODE = 5
 # The headline and the rows of the robots already show this code.
-_NO_ALARM = 'no-quorum'
+_NO_ALARM = NO_QUORUM.code
 # These are about the swarm, whichever robots report them.
-_COMMON = ('robot-lied', 'release-too-old', 'no-spare-voter')
+_COMMON = (ROBOT_LIED.code, RELEASE_TOO_OLD.code, NO_SPARE_VOTER.code)
 
 
 def swarm_findings(
@@ -40,7 +49,7 @@ def swarm_findings(
             replace(each, robots=() if _is_common(each) else each.robots or (name,))
             for each in (reported[name] if name in reported else robot_findings(status))
             # Several robots report a lagging one, each in its own words; see below.
-            if each.code != 'no-progress'
+            if each.code != NO_PROGRESS.code
         ]
         found += [replace(each, robots=(name,)) for each in of_nodes.get(name, ())]
     found += [
@@ -71,12 +80,12 @@ def _contradictions(statuses: Mapping[str, RobotStatus]) -> Iterator[Finding]:
     for term, names in sorted(leaders.items()):
         if len(names) > 1:
             text = f'term {term} has several leaders: {", ".join(sorted(names))}'
-            yield Finding('several-leaders', text, fix, Severity.ERROR)
+            yield SEVERAL_LEADERS.finding(text, fix, Severity.ERROR)
     for index, logs in sorted(digests.items()):
         if len(logs) > 1:
             groups = ' against '.join(', '.join(names) for names in logs.values())
             text = f'the logs differ at index {index}: {groups}'
-            yield Finding('logs-differ', text, fix, Severity.ERROR)
+            yield LOGS_DIFFER.finding(text, fix, Severity.ERROR)
 
 
 def alarm_lines(findings: Iterable[Finding], in_full: bool = False) -> tuple[str, ...]:

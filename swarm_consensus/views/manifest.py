@@ -9,6 +9,7 @@ HTTP_NODE = 'http_node'
 
 MANIFEST = Manifest(
     name='views',
+    findings='finding_kinds',
     schema='view_spec:SCHEMA',
     executables=(
         Executable(

@@ -57,7 +57,7 @@ def strings(node):
 
 
 def test_each_suggested_command_is_complete(capsys):
-    sources = [text for file in SOURCE.rglob('*.py') if 'Finding(' in (text := file.read_text())]
+    sources = [text for file in SOURCE.rglob('*.py') if '.finding(' in (text := file.read_text())]
     texts = [text for source in sources for text in strings(ast.parse(source))]
     commands = {each for text in texts for each in re.findall('`swarm ([^`]*)`', text)}
     assert len(commands) > 20

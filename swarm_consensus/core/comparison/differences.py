@@ -10,6 +10,11 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.health.finding_kinds import (
+    MODELS_DIFFER,
+    SETTINGS_DIFFER,
+    VERSIONS_DIFFER,
+)
 from swarm_consensus.core.runtime_types.profile import Profile
 from swarm_consensus.core.settings.consensus import feature_groups
 from swarm_consensus.core.subjects.belief_health import listed
@@ -61,7 +66,7 @@ def _settings(
         if keys:
             text = f'the settings of {robot} differ from those of {reference} ({_joined(keys)})'
             fix = 'give all robots the same swarm.yaml, and restart those that had another'
-            yield robot, Finding('settings-differ', text, fix)
+            yield robot, SETTINGS_DIFFER.finding(text, fix)
 
 
 def _models(
@@ -80,7 +85,7 @@ def _models(
     for robot, models in found.items():
         text = f'the models of {robot} differ ({_joined(list(models.values()))})'
         fix = 'give all robots the same model file, and restart those that had another'
-        yield robot, Finding('models-differ', text, fix)
+        yield robot, MODELS_DIFFER.finding(text, fix)
 
 
 def _versions(
@@ -95,7 +100,7 @@ def _versions(
         if any(one and other and one != other for one, other in zip(release, usual, strict=True)):
             one, other = (_shown(' '.join(filter(None, each))) for each in (release, usual))
             text = f'the version of {robot} ({one}) differs from that of {reference} ({other})'
-            yield robot, Finding('versions-differ', text, 'update all robots to the same release')
+            yield robot, VERSIONS_DIFFER.finding(text, 'update all robots to the same release')
 
 
 def _change(value: object, usual: object) -> str:

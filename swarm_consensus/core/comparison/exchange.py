@@ -18,7 +18,7 @@ from swarm_consensus.core.decisions.electorate import Electorate
 from swarm_consensus.core.decisions.policy import Policies
 from swarm_consensus.core.decisions.tuning import tuned_keys
 from swarm_consensus.core.decisions.types import Level
-from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.health.finding_kinds import SETTINGS_NOT_COMPARED
 from swarm_consensus.core.raft.quorum import majority
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import Feature, ticks_until
@@ -306,7 +306,7 @@ class ProfileExchange(Feature):
         """Return the differences among the live robots, and the robots that are not compared."""
         if self.dormant:
             text = f'`format_max` is below {PROFILE_FORMAT}, so this robot compares no settings'
-            return {'findings': (Finding('settings-not-compared', text, 'leave it out'),)}
+            return {'findings': (SETTINGS_NOT_COMPARED.finding(text, 'leave it out'),)}
         own = self._config.robot
         now_ns = self._now_ns
         peers = {r: self._peer(r, now_ns) for r in self._members.alive(now_ns) if r != own}
@@ -321,7 +321,7 @@ class ProfileExchange(Feature):
         if unknown:
             text = f'the settings, models and version of {listed(unknown)} are not compared'
             fix = f'run the same release on all robots, with no `format_max` below {PROFILE_FORMAT}'
-            findings.append(Finding('settings-not-compared', text, fix))
+            findings.append(SETTINGS_NOT_COMPARED.finding(text, fix))
         profiles = {robot: peer.profile for robot, peer in peers.items() if peer.profile}
         if any(profile is not self._profile for profile in profiles.values()):
             # Imported late, because most swarms have no difference.

@@ -1,7 +1,8 @@
 """
 The one form of a problem for `swarm check`, the diagnostics, the views, the metrics and the doctor.
 
-docs/doctor.md lists every code.
+Each part declares the kinds that it reports in its `finding_kinds.py`, which imports only this
+module. The tables of docs/doctor.md and the dashboard's list of buttons are generated from them.
 """
 
 from __future__ import annotations
@@ -27,7 +28,7 @@ class Severity(StrEnum):
 @dataclass(frozen=True, slots=True)
 class Finding:
     """
-    One problem.
+    One problem. `FindingKind.finding` creates it; one from another release may have any code.
 
     :param code: its kind, such as `no-quorum`. It never changes, since scripts and alerts use it.
     :param text: what is wrong, in one line.
@@ -63,6 +64,55 @@ class Finding:
         """Return the fields as JSON data; the last three only if they are set."""
         data = {k: v for k, v in asdict(self).items() if v or k not in ('shared', 'event', 'about')}
         return {**data, 'severity': self.severity.value, 'robots': list(self.robots)}
+
+
+class FindingGroup(StrEnum):
+    """The sections of docs/doctor.md, by their headings."""
+
+    NETWORK = 'Network'
+    SWARM = 'Swarm'
+    WORK = 'Work'
+    RIGHT_OF_WAY = 'Right of way'
+    SCHEDULES = 'Schedules and searches'
+    SETTINGS = 'Settings, versions and models'
+    FILE = 'The file'
+    MACHINE = 'Machine'
+    SENSORS = 'Sensors'
+
+
+@dataclass(frozen=True, slots=True)
+class FindingKind:
+    """
+    The declaration of all findings with one code.
+
+    :param meaning: when it is reported, in Markdown with links relative to docs/.
+    :param fix: the general remedy, also in Markdown. Each finding has its own, specific one.
+    :param button: what the dashboard offers an operator: a key of `BUTTONS` in finding_actions.js,
+        or '' if the fix is in a file or on a machine. A finding with an `event` always has a
+        button to acknowledge it.
+    """
+
+    code: str
+    group: FindingGroup
+    meaning: str
+    fix: str = "follow the finding's advice"
+    button: str = ''
+
+    def finding(
+        self,
+        text: str,
+        fix: str = '',
+        severity: Severity = Severity.WARNING,
+        robots: tuple[str, ...] = (),
+        *,
+        shared: bool = False,
+        event: int = 0,
+        about: str = '',
+    ) -> Finding:
+        """Return a finding of this kind. The arguments are the fields of `Finding`."""
+        return Finding(
+            self.code, text, fix, severity, robots, shared=shared, event=event, about=about
+        )
 
 
 def findings_to_text(findings: Iterable[Finding]) -> str:

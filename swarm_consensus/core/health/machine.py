@@ -17,6 +17,7 @@ import msgspec
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.health.finding import Finding, Severity
+from swarm_consensus.core.health.finding_kinds import DISK_FULL, DISK_SLOW
 
 # Key of the report among the diagnostic values of consensus_node.
 MACHINE = 'machine'
@@ -98,8 +99,7 @@ def full_disk(directory: str, free_bytes: int | None) -> Iterator[Finding]:
     """Yield a finding if the disk of a directory is full or nearly so."""
     if free_bytes is not None and free_bytes < FREE_BYTES_LOW:
         full = free_bytes < FREE_BYTES_NONE
-        yield Finding(
-            'disk-full',
+        yield DISK_FULL.finding(
             f'the disk of {directory} '
             + ('is full' if full else f'has only {free_bytes // 1_000_000} MB free'),
             'free some space, since the log stops on a full disk',
@@ -109,8 +109,7 @@ def full_disk(directory: str, free_bytes: int | None) -> Iterator[Finding]:
 
 def slow_disk(write_s: float, bound: str) -> Finding:
     """Return the finding for a slow disk; `bound` is the word before the duration."""
-    return Finding(
-        'disk-slow',
+    return DISK_SLOW.finding(
         f'disk writes take {bound} {write_s:.2f} s, and delay every commit',
         'move other writers off this disk, or set `storage: {folder: ...}` to a faster one',
     )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from swarm_consensus.core.health.finding import Finding, findings_from_text
+from swarm_consensus.core.health.finding_kinds import DETECTOR_FAILED, NODE_PROBLEM, NODE_SILENT
 
 
 def status_findings(node: str, subject: str, message: str, reported: str) -> tuple[Finding, ...]:
@@ -16,13 +17,12 @@ def status_findings(node: str, subject: str, message: str, reported: str) -> tup
         found = findings_from_text(reported)
     except ValueError:
         found = ()  # the message still says what is wrong
-    return found or (Finding('node-problem', f'{node}: {subject}: {message}'),)
+    return found or (NODE_PROBLEM.finding(f'{node}: {subject}: {message}'),)
 
 
 def silent_node(node: str) -> Finding:
     """Return the finding for an inference_node that publishes no diagnostics."""
-    return Finding(
-        'node-silent',
+    return NODE_SILENT.finding(
         f'{node} reports nothing on /diagnostics',
         'check its log for why it exited or does not start',
     )
@@ -30,4 +30,4 @@ def silent_node(node: str) -> Finding:
 
 def failed_detector(problem: str) -> Finding:
     """Return the finding for a detector without results."""
-    return Finding('detector-failed', f'detector: {problem}')
+    return DETECTOR_FAILED.finding(f'detector: {problem}')

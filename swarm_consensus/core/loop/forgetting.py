@@ -18,6 +18,7 @@ from swarm_consensus.core.decisions.electorate import Electorate
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.types import LIVE_FORMAT, Level
 from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.health.finding_kinds import KEEP_NOT_IN_FORCE
 from swarm_consensus.core.loop.idle_instances import IdleInstances, KeptInstance
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import Feature, ticks_until
@@ -89,8 +90,7 @@ class Forgetting(Feature):
     def findings(self, now_ns: int) -> Iterable[Finding]:
         """Report that instances are due which the format in force cannot forget."""
         if self._waits_for_format:
-            yield Finding(
-                code='keep-not-in-force',
+            yield KEEP_NOT_IN_FORCE.finding(
                 text=f'`keep` forgets no committed decision while the swarm uses format '
                 f'{self._core.state.format}',
                 fix=f'update and start all robots, with no `format_max` below {LIVE_FORMAT}',

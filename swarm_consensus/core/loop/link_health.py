@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterator
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.health.finding_kinds import RADIO_CONGESTED
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime_types.events import Notice, Output, PeerLink, RadioStatus
 from swarm_consensus.core.transport.link_meter import LOSSY, outage_ns
@@ -98,8 +99,7 @@ class LinkHealth:
         # A path that is always slow suspends repair for good, which is harmless without loss.
         suspended_ns = links.repair.suspended_ns(now_ns)
         if min(self._impairment.duration_ns, suspended_ns) >= CONGESTION_REPORT_NS:
-            yield Finding(
-                'radio-congested',
+            yield RADIO_CONGESTED.finding(
                 'the radio is too slow or too full for the fast repair of lost packets',
                 'lower the rate of beliefs and other traffic, and check the CPU load',
             )

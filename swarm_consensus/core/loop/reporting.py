@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from swarm_consensus.core.decisions.belief_flow import BeliefFlow
 from swarm_consensus.core.health.finding import Finding, Severity
+from swarm_consensus.core.health.finding_kinds import LOGS_DIFFER
 from swarm_consensus.core.loop.feature_loader import FeatureSet
 from swarm_consensus.core.loop.link_health import LinkHealth
 from swarm_consensus.core.membership.admission import Admission
@@ -79,7 +80,7 @@ class ForkNotices:
         text = _fork_text(first)
         if others:
             text += f'. The same holds for {", ".join(each.robot for each in others)}'
-        yield Finding('logs-differ', text, FORK_ADVICE, Severity.ERROR)
+        yield LOGS_DIFFER.finding(text, FORK_ADVICE, Severity.ERROR)
 
 
 def _fork_text(found: LogConflict) -> str:

@@ -13,6 +13,7 @@ import math
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import LIVE_FORMAT
 from swarm_consensus.core.health.finding import Finding, Severity
+from swarm_consensus.core.health.finding_kinds import SNAPSHOT_FAILED
 from swarm_consensus.core.loop.state_limits import StateLimits
 from swarm_consensus.core.raft.chunks import new_digest
 from swarm_consensus.core.raft.effects import Persist
@@ -79,8 +80,7 @@ class SnapshotTaker(Feature):
     def findings(self, now_ns: int) -> Iterable[Finding]:
         """Report that the last snapshot has failed."""
         if self._problem:
-            yield Finding(
-                code='snapshot-failed',
+            yield SNAPSHOT_FAILED.finding(
                 text=f'the log keeps growing, because no snapshot was taken ({self._problem})',
                 fix='free disk space, or make the state smaller: delete keys, or set `keep`',
                 severity=Severity.ERROR,

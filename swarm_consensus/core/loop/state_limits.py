@@ -13,6 +13,12 @@ from collections.abc import Iterable
 from swarm_consensus.core.decisions.ledger import FULL_FIX
 from swarm_consensus.core.decisions.types import LIVE_FORMAT, Command
 from swarm_consensus.core.health.finding import Finding, Severity
+from swarm_consensus.core.health.finding_kinds import (
+    DECISIONS_FILLING,
+    DECISIONS_FULL,
+    STATE_FILLING,
+    STATE_FULL,
+)
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import Feature
 from swarm_consensus.core.runtime.raft_settings import snapshot_bytes_max, state_bytes_max
@@ -89,13 +95,13 @@ class StateLimits(Feature):
         ledger = self._state.ledger
         if ledger.is_full:
             text = f'new subjects are refused: {ledger.usage}'
-            yield Finding('decisions-full', text, FULL_FIX, Severity.ERROR, shared=True)
+            yield DECISIONS_FULL.finding(text, FULL_FIX, Severity.ERROR, shared=True)
         elif ledger.used_share >= LEDGER_WARNING_SHARE:
             text = f'{ledger.usage}; at either limit, new subjects are refused'
-            yield Finding('decisions-filling', text, FULL_FIX, shared=True)
+            yield DECISIONS_FILLING.finding(text, FULL_FIX, shared=True)
         if self._is_full():
             text = f'the replicated state is full ({self._usage()}), so additions are refused'
-            yield Finding('state-full', text, self._fix(), Severity.ERROR)
+            yield STATE_FULL.finding(text, self._fix(), Severity.ERROR)
         elif self._state_bytes >= STATE_WARNING_SHARE * state_bytes_max(self._state.format):
             text = f'the replicated state will refuse additions at its limit ({self._usage()})'
-            yield Finding('state-filling', text, self._fix())
+            yield STATE_FILLING.finding(text, self._fix())

@@ -10,6 +10,7 @@ import msgspec
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.health.finding import Finding, findings_from_text, findings_to_text
+from swarm_consensus.core.health.finding_kinds import MEMBERS_DIFFER, NAME_CONFLICT
 from swarm_consensus.core.manifest import Diagnostic, manifests
 from swarm_consensus.core.membership.protocol.messages import MemberState
 from swarm_consensus.core.runtime_types.events import PeerLink, RadioStatus, RobotStatus
@@ -21,7 +22,7 @@ EVIDENCE = 'evidence'
 # Key for advice when the robots' swarm files differ or the log lists other robots.
 ADMISSION = 'swarm.yaml'
 FINDINGS = 'findings'
-_WHOLE_MESSAGES = ('name-conflict', 'members-differ')
+_WHOLE_MESSAGES = (NAME_CONFLICT.code, MEMBERS_DIFFER.code)
 CORRELATIONS = 'correlations'
 _Correlations = dict[str, Annotated[float, msgspec.Meta(ge=0.0, le=1.0)]]
 _OF_SWARM = ': swarm '

@@ -14,6 +14,7 @@ from typing import Any
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding, Severity
+from swarm_consensus.core.health.finding_kinds import FENCED, OTHER_GENERATION, RECOVERY_UNCONFIRMED
 from swarm_consensus.core.recovery.generation import (
     Generation,
     GenerationRecord,
@@ -202,8 +203,7 @@ class Fence(Feature):
         number = self._kept.generation.number
         robot = self._config.robot
         if self._kept.standing is Standing.FENCED:
-            return Finding(
-                'fenced',
+            return FENCED.finding(
                 f'the swarm was recovered without {robot} (generation {number}), so its data is '
                 'outdated and it serves nothing',
                 f'stop it, run {join_command(robot, number)} on it, which keeps its old files, '
@@ -211,8 +211,7 @@ class Fence(Feature):
                 Severity.ERROR,
             )
         if self._kept.standing is Standing.JOINING:
-            return Finding(
-                'fenced',
+            return FENCED.finding(
                 f'{robot} waits to join generation {number}, and has heard no robot of it',
                 'start a robot of that generation, or check the number',
                 Severity.ERROR,
@@ -226,8 +225,7 @@ class Fence(Feature):
         since_ns = self._core.sender.now_ns - REPORT_NS
         own = self._kept.generation.number
         findings = [
-            Finding(
-                'other-generation',
+            OTHER_GENERATION.finding(
                 f'{robot} runs in generation {other.mark} of this swarm and is ignored by '
                 f'generation {own}: it has an older release, or one side was restored',
                 f'stop it; to keep it, update it and run {join_command(robot, own)} on it',
@@ -237,8 +235,7 @@ class Fence(Feature):
             if other.mark != FENCED_MARK and other.first_ns <= since_ns <= other.heard_ns
         ]
         findings += [
-            Finding(
-                'recovery-unconfirmed',
+            RECOVERY_UNCONFIRMED.finding(
                 f'{robot} reports a recovery of the swarm (generation {new.number}), but this '
                 f'swarm needs confirmation from {self._liars + 1} robots',
                 f'if it is true, stop this robot and run '

@@ -11,6 +11,11 @@ from diagnostic_msgs.msg import KeyValue
 from rclpy.node import Node
 
 from swarm_consensus.core.health.finding import Finding, findings_to_text
+from swarm_consensus.core.health.finding_kinds import (
+    TOPIC_NO_PUBLISHER,
+    TOPIC_SILENT,
+    TRANSFORM_MISSING,
+)
 
 NAMES_SHOWN = 3
 # A topic of another type is suggested only if its name is this similar, 0..1.
@@ -27,7 +32,7 @@ def findings_value(findings: Iterable[Finding]) -> KeyValue:
 def missing_transform(text: str) -> Finding:
     """Return the finding for a transform that a node needs and does not get."""
     fix = 'publish the transform, or correct the name of the frame in the driver or in swarm.yaml'
-    return Finding('transform-missing', text, fix)
+    return TRANSFORM_MISSING.finding(text, fix)
 
 
 class SilentTopics:
@@ -47,8 +52,7 @@ class SilentTopics:
     def _examine(self, topic: str) -> Finding:
         node = self._node
         if node.count_publishers(topic):
-            return Finding(
-                'topic-silent',
+            return TOPIC_SILENT.finding(
                 f'{topic}: has a publisher, but no message arrives',
                 'check that the driver is active and sends; large messages need a reliable '
                 'publisher',
@@ -61,8 +65,7 @@ class SilentTopics:
             if nearest
             else 'no similar topic has a publisher'
         )
-        return Finding(
-            'topic-no-publisher',
+        return TOPIC_NO_PUBLISHER.finding(
             f'{topic}: has no publisher; {hint}',
             "start the driver in the robot's ROS domain, or correct the topic in swarm.yaml",
         )

@@ -24,6 +24,7 @@ from rclpy.qos import QoSCompatibility, qos_check_compatible
 from rclpy.subscription import Subscription
 
 from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.health.finding_kinds import TOPIC_QOS, TOPIC_TYPE
 
 PERIOD_S = 2.0
 # Average CPU time for graph queries in one period.
@@ -162,8 +163,8 @@ def mismatches(node: Node, endpoint: Publisher | Subscription) -> list[str]:
 def _finding(mismatch: str) -> Finding:
     if _QOS in mismatch:
         fix = 'let the publisher offer at least what the subscription requests'
-        return Finding('topic-qos', mismatch, fix)
-    return Finding('topic-type', mismatch, 'change the type at one end, or choose another topic')
+        return TOPIC_QOS.finding(mismatch, fix)
+    return TOPIC_TYPE.finding(mismatch, 'change the type at one end, or choose another topic')
 
 
 def _node_name(info: Any) -> str:

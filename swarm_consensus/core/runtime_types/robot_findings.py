@@ -5,6 +5,23 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from swarm_consensus.core.health.finding import Finding, Severity
+from swarm_consensus.core.health.finding_kinds import (
+    BELIEFS_UNUSED,
+    BUDGET_EXCEEDED,
+    FENCED,
+    KEY_PROBLEM,
+    LINK_PROBLEM,
+    LOG_LOST,
+    MEMBERS_DIFFER,
+    NAME_CONFLICT,
+    NO_PROGRESS,
+    NO_QUORUM,
+    NO_SPARE_VOTER,
+    RELEASE_TOO_OLD,
+    ROBOT_LIED,
+    SENDER_LIMITED,
+    TASK_PROBLEM,
+)
 from swarm_consensus.core.raft.quorum import majority
 from swarm_consensus.core.runtime_types.events import RobotStatus
 
@@ -18,21 +35,21 @@ def robot_findings(
     :param conflict: how another swarm uses this robot's ROS names; '' if none does.
     :param link_problems: what impairs the link.
     """
-    if fenced := tuple(each for each in status.findings if each.code == 'fenced'):
+    if fenced := tuple(each for each in status.findings if each.code == FENCED.code):
         # A fenced robot hears no other robot, which explains whatever else it would report.
         return fenced
     return (
-        *([Finding('name-conflict', conflict, severity=Severity.ERROR)] if conflict else []),
-        *(Finding('link-problem', each) for each in link_problems),
-        *([Finding('members-differ', status.admission)] if status.admission else []),
+        *([NAME_CONFLICT.finding(conflict, severity=Severity.ERROR)] if conflict else []),
+        *(LINK_PROBLEM.finding(each) for each in link_problems),
+        *([MEMBERS_DIFFER.finding(status.admission)] if status.admission else []),
         *status.findings,
         *filter(None, [quorum_finding(status)]),
         *_of_log(status),
         *_of_radio(status),
-        *(Finding('task-problem', each) for each in status.task_problems),
-        *(Finding('key-problem', each) for each in status.key_problems),
-        *(Finding('beliefs-unused', each) for each in status.sight_problems),
-        *(Finding('sender-limited', each.problem) for each in status.limited if each.problem),
+        *(TASK_PROBLEM.finding(each) for each in status.task_problems),
+        *(KEY_PROBLEM.finding(each) for each in status.key_problems),
+        *(BELIEFS_UNUSED.finding(each) for each in status.sight_problems),
+        *(SENDER_LIMITED.finding(each.problem) for each in status.limited if each.problem),
         *_of_voters(status),
     )
 
@@ -48,8 +65,7 @@ def quorum_finding(status: RobotStatus) -> Finding | None:
             f'start or reconnect {", and ".join(dict.fromkeys(needed))}; '
             'if most are gone for good, see `swarm recover --help`'
         )
-    return Finding(
-        'no-quorum',
+    return NO_QUORUM.finding(
         f'no quorum: {len(status.alive)} of {len(status.peers) + 1} robots heard, '
         f'{status.quorum_size} voters needed',
         fix,
@@ -66,22 +82,19 @@ def _voters_to_start(status: RobotStatus, voters: tuple[str, ...]) -> str:
 
 def _of_log(status: RobotStatus) -> Iterator[Finding]:
     if status.lost:
-        yield Finding(
-            'log-lost',
+        yield LOG_LOST.finding(
             'the log of this robot was lost; it does not count until it is readmitted',
             'keep it in reach of a quorum; if the others have none, see `swarm recover --help`',
         )
     if status.accused:
-        yield Finding(
-            'robot-lied',
+        yield ROBOT_LIED.finding(
             f'proved to have lied: {", ".join(status.accused)}',
             'inspect the robot, and revoke its key',
         )
     if status.lagging:
-        yield Finding(
-            'release-too-old',
+        yield RELEASE_TOO_OLD.finding(
             f'{", ".join(status.lagging)} runs an older release, which does not know format '
-            f'{status.format} that this swarm uses: update it',
+            f'{status.format} that this swarm uses: update it'
         )
 
 
@@ -94,8 +107,7 @@ def _of_radio(status: RobotStatus) -> Iterator[Finding]:
     if thinned := [x.traffic_class.name.lower() for x in status.traffic if x.pressure == 1.0]:
         budgets = ['bytes_per_second'] if status.bytes_per_second else []
         budgets += ['radio_bytes_per_second'] if radio and radio.bytes_per_second else []
-        yield Finding(
-            'budget-exceeded',
+        yield BUDGET_EXCEEDED.finding(
             f'{" or ".join(budgets) or "bytes_per_second"} is too low: {", ".join(thinned)} '
             'throttled',
             'raise it, or lower the rate of beliefs and writes',
@@ -104,20 +116,18 @@ def _of_radio(status: RobotStatus) -> Iterator[Finding]:
 
 def no_progress(problem: str) -> Finding:
     """Return the finding for a robot that is alive but does not keep up."""
-    return Finding('no-progress', problem, 'check the loss of its links, its disk and the budgets')
+    return NO_PROGRESS.finding(problem, 'check the loss of its links, its disk and the budgets')
 
 
 def _of_voters(status: RobotStatus) -> Iterator[Finding]:
     away = sorted(set(status.voters) - {status.robot, *status.alive})
     if status.has_quorum and away and len(status.voters) - len(away) <= status.quorum_size:
-        yield Finding(
-            'no-spare-voter',
+        yield NO_SPARE_VOTER.finding(
             f'without {", ".join(away)}, the loss of one more voter ends the quorum',
             'bring the voters back, or replace them with `swarm members`',
         )
     elif status.has_quorum and len(status.voters) == 2 and status.learners:
-        yield Finding(
-            'no-spare-voter',
+        yield NO_SPARE_VOTER.finding(
             'there are two voters, so the loss of either ends the quorum',
             f'promote a learner with `swarm members --promote {min(status.learners)}`',
         )

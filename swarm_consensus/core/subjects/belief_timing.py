@@ -10,6 +10,7 @@ import math
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.health.finding_kinds import BELIEF_PERIOD_TOO_LONG, MODEL_TOO_SLOW
 from swarm_consensus.core.subjects.belief_health import seconds
 from swarm_consensus.core.subjects.messages import BeliefSeen
 
@@ -94,8 +95,7 @@ def _period_too_long(policy: Policy, age_ns: int, *, is_throttled: bool) -> Find
     keys = f'`subjects.{policy.name}.evidence_age_max`'
     if 0 < policy.expires_after_ns < needed_s * SECOND:
         keys += ' and `expires_after`'
-    return Finding(
-        'belief-period-too-long',
+    return BELIEF_PERIOD_TOO_LONG.finding(
         f"a belief about '{policy.name}' is {seconds(age_ns)} old when the next one arrives, but "
         f'counts for only {seconds(policy.evidence_age_max_ns)}, so the decision may flip',
         f'set {keys} to at least {needed_s} s, or {other_fix}',
@@ -107,8 +107,7 @@ def _model_too_slow(policy: Policy, latency_ns: int) -> Finding:
     keys = f'`subjects.{policy.name}.settle`'
     if policy.deadline_ns <= needed_ns:
         keys += ' and `deadline`'
-    return Finding(
-        'model-too-slow',
+    return MODEL_TOO_SLOW.finding(
         f"beliefs about '{policy.name}' take {seconds(latency_ns)}, and arrive after the decision "
         'is final, so they do not count',
         f'raise {keys} above {seconds(needed_ns)}, or write `revise: on_change`',

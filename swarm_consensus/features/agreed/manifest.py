@@ -19,6 +19,7 @@ _bulk = partial(MessageKind, traffic_class=TrafficClass.BULK, named_only=True)
 
 MANIFEST = Manifest(
     name='agreed',
+    findings='finding_kinds',
     consensus_settings=NodeSettings('settings:AgreedSettings', rank=3, before='frame_bytes_max'),
     runtime=(
         RuntimePart(

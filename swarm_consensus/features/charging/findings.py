@@ -6,6 +6,13 @@ from collections.abc import Iterator
 import shlex
 
 from swarm_consensus.core.health.finding import Finding, Severity
+from swarm_consensus.features.charging.finding_kinds import (
+    BATTERY_RANGE_DIFFERS,
+    CHARGER_BLOCKED,
+    CHARGER_FAULTY,
+    CHARGER_HELD,
+    ROBOT_STRANDED,
+)
 from swarm_consensus.features.charging.protocol.board import HOLDERS
 from swarm_consensus.features.charging.protocol.charging import Charging
 
@@ -21,19 +28,19 @@ def charging_findings(charging: Charging) -> Iterator[Finding]:
         if charging.visit.stuck:
             fix = 'check its docking server, or move it straight out of its dock'
         text = f'the robot needs help: {charging.stranded}'
-        yield Finding('robot-stranded', text, fix, Severity.ERROR)
+        yield ROBOT_STRANDED.finding(text, fix, Severity.ERROR)
     for name, holder in charging.queue.lost.items():
         text = f'{name} is held by {holder[:NAME_CHARACTERS_MAX]}, which is silent'
         fix = f'once the charger is clear, run `swarm kv delete {shlex.quote(HOLDERS + name)}`'
-        yield Finding('charger-held', text, fix, about=name)
+        yield CHARGER_HELD.finding(text, fix, about=name)
     for name, reason in charging.queue.board.faults.items():
         text = f'{name} did not charge {reason[:REASON_CHARACTERS_MAX]}'
         fix = 'check the charger and that robot; the next successful charge clears this'
-        yield Finding('charger-faulty', text, fix)
+        yield CHARGER_FAULTY.finding(text, fix)
     for name, reason in charging.unreached.items():
         text = f'the robot did not reach {name}: {reason[:REASON_CHARACTERS_MAX]}'
         fix = 'clear the way; this ends when the robot reaches a charger'
-        yield Finding('charger-blocked', text, fix)
+        yield CHARGER_BLOCKED.finding(text, fix)
     meter = charging.meter
     if meter.differs:
         text = (
@@ -41,4 +48,4 @@ def charging_findings(charging: Charging) -> Iterator[Finding]:
             f'battery_range of {meter.range_m:.0f} m'
         )
         fix = 'correct battery_range, or check the battery and its driver'
-        yield Finding('battery-range-differs', text, fix)
+        yield BATTERY_RANGE_DIFFERS.finding(text, fix)

@@ -9,6 +9,7 @@ _MANAGE = Right('manage_chargers', Use.CHANGE, 'Free a charger, or change its qu
 MANIFEST = Manifest(
     name='charging',
     requires=('driving', 'keyvalue', 'site'),
+    findings='finding_kinds',
     schema='checks:SCHEMA',
     reserved=tuple(
         ReservedName(NameSpace.KEY, f'charging/{each}/...', _MANAGE)

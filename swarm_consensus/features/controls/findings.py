@@ -9,6 +9,11 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.findings import and_more, first_seen
+from swarm_consensus.features.controls.finding_kinds import (
+    CONFIRMATION_OVERDUE,
+    FLEET_PARKED,
+    ORDER_FAILED,
+)
 from swarm_consensus.features.controls.listing import RobotSummary
 
 # A failure of an order is reported after this long, since the robot tries again.
@@ -33,9 +38,7 @@ class ControlFindings:
         if controls.parked:
             why = f' ({controls.parked.why})' if controls.parked.why else ''
             text = f'all robots are told to park, and do no work{why}'
-            yield Finding(
-                'fleet-parked', text, 'to resume, run `swarm park --release`', shared=True
-            )
+            yield FLEET_PARKED.finding(text, 'to resume, run `swarm park --release`', shared=True)
         watched = () if self._core.interlock.stopped else robots
         failed = [each.robot for each in watched if each.progress == 'failed']
         unparked = [x.robot for x in watched if controls.parked and x.progress != 'arrived']
@@ -50,15 +53,14 @@ class ControlFindings:
             why = report.text if report and first.progress != 'unknown' else 'it does not answer'
             text = f'{first.robot} has not followed its order: {why}' + and_more(len(late), 'robot')
             fix = 'clear its way, or move it by hand; `swarm robots` lists all robots'
-            yield Finding('order-failed', text, fix, shared=True, about=first.robot)
+            yield ORDER_FAILED.finding(text, fix, shared=True, about=first.robot)
 
     def confirmations(self) -> Iterator[Finding]:
         """Yield the finding about the confirmations that are overdue."""
         book = self._state.tasks
         if overdue := sorted(filter(self._is_overdue, book.loads.values())):
             trip = book.itineraries[overdue[0]]
-            yield Finding(
-                'confirmation-overdue',
+            yield CONFIRMATION_OVERDUE.finding(
                 f'{trip.carrier} still waits for a person to confirm the {trip.step} of '
                 f"'{trip.task}' at {trip.place.title}" + and_more(len(overdue), 'transport'),
                 f'check the load, and run `swarm tasks confirm {shlex.quote(trip.task)}`',

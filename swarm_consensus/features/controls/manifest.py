@@ -29,6 +29,7 @@ def is_needed(core: Any) -> bool:
 MANIFEST = Manifest(
     name='controls',
     requires=('routes', 'schedules', 'site', 'tasks'),
+    findings='finding_kinds',
     runtime=(
         RuntimePart(
             'runtime:ControlFeature', requests=('messages:ControlInput',), needed=is_needed

@@ -16,6 +16,7 @@ from swarm_consensus.core.state.replicated import Applied
 from swarm_consensus.features.controls import messages
 from swarm_consensus.features.controls.activity import robot_summary
 from swarm_consensus.features.controls.estimates import TaskEstimates
+from swarm_consensus.features.controls.finding_kinds import ALARM_PENDING
 from swarm_consensus.features.controls.findings import ControlFindings
 from swarm_consensus.features.controls.listing import (
     AwaitedSignals,
@@ -141,7 +142,7 @@ class ControlFeature(Feature):
         reason = format_refusal(self._core)
         if self._has_alarm and (reason or not self._core.raft.has_quorum):
             text = f'the topic park_all was true, but no robot parks: {reason or "no quorum"}'
-            yield Finding('alarm-pending', text, 'move the robots by hand', Severity.ERROR)
+            yield ALARM_PENDING.finding(text, 'move the robots by hand', Severity.ERROR)
 
     def listing(self, now_ns: int, *, with_tasks: bool = True) -> FleetListing:
         """Return the fleet according to this robot. The tasks cost searches for paths."""

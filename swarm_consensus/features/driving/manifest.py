@@ -2,4 +2,4 @@
 
 from swarm_consensus.core.manifest import Manifest
 
-MANIFEST = Manifest(name='driving')
+MANIFEST = Manifest(name='driving', findings='finding_kinds')

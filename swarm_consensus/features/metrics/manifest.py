@@ -4,6 +4,7 @@ from swarm_consensus.core.manifest import Manifest, NodeSettings, Part, Verb
 
 MANIFEST = Manifest(
     name='metrics',
+    findings='finding_kinds',
     consensus_settings=NodeSettings('settings:MetricsSettings', rank=20),
     verbs=(Verb('monitoring', 'cli.monitoring'),),
     part=Part(

@@ -21,6 +21,7 @@ from swarm_consensus.core.loop.driver import Driver
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.convert import decision_from_message
 from swarm_consensus.core.runtime_types.events import RobotStatus
+from swarm_consensus.features.metrics.finding_kinds import NO_METRICS
 from swarm_consensus.features.metrics.listener import (
     NO_PACKAGE,
     ListenError,
@@ -103,7 +104,7 @@ class MetricsEndpoint(NodePart):
             self._server.close()
 
     def _findings(self) -> tuple[Finding, ...]:
-        return (Finding('no-metrics', self._problem),) if self._problem else ()
+        return (NO_METRICS.finding(self._problem),) if self._problem else ()
 
     def _on_timer(self) -> None:
         self._vitals.executor_runs()

@@ -35,6 +35,7 @@ def is_needed(core: Any) -> bool:
 MANIFEST = Manifest(
     name='rollout',
     requires=('models',),
+    findings='finding_kinds',
     consensus_settings=NodeSettings('settings:RolloutSettings'),
     runtime=(
         RuntimePart(

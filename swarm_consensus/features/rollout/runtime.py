@@ -22,6 +22,7 @@ from swarm_consensus.features.models.chunks import Chunks, MemoryChunks
 from swarm_consensus.features.models.protocol.effects import MalformedBlob
 from swarm_consensus.features.models.runtime.courier import ChunkCourier
 from swarm_consensus.features.rollout import messages
+from swarm_consensus.features.rollout.finding_kinds import MODEL_BEHIND
 from swarm_consensus.features.rollout.manifest import FORMAT, is_needed
 from swarm_consensus.features.rollout.protocol.messages import FileChunks
 from swarm_consensus.features.rollout.protocol.table import RolloutTable
@@ -168,8 +169,7 @@ class RolloutFeature(Feature):
         for each in behind:
             if each.problem or now_ns - self._behind_ns[each.node] >= BEHIND_NS:
                 cause = each.problem or f'{each.fetched} % of it has arrived'
-                yield Finding(
-                    'model-behind',
+                yield MODEL_BEHIND.finding(
                     f'{each.node} does not run the chosen file of {each.model}: {cause}',
                     'push that file again if no robot has it, or roll it back; see `swarm models`',
                 )

@@ -8,6 +8,11 @@ import math
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.health.finding import Finding, Severity
+from swarm_consensus.features.routes.finding_kinds import (
+    LOCALIZATION_POOR,
+    MAP_DIFFERS,
+    ROBOT_OFF_MAP,
+)
 
 if TYPE_CHECKING:
     from swarm_consensus.core.geometry.types import Point
@@ -35,7 +40,7 @@ def pose_findings(settings: SiteSettings, pose: RoutePose, robot: str) -> Iterat
     """Yield what is wrong with a pose."""
     if text := lost_text(settings, pose):
         fix = f'give it its true pose, or drive it by hand (`swarm routes manual {robot}`)'
-        yield Finding('localization-poor', text, fix, Severity.ERROR)
+        yield LOCALIZATION_POOR.finding(text, fix, Severity.ERROR)
     site = settings.site
     if site is None:
         return
@@ -44,11 +49,11 @@ def pose_findings(settings: SiteSettings, pose: RoutePose, robot: str) -> Iterat
         where = 'in a wall of' if inside else 'outside'
         text = 'the robot is {} site.map, at ({:.1f}, {:.1f})'.format(where, *pose.point)
         fix = 'localize the robot again, and check that it uses the map of the site'
-        yield Finding('robot-off-map', text, fix, Severity.ERROR)
+        yield ROBOT_OFF_MAP.finding(text, fix, Severity.ERROR)
     elif site.floor.is_keepout(pose.point):
         text = 'the robot is in a keepout zone, at ({:.1f}, {:.1f})'.format(*pose.point)
         fix = f'localize it again, or drive it out by hand (`swarm routes manual {robot}`)'
-        yield Finding('robot-off-map', text, fix, Severity.ERROR)
+        yield ROBOT_OFF_MAP.finding(text, fix, Severity.ERROR)
 
 
 def map_finding(site: FloorGrid, own: FloorGrid) -> Finding | None:
@@ -57,7 +62,7 @@ def map_finding(site: FloorGrid, own: FloorGrid) -> Finding | None:
     if length_m < WALL_M:
         return None
     text = f"the walls of the robot's map differ from site.map, such as at ({x:.1f}, {y:.1f})"
-    return Finding('map-differs', text, "give Nav2's map_server the file of site.map")
+    return MAP_DIFFERS.finding(text, "give Nav2's map_server the file of site.map")
 
 
 def _unmatched(one: FloorGrid, other: FloorGrid) -> tuple[float, Point]:

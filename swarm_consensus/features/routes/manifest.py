@@ -84,6 +84,7 @@ def _needed(core: Any) -> bool:
 MANIFEST = Manifest(
     name='routes',
     requires=('charging', 'driving', 'keyvalue', 'site', 'tasks'),
+    findings='finding_kinds',
     messages=(
         MessageKind(128, 'protocol.operations:RouteProgress', format=FORMAT, coalescing=('robot',)),
     ),

@@ -14,6 +14,13 @@ from swarm_consensus.core.geometry.types import PointMm, point_to_metres
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.findings import and_more, first_seen
+from swarm_consensus.features.routes.finding_kinds import (
+    FLOOR_CONFLICT,
+    FLOOR_TOO_NARROW,
+    GOAL_CLOSED_OFF,
+    RIGHT_OF_WAY_INACTIVE,
+    ROBOT_LOST,
+)
 from swarm_consensus.features.routes.fitness import pose_findings
 from swarm_consensus.features.routes.listing import ClosedArea, RouteListResponse, RouteState
 from swarm_consensus.features.routes.messages import RoutePose
@@ -131,15 +138,15 @@ class RouteMonitor:
 
         if self._duration_s(WaitCause.INACTIVE, now_ns) >= INACTIVE_S:
             text = f'right of way is configured, but not in force: {inactive}'
-            yield Finding('right-of-way-inactive', text, 'update all robots; remove `format_max`')
+            yield RIGHT_OF_WAY_INACTIVE.finding(text, 'update all robots; remove `format_max`')
         if self._duration_s(WaitCause.CLOSED_OFF, now_ns) >= CLOSED_OFF_S:
             text = 'closed floor leaves the robot no way to its goal'
             fix = '`swarm routes` lists the closed areas; reopen one, or cancel the goal'
-            yield Finding('goal-closed-off', text, fix)
+            yield GOAL_CLOSED_OFF.finding(text, fix)
         if self._duration_s(WaitCause.CRAMPED, now_ns) >= CRAMPED_S:
             text = 'the margin or an uncertain pose needs wider floor, and no way leads to room'
             fix = 'move a robot that it waits for, or improve its localization (nav2-parameters.md)'
-            yield Finding('floor-too-narrow', text, fix)
+            yield FLOOR_TOO_NARROW.finding(text, fix)
         if lost := self._lost_finding(view, observed, now_ns):
             yield lost
         if conflict := self._conflict_finding(view, observed, now_ns):
@@ -174,7 +181,7 @@ class RouteMonitor:
         if unlocated := view.unlocated():
             text = f'{unlocated[0]} is driven by hand, and its position is unknown; all robots wait'
             fix = f'localize it, or remove it and run `swarm routes clear {unlocated[0]}`'
-            return Finding('robot-lost', text, fix, shared=True, about=unlocated[0])
+            return ROBOT_LOST.finding(text, fix, shared=True, about=unlocated[0])
         lost = [
             each
             for each in observed
@@ -194,7 +201,7 @@ class RouteMonitor:
             effect = f'blocks the floor {place}; waiting: {waiting}'
         text = f'{robot} no longer reports, and {effect}' + and_more(len(lost), 'lost robot')
         fix = f'bring it back, or remove it and run `swarm routes clear {robot}`'
-        return Finding('robot-lost', text, fix, shared=True, about=robot)
+        return ROBOT_LOST.finding(text, fix, shared=True, about=robot)
 
     def _is_retired(self, lost: _Observed, observed: list[_Observed]) -> bool:
         """Return whether a robot was switched off out of service, and hinders no other."""
@@ -212,8 +219,8 @@ class RouteMonitor:
                 place = self._describe(view, each, now_ns).place
                 text = f'{each.route.robot} and {others} hold the same floor {place}'
                 fix = 'neither drives; check their localization, or move one away by hand'
-                return Finding(
-                    'floor-conflict', text, fix, Severity.ERROR, shared=True, about=each.route.robot
+                return FLOOR_CONFLICT.finding(
+                    text, fix, Severity.ERROR, shared=True, about=each.route.robot
                 )
         return None
 

@@ -17,6 +17,7 @@ from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.findings import and_more
 from swarm_consensus.core.runtime.own_record import OwnRecord
+from swarm_consensus.features.routes.finding_kinds import ROBOT_REPLACED
 from swarm_consensus.features.routes.manifest import MANIFEST, NEW_DISK_KEY
 from swarm_consensus.features.routes.protocol.operations import FloorClosure
 from swarm_consensus.features.routes.protocol.view import RouteView
@@ -75,8 +76,7 @@ def predecessor_findings(view: RouteView) -> Iterator[Finding]:
     """Yield the finding about these areas."""
     if names := sorted(name for name in view.closures if name.startswith(_PREFIX)):
         robot = view.closures[names[0]].by
-        yield Finding(
-            'robot-replaced',
+        yield ROBOT_REPLACED.finding(
             f'{robot} has a new disk, so the floor that it held before is closed'
             + and_more(len(names), 'such area'),
             f'check that no robot is left there, and run `swarm routes reopen {names[0]}`',

@@ -25,6 +25,7 @@ def _needed(core: Any) -> bool:
 MANIFEST = manifest.Manifest(
     name='schedules',
     requires=('missions', 'site', 'tasks'),
+    findings='finding_kinds',
     consensus_settings=manifest.NodeSettings('settings:SchedulesSettings'),
     messages=(manifest.MessageKind(136, 'protocol.clock:ClockReading', format=FORMAT),),
     commands=(manifest.LogCommandKind(COMMAND, 'protocol.table:ScheduleTable', format=FORMAT),),

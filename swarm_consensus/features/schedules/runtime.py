@@ -18,6 +18,11 @@ from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.transport.guard import Receipt
 from swarm_consensus.features.schedules import messages
 from swarm_consensus.features.schedules.definition import next_after
+from swarm_consensus.features.schedules.finding_kinds import (
+    SCHEDULE_CLOCK,
+    SCHEDULE_FAILED,
+    SCHEDULES_INACTIVE,
+)
 from swarm_consensus.features.schedules.listing import ScheduleState
 from swarm_consensus.features.schedules.manifest import FORMAT
 from swarm_consensus.features.schedules.protocol import table
@@ -246,13 +251,13 @@ class ScheduleFeature(Feature):
         yield from self._stuck_runs.findings([row for row in rows if not unknown_times[row.name]])
         for row in rows:
             if problem := unknown_times[row.name] or row.problem:
-                yield Finding('schedule-failed', f'schedule {row.name}: {problem}')
+                yield SCHEDULE_FAILED.finding(f'schedule {row.name}: {problem}')
 
     def _file_findings(self) -> Iterator[Finding]:
         if self._file_changes():
             text = "the schedules of this robot's swarm.yaml are not in force"
             fix = 'give all robots the same file; delete schedules if there are too many'
-            yield Finding('schedules-inactive', text, fix if self._used else OLD)
+            yield SCHEDULES_INACTIVE.finding(text, fix if self._used else OLD)
 
     def _clock_findings(self, rows: list[ScheduleRow], now_ns: int) -> Iterator[Finding]:
         """Yield at most one problem that the clocks cause for the unpaused schedules in `rows`."""
@@ -260,12 +265,12 @@ class ScheduleFeature(Feature):
         if rows and not self._clock.agreed and self._core.raft.has_quorum:
             effect = 'wait' if time_ms is None else 'follow the last agreed time'
             text = f'no majority of the voters agrees on the time, so schedules {effect}'
-            yield Finding('schedule-clock', text, 'set their clocks')
+            yield SCHEDULE_CLOCK.finding(text, 'set their clocks')
         elif time_ms and (ahead := [row for row in rows if _is_ahead(row, time_ms)]):
             passed = table.utc_text(ahead[0].passed_ms)
             text = f'schedule {ahead[0].name} waits, since the clocks went back from {passed}'
             fix = 'set them; if they are right, pause and resume it'
-            yield Finding('schedule-clock', text, fix)
+            yield SCHEDULE_CLOCK.finding(text, fix)
 
 
 def _is_ahead(row: ScheduleRow, time_ms: int) -> bool:

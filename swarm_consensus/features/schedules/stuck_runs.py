@@ -10,6 +10,7 @@ from swarm_consensus.core.base.units import MILLISECOND, MS_PER_S
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.features.schedules.definition import next_after
+from swarm_consensus.features.schedules.finding_kinds import SCHEDULE_STUCK
 from swarm_consensus.features.schedules.protocol.table import OverlapPolicy, ScheduleRow, is_running
 from swarm_consensus.features.schedules.settings import SchedulesSettings
 
@@ -36,8 +37,7 @@ class StuckRuns:
             second_ms = next_after(row.spec, next_after(row.spec, begun_ms))
             if row.passed_ms >= max(second_ms, begun_ms + self._stuck_ms):
                 kind = 'task' if row.last in self._state.tasks.live else 'mission'
-                yield Finding(
-                    'schedule-stuck',
+                yield SCHEDULE_STUCK.finding(
                     f"schedule {row.name} begins nothing, since its {kind} '{row.last}' has not "
                     'ended',
                     f'end it with `swarm {kind}s cancel {shlex.quote(row.last)}`, or raise '

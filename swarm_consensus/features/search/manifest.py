@@ -26,6 +26,7 @@ def _needed(core: Any) -> bool:
 MANIFEST = manifest.Manifest(
     name='search',
     requires=('objects', 'recall', 'site', 'tasks'),
+    findings='finding_kinds',
     consensus_settings=manifest.NodeSettings('settings:SearchSettings'),
     commands=(manifest.LogCommandKind(COMMAND, 'protocol.table:SearchTable', format=FORMAT),),
     runtime=(

@@ -20,6 +20,11 @@ from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.transport.errors import EncodeError
 from swarm_consensus.features.objects.settings import ObjectSettings
 from swarm_consensus.features.search import cells, messages
+from swarm_consensus.features.search.finding_kinds import (
+    QUESTION_WAITING,
+    SEARCH_STALLED,
+    SECOND_LOOK_INACTIVE,
+)
 from swarm_consensus.features.search.listing import QuestionState, SearchState
 from swarm_consensus.features.search.manifest import FORMAT
 from swarm_consensus.features.search.protocol import operations as op
@@ -286,7 +291,7 @@ class SearchFeature(Feature):
         core = self._core
         late = now_ns - core.now_ns >= PATIENCE_NS
         if self._settings.second_look and core.state.format < FORMAT and late:
-            yield Finding('second-look-inactive', 'no robot takes a second look', OLD)
+            yield SECOND_LOOK_INACTIVE.finding('no robot takes a second look', OLD)
         if asking := self._questions(QuestionPhase.ASKING):
             oldest = asking[0]
             about = oldest.about
@@ -297,7 +302,7 @@ class SearchFeature(Feature):
             if len(asking) >= QUESTIONS_MAX:
                 text += '; no new question can be opened'
             fix = 'answer in the dashboard, or with `swarm questions`'
-            yield Finding('question-waiting', text, fix, shared=True)
+            yield QUESTION_WAITING.finding(text, fix, shared=True)
         stalled = [x for x in self._running if self._now_ms - x.changed_ms >= STALLED_MS]
         if stalled and not self._table.looks:
             text = f'no robot works on {stalled[0].name}'
@@ -307,7 +312,7 @@ class SearchFeature(Feature):
             if (blocked := self._floor.blocked) is not None:
                 text += f'; {titles_of(blocked.blockages)} may block the way to the unseen floor'
                 fix = f'free that floor, or cancel the search; {fix}'
-            yield Finding('search-stalled', text, fix, shared=True)
+            yield SEARCH_STALLED.finding(text, fix, shared=True)
 
 
 def search_state(table: SearchTable, row: SearchRow, now_ms: int) -> SearchState:

@@ -53,6 +53,7 @@ NEW_DISK_KEY = 'load_unchecked'
 MANIFEST = Manifest(
     name='tasks',
     requires=('charging', 'driving', 'keyvalue', 'shift', 'site'),
+    findings='finding_kinds',
     consensus_settings=NodeSettings('settings:TaskSettings', rank=9),
     runtime=(
         RuntimePart(

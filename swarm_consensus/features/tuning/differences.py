@@ -11,6 +11,7 @@ from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.transport.hashes import labels_hash
 from swarm_consensus.features.tuning.changes import DEFAULT_KEYS, TUNABLE_KEYS, needs_restart
+from swarm_consensus.features.tuning.finding_kinds import POLICY_DIFFERS, POLICY_NEEDS_RESTART
 from swarm_consensus.features.tuning.listing import PolicyListing, SubjectPolicy
 from swarm_consensus.features.tuning.settings import NO_TEMPERATURE
 
@@ -56,9 +57,9 @@ def policy_findings(swarm: Swarm, listing: PolicyListing) -> Iterator[Finding]:
     robots = (listing.robot,)
     if texts := [found.text for found in differences if not found.needs_restart]:
         fix = 'run `swarm tune swarm.yaml` with this file, or correct it'
-        yield Finding('policy-differs', '; '.join(texts), fix, robots=robots)
+        yield POLICY_DIFFERS.finding('; '.join(texts), fix, robots=robots)
     if texts := [found.text for found in differences if found.needs_restart]:
-        yield Finding('policy-needs-restart', '; '.join(texts), RESTART, robots=robots)
+        yield POLICY_NEEDS_RESTART.finding('; '.join(texts), RESTART, robots=robots)
 
 
 def tunable_keys(swarm: Swarm, listing: PolicyListing, subject: str) -> dict[str, Any]:

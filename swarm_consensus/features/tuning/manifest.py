@@ -31,6 +31,7 @@ def _is_needed(core: Any) -> bool:
 MANIFEST = Manifest(
     name='tuning',
     requires=('agreed',),
+    findings='finding_kinds',
     consensus_settings=NodeSettings('settings:TuningSettings'),
     runtime=(
         RuntimePart('runtime:TuningFeature', requests=('messages:TuningInput',), needed=_is_needed),

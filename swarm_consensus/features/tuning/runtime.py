@@ -22,6 +22,7 @@ from swarm_consensus.features.tuning.changes import (
     protected_subjects,
     requested_changes,
 )
+from swarm_consensus.features.tuning.finding_kinds import POLICY_OVERRIDDEN
 from swarm_consensus.features.tuning.listing import PolicyListing, SubjectPolicy
 from swarm_consensus.features.tuning.manifest import MANIFEST, RECORD_KEY
 from swarm_consensus.features.tuning.messages import (
@@ -152,8 +153,7 @@ class TuningFeature(Feature):
             return
         tuned = sorted(self._policies.untuned.keys() & self._policies.tunings.keys())
         if subjects := [subject for subject in tuned if self._overrides(subject)]:
-            yield Finding(
-                'policy-overridden',
+            yield POLICY_OVERRIDDEN.finding(
                 f'`swarm tune` overrides the policy of {subjects[0]} in the swarm.yaml of this '
                 f'start: {self._overrides(subjects[0])}{and_more(len(subjects), "subject")}',
                 'if the file is right, run `swarm tune swarm.yaml`; else update it and restart',

@@ -11,6 +11,7 @@ from std_msgs.msg import Header
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.inference.camera_check import CameraCheck
+from swarm_consensus.inference.finding_kinds import CAMERA_BLIND
 from swarm_consensus.inference.node.output import Arrival
 from swarm_consensus.inference.pixels import Pixels
 
@@ -50,7 +51,7 @@ class CameraHealth:
         fix = 'check its lens, light and driver'
         if not self.drops:
             fix += '; set `blind_camera` to drop, or to ignore for a feed of still images'
-        return Finding('camera-blind', f'the camera on {topic} {fault.value}, and {effect}', fix)
+        return CAMERA_BLIND.finding(f'the camera on {topic} {fault.value}, and {effect}', fix)
 
     def destroy(self) -> None:
         """Destroy the publisher."""

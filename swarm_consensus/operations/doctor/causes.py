@@ -8,22 +8,54 @@ import re
 from typing import NamedTuple
 
 from swarm_consensus.core.health.finding import Finding, Severity, merged
-from swarm_consensus.core.health.symptoms import without_symptoms
+from swarm_consensus.core.health.finding_kinds import (
+    BUDGET_EXCEEDED,
+    FENCED,
+    LINK_PROBLEM,
+    LOGS_DIFFER,
+    MEMBERS_DIFFER,
+    NO_PROGRESS,
+    NO_QUORUM,
+    NO_SPARE_VOTER,
+    OTHER_GENERATION,
+    RECOVERY_UNCONFIRMED,
+    SETTINGS_DIFFER,
+)
 from swarm_consensus.operations.doctor.examination import Examination
 from swarm_consensus.operations.doctor.separation import separating
+from swarm_consensus.operations.finding_kinds import (
+    CERTIFICATE_DATE,
+    FLEET_TOO_LARGE,
+    KEY_REFUSED,
+    ROBOT_ABSENT,
+    TOO_MANY_NODES,
+)
+from swarm_consensus.views.finding_kinds import SEVERAL_LEADERS
+from swarm_consensus.views.symptoms import SYMPTOMS, without_symptoms
 from swarm_consensus.views.values import SwarmView
 
-SYMPTOMS_OF_ABSENCE = frozenset({'no-quorum', 'no-spare-voter'})
+SYMPTOMS_OF_ABSENCE = frozenset({NO_QUORUM.code, NO_SPARE_VOTER.code})
+# Only the doctor finds causes in the file.
+_SYMPTOMS_ON_ROBOT = {
+    **SYMPTOMS,
+    FLEET_TOO_LARGE.code: (BUDGET_EXCEEDED.code,),
+    CERTIFICATE_DATE.code: (LINK_PROBLEM.code,),
+}
 # Codes that explain an absent robot if there is no network fault, in order of preference.
-_CAUSES_OF_ABSENCE = ('key-refused', 'certificate-date', 'link-problem', 'too-many-nodes')
+_CAUSES_OF_ABSENCE = (
+    KEY_REFUSED.code,
+    CERTIFICATE_DATE.code,
+    LINK_PROBLEM.code,
+    TOO_MANY_NODES.code,
+)
 # The symptoms that a cause has anywhere in the swarm.
-_TWO_LOGS = ('several-leaders', 'logs-differ')
+_TWO_LOGS = (SEVERAL_LEADERS.code, LOGS_DIFFER.code)
 _SYMPTOMS_IN_SWARM = {
-    'fenced': _TWO_LOGS,
-    'recovery-unconfirmed': _TWO_LOGS,
-    'other-generation': _TWO_LOGS,
-    'several-leaders': ('logs-differ',),
-    'logs-differ': ('no-progress',),
+    FENCED.code: _TWO_LOGS,
+    RECOVERY_UNCONFIRMED.code: _TWO_LOGS,
+    OTHER_GENERATION.code: _TWO_LOGS,
+    SEVERAL_LEADERS.code: (LOGS_DIFFER.code,),
+    LOGS_DIFFER.code: (NO_PROGRESS.code,),
 }
 # The text of `settings-differ` if `robots` is the only key.
 _ONLY_ROBOTS = re.compile(r'\(robots [^;]*\)$')
@@ -44,13 +76,13 @@ def causes(
     codes = network.symptoms | (SYMPTOMS_OF_ABSENCE if absent else frozenset())
     if all(each.robots and set(each.robots) <= set(absent) for each in found):
         # An absent robot does not make another one lag.
-        codes -= {'no-progress'}
+        codes -= {NO_PROGRESS.code}
     if found and (symptoms := merged(each for each in findings if each.code in codes)):
         cause = next((each for each in found if set(each.robots) & set(absent)), found[0])
         found[found.index(cause)] = _with_result(cause, symptoms)
         findings = [each for each in findings if each.code not in codes]
     findings = _with_results_of_separation(_with_one_of_members(findings), view)
-    return merged(without_symptoms([*found, *findings]))
+    return merged(without_symptoms([*found, *findings], _SYMPTOMS_ON_ROBOT))
 
 
 def _with_known_causes(
@@ -63,11 +95,11 @@ def _with_known_causes(
     found, rest = list(absences), list(findings)
     anyone = any(row.heard for row in view.robots)
     for code in _CAUSES_OF_ABSENCE:
-        vague = {x for each in found if each.code == 'robot-absent' for x in each.robots}
+        vague = {x for each in found if each.code == ROBOT_ABSENT.code for x in each.robots}
         explained: set[str] = set()
         for cause in [each for each in rest if each.code == code]:
             # The participant limit explains absent robots only if some robot is heard.
-            affected = absent if code == 'too-many-nodes' and anyone else cause.robots
+            affected = absent if code == TOO_MANY_NODES.code and anyone else cause.robots
             if robots := tuple(x for x in affected if x in vague):
                 explained.update(robots)
                 rest.remove(cause)
@@ -81,7 +113,7 @@ def _with_known_causes(
 def _still_absent(findings: Sequence[Finding], explained: Collection[str]) -> Iterator[Finding]:
     """Yield the findings, with the explained robots removed from `robot-absent`."""
     for each in findings:
-        if each.code != 'robot-absent' or not each.robots:
+        if each.code != ROBOT_ABSENT.code or not each.robots:
             yield each
         elif robots := tuple(x for x in each.robots if x not in explained):
             yield replace(each, robots=robots)
@@ -99,10 +131,10 @@ def _with_result(cause: Finding, symptoms: Sequence[Finding]) -> Finding:
 
 def _with_one_of_members(findings: Sequence[Finding]) -> Sequence[Finding]:
     """Join the reports of different lists of robots, which each side words differently."""
-    members = [each for each in findings if each.code == 'members-differ']
+    members = [each for each in findings if each.code == MEMBERS_DIFFER.code]
     if not members:
         return findings
-    files = [x for x in findings if x.code == 'settings-differ' and _ONLY_ROBOTS.search(x.text)]
+    files = [x for x in findings if x.code == SETTINGS_DIFFER.code and _ONLY_ROBOTS.search(x.text)]
     # Equal files come first, since they may make a change of the log unnecessary.
     parts = [*files, *members]
     robots = tuple(sorted({robot for each in parts for robot in each.robots}))
@@ -120,7 +152,7 @@ def _with_results_of_separation(findings: Sequence[Finding], view: SwarmView) ->
     symptoms = [
         each
         for each in findings
-        if each.code in codes or (each.code == 'no-progress' and set(each.robots) <= robots)
+        if each.code in codes or (each.code == NO_PROGRESS.code and set(each.robots) <= robots)
     ]
     if not symptoms:
         return findings
@@ -129,9 +161,9 @@ def _with_results_of_separation(findings: Sequence[Finding], view: SwarmView) ->
 
 
 def _restates_absence(finding: Finding, absent: Collection[str]) -> bool:
-    if finding.code == 'link-problem':
+    if finding.code == LINK_PROBLEM.code:
         return bool(absent) and finding.text.startswith('no robot is heard')
-    return finding.code == 'no-progress' and set(finding.robots) <= set(absent)
+    return finding.code == NO_PROGRESS.code and set(finding.robots) <= set(absent)
 
 
 def _unexplained(
@@ -146,17 +178,17 @@ def _unexplained(
     stopped, running, unknown = _split_absent([x for x in absent if x not in explained], view)
     if stopped:
         fix = 'see its log; with use_sim_time, a robot makes no progress unless /clock is published'
-        yield Finding('robot-absent', 'has stopped reporting', fix, severity, stopped)
+        yield ROBOT_ABSENT.finding('has stopped reporting', fix, severity, stopped)
     if running:
         text = 'not heard here, although other robots hear it; the cause is unknown'
         fix = 'check the network between it and this machine; on a busy machine, raise --timeout'
-        yield Finding('robot-absent', text, fix, severity, running)
+        yield ROBOT_ABSENT.finding(text, fix, severity, running)
     fix = 'on its machine, run `swarm up swarm.yaml`; if it runs, `swarm doctor swarm.yaml`'
     if not (anyone or explained or stopped):
         others = f'; these swarms are: {", ".join(view.other_swarms)}' if view.other_swarms else ''
-        yield Finding('robot-absent', f'no robot is heard{others}', fix, severity, unknown)
+        yield ROBOT_ABSENT.finding(f'no robot is heard{others}', fix, severity, unknown)
     elif unknown:
-        yield Finding('robot-absent', 'not heard', fix, severity, unknown)
+        yield ROBOT_ABSENT.finding('not heard', fix, severity, unknown)
 
 
 class _AbsentRobots(NamedTuple):

@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.health.finding_kinds import LINK_PROBLEM
 from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.subjects.belief_health import listed
@@ -114,7 +115,7 @@ def _unheard(absent: Sequence[str], view: SwarmView, examined: Collection[str]) 
 def _link_problems(findings: Sequence[Finding], absent: Collection[str]) -> Iterator[Finding]:
     """Yield the problems that absent robots report about their links."""
     for each in findings:
-        if each.code == 'link-problem' and (robots := [x for x in each.robots if x in absent]):
+        if each.code == LINK_PROBLEM.code and (robots := [x for x in each.robots if x in absent]):
             yield replace(each, robots=tuple(robots))
 
 

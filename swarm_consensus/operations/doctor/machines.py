@@ -8,6 +8,7 @@ import os
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.health.finding_kinds import DISK_SLOW
 from swarm_consensus.core.health.machine import (
     MachineReport,
     MachineWatch,
@@ -22,6 +23,7 @@ from swarm_consensus.core.subjects.belief_health import listed, seconds
 from swarm_consensus.operations.doctor.examination import Examination
 from swarm_consensus.operations.doctor.statuses import NodeStatus
 from swarm_consensus.operations.file_findings import buffer_findings, needs_buffers
+from swarm_consensus.operations.finding_kinds import CLOCKS_APART, DISK_TEMPORARY
 from swarm_consensus.views.values import SwarmView
 
 # Tracks refuse stamps that are 2 s ahead, and two robots may be off in opposite directions.
@@ -117,7 +119,7 @@ def _disk_findings(
     if report.temporary and not trial:
         yield _temporary(report)
     if report.write_s is not None and report.write_s > WRITE_S_MAX:
-        if not any(each.code == 'disk-slow' and robot in each.robots for each in view.findings):
+        if not any(each.code == DISK_SLOW.code and robot in each.robots for each in view.findings):
             yield slow_disk(report.write_s, 'about')
 
 
@@ -157,11 +159,11 @@ def clock_findings(ahead_s: Mapping[str, float], tolerance_s: float) -> Iterator
     usual_s = max(clocks_s, key=lambda one: sum(abs(one - x) <= tolerance_s for x in clocks_s))
     if abs(usual_s) > tolerance_s:
         text = f'the clock of this machine is {_difference(-usual_s)} those of the robots'
-        yield Finding('clocks-apart', text, _SYNCHRONIZE)
+        yield CLOCKS_APART.finding(text, _SYNCHRONIZE)
     for robot, clock_s in sorted(ahead_s.items()):
         if abs(clock_s - usual_s) > tolerance_s:
             text = f'the clock of {robot} is {_difference(clock_s - usual_s)} the others'
-            yield Finding('clocks-apart', text, _SYNCHRONIZE, robots=(robot,))
+            yield CLOCKS_APART.finding(text, _SYNCHRONIZE, robots=(robot,))
 
 
 def _difference(ahead_s: float) -> str:
@@ -169,8 +171,7 @@ def _difference(ahead_s: float) -> str:
 
 
 def _temporary(report: MachineReport) -> Finding:
-    return Finding(
-        'disk-temporary',
+    return DISK_TEMPORARY.finding(
         f'the storage directory {report.temporary}',
         'set `storage: {folder: ...}` to a persistent directory, and move the data there while '
         f'the robot is stopped (now {report.directory})',

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field, replace
 import time
 
 from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.health.finding_kinds import NO_QUORUM
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.features.tuning.listing import PolicyListing
 from swarm_consensus.operations.doctor.examination import LISTEN_MIN_S, Scope, absent_robots
@@ -129,5 +130,5 @@ def _is_complete(
         or any(map(awaits_inputs, statuses.values()))
     )
     # An election may end this within the time of the doctor.
-    passing = any(each.code == 'no-quorum' for each in view.findings)
+    passing = any(each.code == NO_QUORUM.code for each in view.findings)
     return bool(statuses) and reported and not pending and not passing

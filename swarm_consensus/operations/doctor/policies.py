@@ -10,6 +10,7 @@ from typing import Any
 from rclpy.node import Node
 
 from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.health.finding_kinds import SETTINGS_DIFFER
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.subjects.belief_health import listed
 from swarm_consensus.features.tuning.client import listing_of
@@ -76,7 +77,7 @@ def examine_policies(
     if swarm is None:
         return Examination()
     known = {robot: listing for robot, listing in listings.items() if listing.swarm == swarm.name}
-    files_differ = any(finding.code == 'settings-differ' for finding in view.findings)
+    files_differ = any(finding.code == SETTINGS_DIFFER.code for finding in view.findings)
     findings: list[Finding] = []
     for _, listing in sorted(known.items()):
         # Without a tuning, that finding has the same cause and names the keys.

@@ -5,18 +5,28 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.health.finding_kinds import (
+    FENCED,
+    KEY_PROBLEM,
+    LOG_LOST,
+    LOGS_DIFFER,
+    MEMBERS_DIFFER,
+    OTHER_GENERATION,
+    RECOVERY_UNCONFIRMED,
+)
+from swarm_consensus.views.finding_kinds import SEVERAL_LEADERS
 from swarm_consensus.views.values import SwarmView
 
 # A cause comes before those that can follow from it.
 _SEPARATING = (
-    'fenced',
-    'recovery-unconfirmed',
-    'other-generation',
-    'several-leaders',
-    'logs-differ',
-    'key-problem',
-    'log-lost',
-    'members-differ',
+    FENCED.code,
+    RECOVERY_UNCONFIRMED.code,
+    OTHER_GENERATION.code,
+    SEVERAL_LEADERS.code,
+    LOGS_DIFFER.code,
+    KEY_PROBLEM.code,
+    LOG_LOST.code,
+    MEMBERS_DIFFER.code,
 )
 
 
@@ -33,15 +43,15 @@ def separated_robots(view: SwarmView) -> set[str]:
         robot
         for each in separating(view.findings, view)
         # A robot without a log still exchanges frames.
-        if each.code != 'log-lost'
+        if each.code != LOG_LOST.code
         for robot in each.robots or everyone
     }
 
 
 def _separates(finding: Finding, view: SwarmView) -> bool:
-    if finding.code == 'key-problem':
+    if finding.code == KEY_PROBLEM.code:
         return finding.text.endswith('the other robots ignore it')
-    if finding.code == 'members-differ':
+    if finding.code == MEMBERS_DIFFER.code:
         # A working leader reports a file that differs from the log too.
         return any(row.robot in finding.robots and not row.has_quorum for row in view.robots)
     return finding.code in _SEPARATING

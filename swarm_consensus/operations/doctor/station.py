@@ -11,6 +11,7 @@ from swarm_consensus.core.subjects.belief_health import listed
 from swarm_consensus.features.stations.status_values import ONLY_ROBOTS, REASON
 from swarm_consensus.operations.doctor.examination import Examination
 from swarm_consensus.operations.doctor.statuses import NodeStatus
+from swarm_consensus.operations.finding_kinds import KEY_REFUSED, ROBOT_ABSENT, ROBOT_UNLISTED
 from swarm_consensus.views.values import SwarmView
 
 # Robots of all releases give their reason only as text.
@@ -38,14 +39,13 @@ def examine_station(
 ) -> Examination:
     """Return the refused keys and the robots that the station's file lacks."""
     findings = [
-        Finding('key-refused', reason, _KEY_FIX, Severity.ERROR, robots)
+        KEY_REFUSED.finding(reason, _KEY_FIX, Severity.ERROR, robots)
         for reason, robots in _reasons(station, absent).items()
         if _ABOUT_KEYS.search(reason)
     ]
     if not (unlisted := unlisted_robots(station, view)):
         return Examination(tuple(findings))
-    finding = Finding(
-        'robot-unlisted',
+    finding = ROBOT_UNLISTED.finding(
         'other robots hear it, but the station of this machine does not have it in `robots`',
         'copy the swarm.yaml of the robots here, and restart the station if it runs',
         robots=unlisted,
@@ -57,7 +57,7 @@ def examine_station(
 def with_reasons(findings: Sequence[Finding], station: NodeStatus | None) -> Iterator[Finding]:
     """Add to `robot-absent` what the station has last learned of its robots."""
     for each in findings:
-        reasons = _reasons(station, each.robots) if each.code == 'robot-absent' else {}
+        reasons = _reasons(station, each.robots) if each.code == ROBOT_ABSENT.code else {}
         clues = (f'the station reports for {listed(x)}: {why}' for why, x in reasons.items())
         yield replace(each, text='; '.join((each.text, *clues)))
 
@@ -65,7 +65,7 @@ def with_reasons(findings: Sequence[Finding], station: NodeStatus | None) -> Ite
 def without_station(findings: Sequence[Finding]) -> Iterator[Finding]:
     """Reword `robot-absent` for a machine that cannot hear the robots of other machines."""
     for each in findings:
-        if each.code == 'robot-absent':
+        if each.code == ROBOT_ABSENT.code:
             yield replace(
                 each,
                 text=f'{each.text}; no station runs here, so it is unknown whether robots run '

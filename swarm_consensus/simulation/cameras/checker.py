@@ -7,6 +7,7 @@ from collections.abc import Sequence
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.health.finding_kinds import BELIEF_PERIOD_TOO_LONG
 from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.core.raft.effects import Persist
 from swarm_consensus.core.raft.entry import EntryKind, Restored
@@ -22,7 +23,6 @@ from swarm_consensus.simulation.checks.facts import InvariantBroken
 from swarm_consensus.simulation.observer import Observer
 from swarm_consensus.simulation.probe import Probe
 
-PERIOD_FINDING = 'belief-period-too-long'
 # A robot must report a period that is too long after this many of them.
 PERIODS_TO_REPORT = 4
 
@@ -116,11 +116,13 @@ class CameraChecker(Observer):
     def _check_findings(self, now_ns: int, robot: str, findings: Sequence[Finding]) -> None:
         """Check that exactly the robots whose period is too long report it."""
         camera = self._plan.cameras[robot]
-        is_reported = any(finding.code == PERIOD_FINDING for finding in findings)
+        is_reported = any(finding.code == BELIEF_PERIOD_TOO_LONG.code for finding in findings)
         timing = f'beliefs that get {camera.cycle_ns / SECOND:.2f} s old'
         if not self._plan.is_too_slow(robot):
             if is_reported:
-                raise InvariantBroken('finding', f'{robot} reports {PERIOD_FINDING} for {timing}')
+                raise InvariantBroken(
+                    'finding', f'{robot} reports {BELIEF_PERIOD_TOO_LONG.code} for {timing}'
+                )
             return
         if robot not in self._scene.outputs[self._plan.subjects[0]]:
             self._sees_since_ns.pop(robot, None)
@@ -128,5 +130,7 @@ class CameraChecker(Observer):
         since_ns = self._sees_since_ns.setdefault(robot, max(now_ns, self._scene.begin_ns))
         if now_ns - since_ns > CONNECT_NS + camera.model_ns + PERIODS_TO_REPORT * camera.period_ns:
             if not is_reported:
-                raise InvariantBroken('finding', f'{robot} has no {PERIOD_FINDING} for {timing}')
+                raise InvariantBroken(
+                    'finding', f'{robot} has no {BELIEF_PERIOD_TOO_LONG.code} for {timing}'
+                )
             self.totals['reports of a long period'] += 1

@@ -16,11 +16,12 @@ import time
 from aiohttp import WSCloseCode, web
 import msgspec
 
-from swarm_consensus.core.health.finding import Finding, Severity
+from swarm_consensus.core.health.finding import Severity
 from swarm_consensus.views.console.changes import EncodedState, change_messages, encoded
 from swarm_consensus.views.console.consensus import consensus_collections
 from swarm_consensus.views.console.panel import Panel, PanelContext
 from swarm_consensus.views.console.web_requests import refusal
+from swarm_consensus.views.finding_kinds import DASHBOARD_FAILED
 from swarm_consensus.views.values import SwarmView, WorkView
 
 VIEWERS_MAX = 64
@@ -167,7 +168,7 @@ class ViewerFeed:
                     self._failed.add(name)
                     logging.getLogger(__name__).exception('%s has failed', name)
                 text = f'a part of this page is missing, because {name} failed with {error!r}'
-                finding = Finding('dashboard-failed', text, 'report this bug', Severity.ERROR)
+                finding = DASHBOARD_FAILED.finding(text, 'report this bug', Severity.ERROR)
                 part = encoded({'findings': {name: finding}})
             for name, items in part.items():
                 state.setdefault(name, {}).update(items)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from swarm_consensus.core.health.finding import Finding, Severity
+from swarm_consensus.features.agreed.finding_kinds import AGREED_SUBJECTS_FULL
 from swarm_consensus.features.agreed.protocol.agreement import Agreement
 
 _FIX = 'set or shorten `keep` on all robots; it needs all of them on release 0.6 or newer'
@@ -20,8 +21,7 @@ def limit_findings(agreement: Agreement) -> Iterator[Finding]:
     count = agreement.subject_count
     limit = agreement.config.subjects_max
     if 2 * count >= limit:
-        yield Finding(
-            code='agreed-subjects-full',
+        yield AGREED_SUBJECTS_FULL.finding(
             text=f'the level agreed holds {count} subjects, and refuses new ones at {limit}',
             fix=_FIX,
             severity=Severity.ERROR if count >= limit else Severity.WARNING,

@@ -8,6 +8,7 @@ from enum import Enum, auto
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.health.finding import Finding, Severity
+from swarm_consensus.features.driving.finding_kinds import NAV2_INPUT_DEAD
 from swarm_consensus.features.driving.inputs import topics
 from swarm_consensus.features.driving.inputs.topics import InputMatch, NodeInput
 from swarm_consensus.features.driving.protocol.refusal import BLIND, SENSORS_OFF, TaskRefusal
@@ -81,7 +82,7 @@ class DeadInput:
 
 def input_finding(text: str, fix: str, severity: Severity = Severity.ERROR) -> Finding:
     """Return a finding about an input."""
-    return Finding('nav2-input-dead', text, fix, severity)
+    return NAV2_INPUT_DEAD.finding(text, fix, severity)
 
 
 def sensorless_finding() -> Finding:

@@ -11,6 +11,7 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.findings import acknowledged, and_more, first_seen
+from swarm_consensus.features.missions.finding_kinds import MISSION_FAILED, MISSION_STALLED
 from swarm_consensus.features.missions.protocol.activity_policy import (
     ANY_ROBOT,
     ROBOT_ACTIVITY,
@@ -66,7 +67,7 @@ class MissionFindings:
     def findings(self, now_ns: int) -> Iterator[Finding]:
         """Yield the current findings."""
         state = self._core.state
-        seen = acknowledged(state, 'mission-failed')
+        seen = acknowledged(state, MISSION_FAILED.code)
         # The failure of a child is an exception in its parent, which may handle it.
         failed = [
             row
@@ -78,8 +79,7 @@ class MissionFindings:
             end = row.history[-1].event
             why = f'{end.kind}: {end.message}' if isinstance(end, MissionFailed) else ''
             why = why.partition('\n')[0][:200]
-            yield Finding(
-                'mission-failed',
+            yield MISSION_FAILED.finding(
                 f"mission '{row.mission}' failed: {why}" + and_more(len(failed), 'mission'),
                 f'see `swarm missions show {shlex.quote(row.mission)}`; then run '
                 '`swarm acknowledge mission-failed`',
@@ -96,8 +96,7 @@ class MissionFindings:
         }
         if stalled:
             first = min(stalled)
-            yield Finding(
-                'mission-stalled',
+            yield MISSION_STALLED.finding(
                 f"mission '{first}' is stalled: {stalled[first]}"
                 + and_more(len(stalled), 'mission'),
                 f'see `swarm missions show {shlex.quote(first)}`; start a robot that can '

@@ -13,6 +13,7 @@ from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.driving.protocol.nav2_driver import WAITING, DriveStatus
 from swarm_consensus.features.driving.protocol.refusal import BLIND
 from swarm_consensus.features.routes.driving.driver import RouteDriver
+from swarm_consensus.features.routes.finding_kinds import ROBOT_IN_THE_WAY
 from swarm_consensus.features.routes.messages import PATH_TIMEOUT_NS, HeldPath, PlaceDemand
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
 
@@ -137,7 +138,7 @@ class ClientGoals:
             return []
         text = f'the robot stays at its last goal, and blocks {", ".join(self.demand.waiting)}'
         fix = f'to let it park, run `ros2 service call {park_service} std_srvs/srv/Trigger`'
-        return [Finding('robot-in-the-way', text, fix)]
+        return [ROBOT_IN_THE_WAY.finding(text, fix)]
 
     def status(self, now_ns: int) -> DriveStatus:
         """Return why the robot does not drive."""

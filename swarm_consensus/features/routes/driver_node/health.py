@@ -18,6 +18,7 @@ from swarm_consensus.core.health.finding import Finding, Severity, findings_to_t
 from swarm_consensus.core.ros.qos import latched_qos
 from swarm_consensus.core.ros.silent_topics import findings_value
 from swarm_consensus.features.driving.node.parameter_reader import ParameterReader
+from swarm_consensus.features.routes.finding_kinds import FOLLOW_PATH_MISSING, MAP_DIFFERS
 from swarm_consensus.features.routes.fitness import map_finding
 from swarm_consensus.features.routes.nav2_check.report import (
     ADVICE,
@@ -87,7 +88,7 @@ class DriverHealth:
         grid = _floor_grid(message)
         if grid is None:
             text = "the robot's map has an invalid size or origin"
-            self._map_finding = Finding('map-differs', text)
+            self._map_finding = MAP_DIFFERS.finding(text)
         else:
             self._map_finding = map_finding(self._floor, grid)
 
@@ -99,7 +100,7 @@ class DriverHealth:
         elif now_s - self._available_s >= MISSING_S:
             text = 'the action follow_path has no active server, so the robot cannot drive'
             fix = "start and activate Nav2's controller_server in the robot's namespace"
-            found.append(Finding('follow-path-missing', text, fix, Severity.ERROR))
+            found.append(FOLLOW_PATH_MISSING.finding(text, fix, Severity.ERROR))
         if self._map_finding is not None:
             found.append(self._map_finding)
         return found

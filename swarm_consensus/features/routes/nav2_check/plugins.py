@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from swarm_consensus.core.health.finding import Finding, Severity
-from swarm_consensus.features.routes.nav2_check.rules import ASSUMPTION
+from swarm_consensus.features.routes.finding_kinds import NAV2_ASSUMPTION, NAV2_PLUGIN_UNKNOWN
 from swarm_consensus.features.routes.nav2_check.sections import (
     DrivingSettings,
     Nav2Part,
@@ -61,7 +61,7 @@ class PluginSelection:
             f'{kind}_plugins = [{names}], so every path fails'
         )
         fix = f'set route_driver.{kind}_id in swarm.yaml to one of these plugins'
-        self.findings.append(Finding('nav2-plugin-unknown', text, fix, Severity.ERROR))
+        self.findings.append(NAV2_PLUGIN_UNKNOWN.finding(text, fix, Severity.ERROR))
         return None
 
     def _controller_parts(self, section: Nav2Section) -> Iterator[tuple[Nav2Part, Nav2Section]]:
@@ -85,7 +85,7 @@ class PluginSelection:
                 'so it is unknown how closely the robot keeps to its path'
             )
             fix = f'set {label} to {PURE_PURSUIT} or {MPPI}'
-            self.findings.append(Finding(ASSUMPTION, text, fix))
+            self.findings.append(NAV2_ASSUMPTION.finding(text, fix))
 
     def _path_handler(self) -> Nav2Section | None:
         """Return the path handler, which exists since Lyrical."""

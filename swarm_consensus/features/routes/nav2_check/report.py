@@ -12,8 +12,9 @@ import math
 import msgspec
 
 from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.features.routes.finding_kinds import NAV2_ASSUMPTION, NAV2_SLOW
 from swarm_consensus.features.routes.nav2_check.plugins import PLUGIN_NAMES, PluginSelection
-from swarm_consensus.features.routes.nav2_check.rules import ASSUMPTION, RULES, SLOW, Nav2Rule
+from swarm_consensus.features.routes.nav2_check.rules import RULES, Nav2Rule
 from swarm_consensus.features.routes.nav2_check.sections import (
     AMCL,
     ANY_PLUGIN,
@@ -118,8 +119,8 @@ def check_nav2(readings: Mapping[str, NodeValues | str], driver: DrivingSettings
         except UnreadParameterError as error:
             unexamined.append(str(error))
     return Nav2Report(
-        problems=tuple(each for each in findings if each.code != SLOW),
-        advice=tuple(each for each in findings if each.code == SLOW),
+        problems=tuple(each for each in findings if each.code != NAV2_SLOW.code),
+        advice=tuple(each for each in findings if each.code == NAV2_SLOW.code),
         unexamined=tuple(dict.fromkeys(unexamined)),
     )
 
@@ -151,7 +152,7 @@ def _rule_finding(rule: Nav2Rule, setup: Nav2Setup) -> Finding | None:
     found = ', '.join(f'{name} = {json.dumps(x.found)}' for name, x in mismatches.items())
     advised = json.dumps(next(iter(mismatches.values())).advised)
     text = f'{section.node} has {found}, so {rule.result}'
-    return Finding(rule.code, text, f'set {", ".join(mismatches)} to {advised}')
+    return rule.kind.finding(text, f'set {", ".join(mismatches)} to {advised}')
 
 
 def _speed_limits(setup: Nav2Setup) -> Iterator[tuple[Nav2Section, str]]:
@@ -180,7 +181,7 @@ def _speed_finding(setup: Nav2Setup) -> Finding | None:
         f'{section.node} has {section.prefix}{name} = {top_mps}, but route_driver.speed = '
         f'{speed_mps}, so routes are planned with wrong times'
     )
-    return Finding(SLOW, text, f'set route_driver.speed in swarm.yaml to {top_mps}')
+    return NAV2_SLOW.finding(text, f'set route_driver.speed in swarm.yaml to {top_mps}')
 
 
 def _size_finding(setup: Nav2Setup) -> Finding | None:
@@ -198,7 +199,9 @@ def _size_finding(setup: Nav2Setup) -> Finding | None:
             f'{costmap.node} has a robot with {shape}, which differs from site.footprint, so the '
             'controller does not check the outline for which the routes are made'
         )
-        return Finding(ASSUMPTION, text, "give Nav2's costmaps and swarm.yaml the same footprint")
+        return NAV2_ASSUMPTION.finding(
+            text, "give Nav2's costmaps and swarm.yaml the same footprint"
+        )
     radius_m = round(shape.radius_m, 2)
     if radius_m <= round(own.radius_m + PADDING_M, 2):
         return None
@@ -206,7 +209,7 @@ def _size_finding(setup: Nav2Setup) -> Finding | None:
         f'{costmap.node} has a robot with radius = {radius_m}, but site.robot_radius = '
         f'{own.radius_m}, so the robot is wider than the floor that it holds'
     )
-    return Finding(ASSUMPTION, text, f'set site.robot_radius in swarm.yaml to {radius_m}')
+    return NAV2_ASSUMPTION.finding(text, f'set site.robot_radius in swarm.yaml to {radius_m}')
 
 
 def _costmap_shape(costmap: Nav2Section) -> RobotShape:

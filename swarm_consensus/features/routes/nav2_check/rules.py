@@ -11,7 +11,9 @@ from collections.abc import Callable
 from dataclasses import dataclass
 import math
 
+from swarm_consensus.core.health.finding import FindingKind
 from swarm_consensus.features.routes.driving.controller import EXTENSION_MAX_M, TURN_RAD
+from swarm_consensus.features.routes.finding_kinds import NAV2_ASSUMPTION, NAV2_SLOW
 from swarm_consensus.features.routes.nav2_check.limits import (
     AnyBut,
     Exactly,
@@ -20,10 +22,6 @@ from swarm_consensus.features.routes.nav2_check.limits import (
     Within,
 )
 from swarm_consensus.features.routes.nav2_check.sections import ANY_PLUGIN, Nav2Part, Nav2Setup
-
-# The codes of the findings.
-SLOW = 'nav2-slow'
-ASSUMPTION = 'nav2-assumption'
 
 # With this lookahead, Regulated Pure Pursuit stays within about 0.1 m of a route.
 LOOKAHEAD_M = Within(high=0.6, advised=0.6)
@@ -47,7 +45,7 @@ class Nav2Rule:
     part: Nav2Part
     names: tuple[str, ...]
     limit: ParameterLimit | Callable[[Nav2Setup], ParameterLimit | None]
-    code: str
+    kind: FindingKind
     result: str
     optional: bool = False
 
@@ -98,7 +96,7 @@ RULES = (
         Nav2Part.MPPI,
         ('CostCritic.consider_footprint',),
         _checks_footprint,
-        ASSUMPTION,
+        NAV2_ASSUMPTION,
         'MPPI keeps only the centre of the robot from the walls, and its corners can touch them',
         optional=True,
     ),
@@ -106,14 +104,14 @@ RULES = (
         Nav2Part.AMCL,
         ('laser_model_type',),
         Exactly('likelihood_field_prob'),
-        SLOW,
+        NAV2_SLOW,
         'the pose is less certain than it could be, and the robot holds wider floor',
     ),
     Nav2Rule(
         Nav2Part.AMCL,
         ('alpha1', 'alpha2', 'alpha3', 'alpha4', 'alpha5'),
         Within(high=0.05, advised=0.05),
-        SLOW,
+        NAV2_SLOW,
         'the particles spread more than good odometry needs, and the robot holds wider floor',
     ),
     Nav2Rule(
@@ -121,7 +119,7 @@ RULES = (
         # A differential drive does not use alpha5.
         ('alpha1', 'alpha2', 'alpha3', 'alpha4'),
         Within(low=0.005, advised=0.05),
-        ASSUMPTION,
+        NAV2_ASSUMPTION,
         'the error of the pose can be larger than its covariance says',
     ),
     Nav2Rule(
@@ -129,42 +127,42 @@ RULES = (
         ('failure_tolerance',),
         # -1 means that the controller never gives up.
         Within(low=0.0, high=1.0, advised=0.3),
-        SLOW,
+        NAV2_SLOW,
         'the controller reports an obstacle late, or never',
     ),
     Nav2Rule(
         Nav2Part.PURE_PURSUIT,
         ('lookahead_dist',),
         _fixed_lookahead,
-        ASSUMPTION,
+        NAV2_ASSUMPTION,
         'the robot cuts bends by more than its held floor allows',
     ),
     Nav2Rule(
         Nav2Part.PURE_PURSUIT,
         ('max_lookahead_dist',),
         _scaled_lookahead,
-        ASSUMPTION,
+        NAV2_ASSUMPTION,
         'the robot can cut bends by more than its held floor allows',
     ),
     Nav2Rule(
         Nav2Part.PURE_PURSUIT,
         ('use_rotate_to_heading',),
         Exactly(True),
-        ASSUMPTION,
+        NAV2_ASSUMPTION,
         'the robot does not turn on the spot',
     ),
     Nav2Rule(
         Nav2Part.PURE_PURSUIT,
         ('use_collision_detection',),
         Exactly(True),
-        ASSUMPTION,
+        NAV2_ASSUMPTION,
         'the controller does not stop before an obstacle',
     ),
     Nav2Rule(
         Nav2Part.PURE_PURSUIT,
         ('stateful',),
         Exactly(False),
-        SLOW,
+        NAV2_SLOW,
         'the robot can sway before the end of a path when its pose is corrected',
         # Lyrical leaves this state to the goal checker.
         optional=True,
@@ -173,21 +171,21 @@ RULES = (
         Nav2Part.MPPI,
         ('critics',),
         Including('PathAlignCritic'),
-        ASSUMPTION,
+        NAV2_ASSUMPTION,
         'MPPI does not keep to the path',
     ),
     Nav2Rule(
         Nav2Part.MPPI,
         ('critics',),
         Including('GoalAngleCritic'),
-        ASSUMPTION,
+        NAV2_ASSUMPTION,
         'the robot does not turn on the spot',
     ),
     Nav2Rule(
         Nav2Part.MPPI,
         ('PathAlignCritic.enabled', 'GoalAngleCritic.enabled'),
         Exactly(True),
-        ASSUMPTION,
+        NAV2_ASSUMPTION,
         'MPPI lacks a critic that it needs to keep to the path and to turn on the spot',
         # Only a critic that is listed declares parameters.
         optional=True,
@@ -196,7 +194,7 @@ RULES = (
         Nav2Part.MPPI,
         ('PathAlignCritic.offset_from_furthest',),
         _poses_in_reach,
-        ASSUMPTION,
+        NAV2_ASSUMPTION,
         'that pose of the path is beyond the horizon, and MPPI does not keep to the path',
         optional=True,
     ),
@@ -204,56 +202,56 @@ RULES = (
         Nav2Part.MPPI_PATH,
         ('prune_distance',),
         _path_holds_horizon,
-        SLOW,
+        NAV2_SLOW,
         "the path ends within MPPI's horizon, which limits the speed",
     ),
     Nav2Rule(
         Nav2Part.GOAL_CHECKER,
         ('plugin',),
         AnyBut('nav2_controller::PositionGoalChecker', 'nav2_controller::SimpleGoalChecker'),
-        ASSUMPTION,
+        NAV2_ASSUMPTION,
         'a turn on the spot succeeds before the robot has turned',
     ),
     Nav2Rule(
         Nav2Part.GOAL_CHECKER,
         ('xy_goal_tolerance',),
         Within(high=EXTENSION_MAX_M, advised=0.25),
-        ASSUMPTION,
+        NAV2_ASSUMPTION,
         'the robot stops short of the end of its held floor',
     ),
     Nav2Rule(
         Nav2Part.GOAL_CHECKER,
         ('yaw_goal_tolerance',),
         Within(high=TURN_RAD, advised=0.25),
-        ASSUMPTION,
+        NAV2_ASSUMPTION,
         'the robot sets off before it faces its path, and leaves it',
     ),
     Nav2Rule(
         Nav2Part.PROGRESS_CHECKER,
         ('movement_time_allowance',),
         _time_for_progress,
-        ASSUMPTION,
+        NAV2_ASSUMPTION,
         'the controller aborts while the robot turns or sets off',
     ),
     Nav2Rule(
         Nav2Part.COSTMAP,
         ('width', 'height'),
         Within(low=3, advised=3),
-        ASSUMPTION,
+        NAV2_ASSUMPTION,
         'the controller sees too little of its path',
     ),
     Nav2Rule(
         Nav2Part.COSTMAP,
         ('width', 'height'),
         _costmap_holds_horizon,
-        SLOW,
+        NAV2_SLOW,
         "the costmap ends within MPPI's horizon, which limits the speed",
     ),
     Nav2Rule(
         Nav2Part.COSTMAP,
         ('voxel_layer.scan.inf_is_valid', 'obstacle_layer.scan.inf_is_valid'),
         Exactly(True),
-        SLOW,
+        NAV2_SLOW,
         'robots that have passed can stay in the costmap, and the controller stops or swerves',
         # A costmap has one of these layers, or others with ids of its own.
         optional=True,
@@ -263,7 +261,7 @@ RULES = (
         # Only a keepout filter declares this, and not in Nav2 1.3.5.
         (f'{ANY_PLUGIN}override_lethal_cost',),
         Exactly(True),
-        ASSUMPTION,
+        NAV2_ASSUMPTION,
         'a robot that is inside a keepout zone cannot leave it',
     ),
     Nav2Rule(
@@ -271,14 +269,14 @@ RULES = (
         ('max_decel[0]',),
         # A goal ends at up to 0.3 m/s, and the robot must then stand within 0.045 m.
         Within(high=-1.0, advised=-1.0),
-        ASSUMPTION,
+        NAV2_ASSUMPTION,
         'the robot rolls past the end of its held floor',
     ),
     Nav2Rule(
         Nav2Part.SMOOTHER,
         ('velocity_timeout',),
         Within(high=1.0, advised=0.3),
-        ASSUMPTION,
+        NAV2_ASSUMPTION,
         'the robot drives on for that long if controller_server dies',
     ),
 )

@@ -11,6 +11,12 @@ from swarm_consensus.core.base.units import MS_PER_S, SECOND
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.findings import acknowledged, and_more, first_seen
+from swarm_consensus.features.tasks.finding_kinds import (
+    LOAD_WAITING,
+    TASK_IMPOSSIBLE,
+    TASKS_FAILED,
+    TASKS_STALLED,
+)
 from swarm_consensus.features.tasks.protocol.explainer import WorkExplainer
 from swarm_consensus.features.tasks.protocol.explanations import TaskCause
 from swarm_consensus.features.tasks.protocol.itinerary import DISOWNED
@@ -71,15 +77,14 @@ class TaskFindings:
     def failed(self) -> Iterator[Finding]:
         """Yield the finding about the failed and expired tasks that are not acknowledged."""
         state = self._core.state
-        seen_index = acknowledged(state, 'tasks-failed')
+        seen_index = acknowledged(state, TASKS_FAILED.code)
         unseen = takewhile(lambda each: each.changed_index > seen_index, state.tasks.newest_ended())
         failed = [record for record in unseen if record.status in _FAILED_OR_EXPIRED]
         if not failed:
             return
         newest = failed[0]
         reason = newest.reason[:_REASON_CHARACTERS]
-        yield Finding(
-            'tasks-failed',
+        yield TASKS_FAILED.finding(
             f"task '{newest.name}' {newest.status.name.lower()}: {reason}"
             + and_more(len(failed), 'failed or expired task'),
             'see `swarm tasks list --ended`; then run `swarm acknowledge tasks-failed`',
@@ -115,8 +120,8 @@ class TaskFindings:
             trip = book.itineraries[first]
             if not (trip.unconfirmed or trip.cancelled) and book.live[first].reason != DISOWNED:
                 fix = f'bring the robot back, or {fix}'
-            yield Finding(
-                'load-waiting', _text('needs a person', texts), fix, shared=True, about=first
+            yield LOAD_WAITING.finding(
+                _text('needs a person', texts), fix, shared=True, about=first
             )
 
     def _needs_person(self, record: TaskRecord, now_ms: int) -> bool:
@@ -138,30 +143,22 @@ class TaskFindings:
             return
         causes = self._causes(explainer)
         self._since_ns = first_seen(self._since_ns, causes, now_ns)
-        texts: dict[str, dict[str, str]] = {'task-impossible': {}, 'tasks-stalled': {}}
+        texts: dict[str, dict[str, str]] = {TASK_IMPOSSIBLE.code: {}, TASKS_STALLED.code: {}}
         for watched, cause in causes.items():
             if now_ns - self._since_ns[watched] >= cause.grace_s * SECOND:
                 texts[watched.code][watched.task] = cause.text
         for record in self._core.state.tasks.live.values():
             if record.failures >= FAILURES_MAX:
-                texts['tasks-stalled'][record.name] = f'it has failed {record.failures} times'
+                texts[TASKS_STALLED.code][record.name] = f'it has failed {record.failures} times'
         hint = '`swarm tasks list` says why each task waits'
-        if impossible := texts['task-impossible']:
+        if impossible := texts[TASK_IMPOSSIBLE.code]:
             fix = f'start a robot that can, or cancel the task; {hint}'
-            yield Finding(
-                'task-impossible',
-                _text('cannot be done', impossible),
-                fix,
-                shared=True,
-                about=min(impossible),
+            yield TASK_IMPOSSIBLE.finding(
+                _text('cannot be done', impossible), fix, shared=True, about=min(impossible)
             )
-        if stalled := texts['tasks-stalled']:
-            yield Finding(
-                'tasks-stalled',
-                _text('makes no progress', stalled),
-                hint,
-                shared=True,
-                about=min(stalled),
+        if stalled := texts[TASKS_STALLED.code]:
+            yield TASKS_STALLED.finding(
+                _text('makes no progress', stalled), hint, shared=True, about=min(stalled)
             )
 
     def _causes(self, explainer: WorkExplainer) -> dict[_Watched, _Cause]:
@@ -174,11 +171,11 @@ class TaskFindings:
                 continue
             why = explainer.explain(record, with_queue=False)
             if why.code in _IMPOSSIBLE_S:
-                causes[_Watched('task-impossible', record.name)] = _Cause(
+                causes[_Watched(TASK_IMPOSSIBLE.code, record.name)] = _Cause(
                     why.text, _IMPOSSIBLE_S[why.code]
                 )
             elif why.code in stalling or why.code == TaskCause.CLOSED_OFF:
-                causes[_Watched('tasks-stalled', record.name)] = _Cause(why.text, STALLED_S)
+                causes[_Watched(TASKS_STALLED.code, record.name)] = _Cause(why.text, STALLED_S)
         return causes
 
     def _stalling_causes(self) -> set[str]:
@@ -203,7 +200,7 @@ class TaskFindings:
         live = self._core.state.tasks.live
         longest_first = sorted(self._since_ns, key=lambda watched: self._since_ns[watched])
         names: list[str] = []
-        for code in ('task-impossible', 'tasks-stalled'):
+        for code in (TASK_IMPOSSIBLE.code, TASKS_STALLED.code):
             with_code = [watched.task for watched in longest_first if watched.code == code]
             names += with_code[: SAMPLE // 2]
         names += self._next_in_turn()

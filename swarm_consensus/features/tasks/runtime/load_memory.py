@@ -14,11 +14,10 @@ from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.findings import acknowledged
 from swarm_consensus.core.runtime.own_record import OwnRecord
+from swarm_consensus.features.tasks.finding_kinds import LOAD_UNKNOWN
 from swarm_consensus.features.tasks.manifest import LOAD_KEY, MANIFEST, NEW_DISK_KEY
 from swarm_consensus.features.tasks.protocol.itinerary import DISOWNED, ITINERARY_FORMAT
 from swarm_consensus.features.tasks.runtime.records import KeptLoad, LoadUnchecked
-
-_UNKNOWN_FINDING = 'load-unknown'
 
 
 class LoadMemory:
@@ -65,7 +64,7 @@ class LoadMemory:
             self._unchecked.store(LoadUnchecked() if self.is_new else None)
         kept = self._load.value
         if self.unknown_load:
-            if acknowledged(state, _UNKNOWN_FINDING, self._robot) >= generation_start(state.index):
+            if acknowledged(state, LOAD_UNKNOWN.code, self._robot) >= generation_start(state.index):
                 self._load.store(None)
         elif kept is not None and self._is_delivered(kept, task):
             self._load.store(None)
@@ -87,8 +86,7 @@ class LoadMemory:
     def findings(self) -> Iterator[Finding]:
         """Yield the finding about a load that the log does not know."""
         if task := self.unknown_load:
-            yield Finding(
-                'load-unknown',
+            yield LOAD_UNKNOWN.finding(
                 f"the robot may carry the load of '{task}', but a restore or a recovery has lost "
                 'that pickup; it takes no tasks',
                 f'unload it, and run `swarm acknowledge load-unknown --robot {self._robot}`',

@@ -7,13 +7,14 @@ from collections.abc import Iterator
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.findings import acknowledged, and_more
 from swarm_consensus.core.state.replicated import RESTORED_MISSIONS_KEY, ReplicatedState
+from swarm_consensus.features.tasks.finding_kinds import TRANSPORT_MAY_REPEAT
 from swarm_consensus.features.tasks.protocol.explainer import MAY_REPEAT
 
 
 def possible_repeats(state: ReplicatedState) -> frozenset[str]:
     """Return the new transports of the missions that have outlasted a restore or a recovery."""
     mark = state.keyvalue.get(RESTORED_MISSIONS_KEY)
-    if mark is None or acknowledged(state, 'transport-may-repeat') >= mark.modified_index:
+    if mark is None or acknowledged(state, TRANSPORT_MAY_REPEAT.code) >= mark.modified_index:
         return frozenset()
     book = state.tasks
     return frozenset(
@@ -28,8 +29,7 @@ def repeat_findings(state: ReplicatedState) -> Iterator[Finding]:
     """Yield the finding about those transports."""
     mark = state.keyvalue.get(RESTORED_MISSIONS_KEY)
     if mark is not None and (names := possible_repeats(state)):
-        yield Finding(
-            'transport-may-repeat',
+        yield TRANSPORT_MAY_REPEAT.finding(
             f"task '{min(names)}' waits: {MAY_REPEAT}" + and_more(len(names), 'transport'),
             'cancel the missions whose loads have moved, or put the loads back; then run '
             '`swarm acknowledge transport-may-repeat`',

@@ -7,6 +7,11 @@ from collections.abc import Iterator
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.features.tasks.finding_kinds import (
+    WORKER_PAUSED,
+    WORKER_SILENT,
+    WORKER_SUSPECT,
+)
 from swarm_consensus.features.tasks.protocol.directive import (
     OUT_OF_SERVICE_CODE,
     PARK_ALL_CODE,
@@ -66,12 +71,12 @@ class WorkerFindings:
         if own is not None and own.state == WorkerActivity.SILENT:
             self._paused_ns = None
             text = 'the worker has stopped reporting, without going off duty'
-            yield Finding('worker-silent', text, 'restart it, and see its log')
+            yield WORKER_SILENT.finding(text, 'restart it, and see its log')
         elif own is not None and own.state == WorkerActivity.SUSPECT:
             text = f'the robot is suspect: {own.reason}'
-            yield Finding('worker-suspect', text, 'inspect it; a completed task clears this')
+            yield WORKER_SUSPECT.finding(text, 'inspect it; a completed task clears this')
         elif text := self._pause_problem(now_ns):
-            yield Finding('worker-paused', text)
+            yield WORKER_PAUSED.finding(text)
 
     def _pause_problem(self, now_ns: int) -> str:
         """Return what is wrong with the worker's pauses, or ''."""

@@ -7,6 +7,7 @@ from collections.abc import Collection, Iterator
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.subjects.belief_health import listed
 from swarm_consensus.operations.doctor.network.host_causes import LOSS_FIX, LOSS_MIN
+from swarm_consensus.operations.finding_kinds import ONE_WAY, PACKET_LOSS, PARTITIONED
 from swarm_consensus.views.values import LinkDirection, SwarmView
 
 _LOOK_THERE = 'run `swarm doctor swarm.yaml` on one of them'
@@ -33,14 +34,14 @@ def link_findings(view: SwarmView, explained: Collection[str]) -> Iterator[Findi
     ]
     if one_way:
         text = f'frames pass in only one direction between {listed(one_way)}'
-        yield Finding('one-way', text, _LOOK_THERE)
+        yield ONE_WAY.finding(text, _LOOK_THERE)
     elif len(parts) > 1:
         text = f'these groups are heard here, but do not hear each other: {" | ".join(parts)}'
-        yield Finding('partitioned', text, _LOOK_THERE)
+        yield PARTITIONED.finding(text, _LOOK_THERE)
     elif lossy:
         loss, robot, peer = max(lossy)
         # A robot that is on all lossy links is the likely cause.
         ends = [set(each[1:]) for each in lossy]
         named = set.intersection(*ends) or set.union(*ends)
         text = f'{loss:.0%} of the frames between {robot} and {peer} are lost'
-        yield Finding('packet-loss', text, LOSS_FIX, robots=tuple(sorted(named)))
+        yield PACKET_LOSS.finding(text, LOSS_FIX, robots=tuple(sorted(named)))

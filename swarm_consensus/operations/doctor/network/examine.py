@@ -7,6 +7,12 @@ from dataclasses import dataclass, replace
 import os
 
 from swarm_consensus.core.health.finding import Finding, Severity
+from swarm_consensus.core.health.finding_kinds import (
+    LINK_PROBLEM,
+    NO_PROGRESS,
+    NO_QUORUM,
+    NO_SPARE_VOTER,
+)
 from swarm_consensus.core.processes import cyclone
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.settings.swarm import Swarm
@@ -23,6 +29,7 @@ from swarm_consensus.operations.doctor.network.ports import (
 )
 from swarm_consensus.operations.doctor.network.survey import NetworkSurvey, survey_network
 from swarm_consensus.operations.doctor.separation import separated_robots
+from swarm_consensus.operations.finding_kinds import DISCOVERY_RANGE, NO_NETWORK, ROBOT_ABSENT
 from swarm_consensus.views.values import SwarmView
 
 # Robots announce themselves within this time, and the kernel gives up on a neighbour.
@@ -30,7 +37,7 @@ SURVEY_S_MIN = 4.0
 _CLUES_MAX = 3
 _RUN_THERE = 'on its machine, run `swarm up swarm.yaml`; if it runs, `swarm doctor swarm.yaml`'
 # A robot reports these about a peer that it hears badly or not at all.
-_SYMPTOMS = frozenset({'link-problem', 'no-progress', 'no-quorum', 'no-spare-voter'})
+_SYMPTOMS = frozenset({LINK_PROBLEM.code, NO_PROGRESS.code, NO_QUORUM.code, NO_SPARE_VOTER.code})
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,7 +105,7 @@ def _as_errors(found: Sequence[Finding], view: SwarmView) -> list[Finding]:
     """Return the findings for a swarm of which no robot is heard."""
     if view.other_swarms:
         # The names of these swarms are the better clue, which `causes` gives.
-        found = [each for each in found if each.code != 'robot-absent']
+        found = [each for each in found if each.code != ROBOT_ABSENT.code]
     return [replace(each, severity=Severity.ERROR) for each in found]
 
 
@@ -135,9 +142,8 @@ def _of_absent_robot(robot: str, host: HostEvidence, network: NetworkSettings) -
     """Return the cause for an absent robot whose host was probed."""
     if not _reaches_out(network):
         text = f'`discovery: {network.discovery}` does not reach its host'
-        return Finding('discovery-range', text, 'set `discovery: subnet`', robots=(robot,))
-    finding = host_causes.absence_finding(host, network) or Finding(
-        'robot-absent',
+        return DISCOVERY_RANGE.finding(text, 'set `discovery: subnet`', robots=(robot,))
+    finding = host_causes.absence_finding(host, network) or ROBOT_ABSENT.finding(
         f'answers in {channel_of(network)}',
         'check that the robot runs there, with the same `swarm`, keys and middleware; on a busy '
         'machine, raise --timeout',
@@ -180,7 +186,7 @@ def _no_network(network: NetworkSettings, absent: Iterable[str]) -> Finding:
     which = f'the interface {network.interface}' if network.interface else 'any network'
     fix = 'connect it' + (', or correct `network.interface`' if network.interface else '')
     text = f'not heard; this machine has no IPv4 address on {which}'
-    return Finding('no-network', text, fix, robots=tuple(absent))
+    return NO_NETWORK.finding(text, fix, robots=tuple(absent))
 
 
 def _of_routers(survey: NetworkSurvey, absent: Iterable[str]) -> list[Finding]:
@@ -206,7 +212,7 @@ def _without_host(
     if not clues and uses_multicast(network) and survey.announced.keys() <= survey.addresses:
         clues = ['no multicast of another machine arrives']
     fix = f'{_RUN_THERE}, or name its `host` in swarm.yaml to have it probed'
-    return Finding('robot-absent', _with_clues('not heard', clues), fix, robots=tuple(robots))
+    return ROBOT_ABSENT.finding(_with_clues('not heard', clues), fix, robots=tuple(robots))
 
 
 def _without_file(survey: NetworkSurvey, channel: LinkChannel) -> Finding:
@@ -216,14 +222,12 @@ def _without_file(survey: NetworkSurvey, channel: LinkChannel) -> Finding:
         if channel in channels and address not in survey.addresses
     )
     if others and cyclone.stays_here(os.environ):
-        return Finding(
-            'discovery-range',
+        return DISCOVERY_RANGE.finding(
             'no robot is heard; ROS_AUTOMATIC_DISCOVERY_RANGE is LOCALHOST, which hides the '
             f'programs in {channel} on {listed(others)}',
             'give the swarm.yaml of the robots, or set it to SUBNET',
         )
-    return Finding(
-        'robot-absent',
+    return ROBOT_ABSENT.finding(
         _with_clues(f'no robot is heard in {channel}', _other_channels(survey, channel)),
         'start the robots with `swarm up swarm.yaml`; if they run, give their swarm.yaml',
     )

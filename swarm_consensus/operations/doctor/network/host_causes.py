@@ -20,6 +20,18 @@ from swarm_consensus.operations.doctor.network.ports import (
     ports_to_open,
     uses_multicast,
 )
+from swarm_consensus.operations.finding_kinds import (
+    DISCOVERY_RANGE,
+    FIREWALL,
+    HOST_UNREACHABLE,
+    MTU_MISMATCH,
+    MULTICAST_BLOCKED,
+    NOTHING_LISTENS,
+    ONE_WAY,
+    OTHER_DOMAIN,
+    OTHER_LINK,
+    PACKET_LOSS,
+)
 
 # The swarm works at such a loss, but slowly; a few percent are usual on Wi-Fi.
 LOSS_MIN = 0.15
@@ -43,10 +55,9 @@ def quality_finding(host: HostEvidence) -> Finding | None:
     """Return the fault of the way to a host that answers."""
     (lost, sent), (lost_large, sent_large) = host.lost(large=False), host.lost(large=True)
     if sent >= _TRIALS_MIN and lost >= LOSS_MIN * sent:
-        return Finding('packet-loss', f'has left {lost} of {sent} probes unanswered', LOSS_FIX)
+        return PACKET_LOSS.finding(f'has left {lost} of {sent} probes unanswered', LOSS_FIX)
     if lost_large == sent_large >= _TRIALS_MIN:
-        return Finding(
-            'mtu-mismatch',
+        return MTU_MISMATCH.finding(
             f'answers small probes, but none of {host.large_bytes} bytes (two fragments)',
             'give all machines the smallest MTU of the network (`ip link set DEVICE mtu BYTES`), '
             'and let IP fragments pass',
@@ -60,7 +71,7 @@ def absence_finding(host: HostEvidence, network: NetworkSettings) -> Finding | N
         return _unresolved(host)
     if host.problem:
         fix = 'join its network, or correct its address in swarm.yaml'
-        return Finding('host-unreachable', host.problem, fix)
+        return HOST_UNREACHABLE.finding(host.problem, fix)
     channel = channel_of(network)
     if host.answered & host.refused & set(channel.probed_ports):
         # A member came or went. A robot on another link does that to search for its peers.
@@ -76,8 +87,7 @@ def absence_finding(host: HostEvidence, network: NetworkSettings) -> Finding | N
 
 def _unresolved(host: HostEvidence) -> Finding:
     # Names from mDNS or DHCP disappear with their host.
-    return Finding(
-        'host-unreachable',
+    return HOST_UNREACHABLE.finding(
         f'is off or out of reach, or its name is wrong: {host.unresolved} does not resolve to an '
         'IPv4 address here',
         'check its power and its connection; if it is up, check the name in swarm.yaml',
@@ -90,8 +100,7 @@ def _discovery_finding(host: HostEvidence, network: NetworkSettings) -> Finding 
     if channel in host.announced or not uses_multicast(network):
         return None
     if channel.probed_ports[0] in host.refused - host.answered:
-        return Finding(
-            'discovery-range',
+        return DISCOVERY_RANGE.finding(
             f'answers in {channel}, but does not listen for multicast, as with '
             '`discovery: localhost`',
             f'{SAME_FILE}, which has `discovery: {network.discovery}`',
@@ -99,8 +108,7 @@ def _discovery_finding(host: HostEvidence, network: NetworkSettings) -> Finding 
     if network.static_peers:
         return None
     group, port = channel.group
-    return Finding(
-        'multicast-blocked',
+    return MULTICAST_BLOCKED.finding(
         f'answers in {channel}, but its multicast does not arrive',
         f'list the hosts in `network.static_peers`, or let multicast to {group}, UDP {port}, and '
         'IGMP pass the access point and the firewalls',
@@ -113,7 +121,7 @@ def _graph_blocked(host: HostEvidence, network: NetworkSettings) -> Finding | No
     if not needed or host.reaches_graph is not False:
         return None
     text = f'answers, but cannot reach {GRAPH_PORTS} on this machine, which Fast DDS uses too'
-    return Finding('firewall', text, open_ports(network))
+    return FIREWALL.finding(text, open_ports(network))
 
 
 def _blocked(host: HostEvidence, network: NetworkSettings) -> Finding | None:
@@ -127,14 +135,13 @@ def _blocked(host: HostEvidence, network: NetworkSettings) -> Finding | None:
     elif host.swallows(channel) or (listens and host.reacts):
         text = f'is up, but a firewall there, here or in between blocks {channel.ports}'
     elif listens:
-        return Finding(
-            'one-way',
+        return ONE_WAY.finding(
             f'announces itself in {channel}, but answers nothing that this machine sends',
             f'check its route and netmask; if it has a firewall, {open_ports(network)}',
         )
     else:
         return None
-    return Finding('firewall', text, open_ports(network))
+    return FIREWALL.finding(text, open_ports(network))
 
 
 def _elsewhere(host: HostEvidence, network: NetworkSettings) -> Finding | None:
@@ -148,17 +155,16 @@ def _elsewhere(host: HostEvidence, network: NetworkSettings) -> Finding | None:
     text = f'uses {listed_channels(used)}, and not {channel}'
     if same := sorted(f'`link: {links[each]}`' for each in used if each in links):
         text += f', as with {" or ".join(same)}'
-        return Finding('other-link', text, f'{SAME_FILE}, which has `link: {network.link}`')
+        return OTHER_LINK.finding(text, f'{SAME_FILE}, which has `link: {network.link}`')
     text += '; the probes cannot tell whether that is the robot or another program'
     if any(each.protocol == channel.protocol for each in used):
         fix = f'{SAME_FILE}; without `domain_id` there, ROS_DOMAIN_ID decides'
-        return Finding('other-domain', text, fix)
-    return Finding('other-link', text, f'{SAME_FILE}, which has `link: {network.link}`')
+        return OTHER_DOMAIN.finding(text, fix)
+    return OTHER_LINK.finding(text, f'{SAME_FILE}, which has `link: {network.link}`')
 
 
 def _only_graph(graph: Iterable[LinkChannel], channel: LinkChannel) -> Finding:
-    return Finding(
-        'nothing-listens',
+    return NOTHING_LISTENS.finding(
         f'is up and runs ROS programs in {listed_channels(graph)}, but nothing answers in '
         f'{channel}; the probes cannot tell drivers from a robot with `link: shared`',
         'start the robot; if it runs, compare `link` in its swarm.yaml',
@@ -168,15 +174,14 @@ def _only_graph(graph: Iterable[LinkChannel], channel: LinkChannel) -> Finding:
 def _silent(host: HostEvidence, network: NetworkSettings) -> Finding:
     channel = channel_of(network)
     if not host.refused.isdisjoint(channel.probed_ports):
-        return Finding(
-            'nothing-listens',
+        return NOTHING_LISTENS.finding(
             f'is up, but reports that nothing listens in {channel}',
             'start the robot; if it runs, compare `discovery`, `interface` and the domain in its '
             f'swarm.yaml, and look for a firewall that rejects {channel.ports}',
         )
     if host.reacts:
         text = f'is up, but neither answers nor refuses probes to {channel.ports}'
-        return Finding('firewall', text, open_ports(network))
+        return FIREWALL.finding(text, open_ports(network))
     return _unreachable(host, open_ports(network))
 
 
@@ -185,7 +190,7 @@ def _unreachable(host: HostEvidence, firewall_fix: str) -> Finding:
     if not host.unreachable:
         text = 'does not answer: it is off or out of reach, or a firewall drops everything'
         fix += f'; if it is up, {firewall_fix}'
-    return Finding('host-unreachable', text, fix)
+    return HOST_UNREACHABLE.finding(text, fix)
 
 
 def router_finding(host: HostEvidence, router: Router) -> Finding | None:
@@ -194,14 +199,14 @@ def router_finding(host: HostEvidence, router: Router) -> Finding | None:
     if host.unresolved:
         return _unresolved(host)
     if host.problem:
-        return Finding('host-unreachable', host.problem, 'correct `network.routers`')
+        return HOST_UNREACHABLE.finding(host.problem, 'correct `network.routers`')
     if host.tcp if by_tcp else host.answered:
         return None
     if host.tcp is False if by_tcp else host.refused:
-        return Finding('nothing-listens', f'is up, but refuses {router.ports}', 'start `zenohd`')
+        return NOTHING_LISTENS.finding(f'is up, but refuses {router.ports}', 'start `zenohd`')
     if router.protocol == 'udp' and host.reacts:
         # Without QUIC, a router does not answer the probe.
         return None
     if host.reacts or host.prohibited:
-        return Finding('firewall', f'is behind a firewall that blocks {router.ports}', fix)
+        return FIREWALL.finding(f'is behind a firewall that blocks {router.ports}', fix)
     return _unreachable(host, fix)

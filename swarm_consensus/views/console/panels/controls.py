@@ -9,6 +9,7 @@ from typing import Any
 from aiohttp import web
 
 from swarm_consensus.core.cli.arguments import place_or_name
+from swarm_consensus.features.charging.finding_kinds import CHARGER_HELD
 from swarm_consensus.features.charging.protocol.board import HOLDERS
 from swarm_consensus.features.controls.listing import TaskOutlook
 from swarm_consensus.features.controls.locations_yaml import locations_yaml
@@ -107,7 +108,7 @@ class ControlsPanel(Panel):
         fields = await self.context.change_fields(request, ['charger'], charger=str)
         charger = fields.pop('charger')
         findings = (await self.context.look()).findings
-        if not any(each.code == 'charger-held' and each.about == charger for each in findings):
+        if not any(each.code == CHARGER_HELD.code and each.about == charger for each in findings):
             raise refusal(web.HTTPConflict, 'no silent robot holds this charger')
         return await self.context.change(lambda client: client.delete(HOLDERS + charger, **fields))
 

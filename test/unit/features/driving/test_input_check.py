@@ -8,13 +8,13 @@ from swarm_testing.finding_codes import produces
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding, Severity
-from swarm_consensus.core.health.symptoms import without_symptoms
 from swarm_consensus.features.driving.inputs import topics
 from swarm_consensus.features.driving.inputs.check import InputCheck, ObservedNode
 from swarm_consensus.features.driving.inputs.report import InputState
 from swarm_consensus.features.driving.inputs.topics import InputMatch, NavigatorKind, NodeInput
 from swarm_consensus.operations.doctor.nav2 import awaits_inputs, examine_nav2
 from swarm_consensus.operations.doctor.statuses import NodeStatus
+from swarm_consensus.views.symptoms import without_symptoms
 
 COSTMAP = topics.LOCAL_COSTMAP
 MONITOR = topics.COLLISION_MONITOR

@@ -8,7 +8,6 @@ from swarm_testing.virtual_swarm import VirtualSwarm
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.health.finding import Finding, findings_from_text, findings_to_text
-from swarm_consensus.core.health.symptoms import without_symptoms
 from swarm_consensus.features.findings.messages import AcknowledgeRequest
 from swarm_consensus.features.keyvalue.messages import KeyValueResponse
 from swarm_consensus.features.stop.messages import StopRequest
@@ -17,6 +16,7 @@ from swarm_consensus.features.tasks.protocol.allocation.values import Task, Work
 from swarm_consensus.features.tasks.protocol.operations import AddTask, ReportKind
 from swarm_consensus.missions import Registry, Retry
 from swarm_consensus.views.findings import swarm_findings
+from swarm_consensus.views.symptoms import without_symptoms
 
 
 async def fail(mission, _):

@@ -1,0 +1,247 @@
+"""The kinds of findings that the core reports."""
+
+from swarm_consensus.core.health.finding import FindingGroup, FindingKind
+
+LINK_PROBLEM = FindingKind(
+    'link-problem',
+    FindingGroup.NETWORK,
+    meaning='a private or Zenoh link is impaired',
+    fix='if the link is down, run the doctor on that robot',
+)
+NAME_CONFLICT = FindingKind(
+    'name-conflict',
+    FindingGroup.NETWORK,
+    meaning='another swarm uses the same ROS names',
+    fix='[use a separate domain](network.md#two-swarms-on-one-network)',
+)
+SENDER_LIMITED = FindingKind(
+    'sender-limited',
+    FindingGroup.NETWORK,
+    meaning='a sender exceeds [its limit](limits.md#limits-per-sender)',
+    fix='inspect the sender',
+)
+
+NO_QUORUM = FindingKind(
+    'no-quorum',
+    FindingGroup.SWARM,
+    meaning='a robot hears no leader',
+    fix='start or reconnect [the voters that it names](operations.md#switch-off-and-on); '
+    'otherwise check `election_ticks`',
+)
+NO_SPARE_VOTER = FindingKind(
+    'no-spare-voter',
+    FindingGroup.SWARM,
+    meaning='losing one more voter ends the quorum; not reported in swarms of one or two robots',
+    fix='bring voters back, or [replace them](committed.md#who-votes)',
+)
+RADIO_CONGESTED = FindingKind(
+    'radio-congested',
+    FindingGroup.SWARM,
+    meaning='links lose or queue packets, and [fast repair](traffic.md#lost-packets) has been '
+    'suspended for 20 s',
+    fix='lower the rate of beliefs and other traffic; check the CPU load',
+)
+NO_PROGRESS = FindingKind(
+    'no-progress',
+    FindingGroup.SWARM,
+    meaning='a robot is alive, but lags or does not answer',
+    fix='check its links, disk and budgets',
+)
+LOG_LOST = FindingKind(
+    'log-lost',
+    FindingGroup.SWARM,
+    meaning='a robot [lost its log](storage.md#damaged-files)',
+    fix='keep the robot connected to a quorum, or '
+    '[recover](backup.md#recover-from-a-lost-majority)',
+)
+FENCED = FindingKind(
+    'fenced',
+    FindingGroup.SWARM,
+    meaning='the swarm was [recovered](backup.md#when-an-old-voter-returns) without this robot',
+    fix='run the named `swarm recover --join`',
+)
+OTHER_GENERATION = FindingKind(
+    'other-generation',
+    FindingGroup.SWARM,
+    meaning='a robot from before a recovery or restore runs, and is ignored',
+    fix='stop and update that robot, and [let it join](backup.md#when-an-old-voter-returns)',
+)
+RECOVERY_UNCONFIRMED = FindingKind(
+    'recovery-unconfirmed',
+    FindingGroup.SWARM,
+    meaning='[too few robots](backup.md#generations) report a recovery',
+    fix='if the recovery happened, let the robot join',
+)
+LOGS_DIFFER = FindingKind(
+    'logs-differ',
+    FindingGroup.SWARM,
+    meaning='robots have different states at one log index, or committed entries conflict',
+    fix='look for a second swarm of this name, or [a copied '
+    'disk](storage.md#an-older-copy-of-a-disk)',
+)
+ROBOT_LIED = FindingKind(
+    'robot-lied',
+    FindingGroup.SWARM,
+    meaning='a robot provably lied',
+    fix='inspect it, and revoke its key',
+)
+BUDGET_EXCEEDED = FindingKind(
+    'budget-exceeded',
+    FindingGroup.SWARM,
+    meaning='the [byte budget](traffic.md#byte-budgets) drops messages',
+    fix='raise the budget, or send fewer beliefs and writes',
+)
+DECISIONS_FILLING = FindingKind(
+    'decisions-filling',
+    FindingGroup.SWARM,
+    meaning='the committed decisions take half of their [limit](limits.md#the-replicated-state)',
+    fix='set `keep` for subjects with instances',
+)
+DECISIONS_FULL = FindingKind(
+    'decisions-full',
+    FindingGroup.SWARM,
+    meaning='new committed subjects are refused',
+    fix='set `keep`, or use fewer subjects',
+)
+STATE_FILLING = FindingKind(
+    'state-filling',
+    FindingGroup.SWARM,
+    meaning='the replicated state takes three quarters of its limit',
+    fix='delete keys, schedules or finished missions, or set `keep`',
+)
+STATE_FULL = FindingKind(
+    'state-full',
+    FindingGroup.SWARM,
+    meaning='additions to the replicated state are refused',
+    fix='delete keys, schedules or finished missions, or set `keep`',
+)
+SNAPSHOT_FAILED = FindingKind(
+    'snapshot-failed',
+    FindingGroup.SWARM,
+    meaning='no snapshot could be taken, so the log grows',
+    fix='free disk space, or make the state smaller',
+)
+KEEP_NOT_IN_FORCE = FindingKind(
+    'keep-not-in-force',
+    FindingGroup.SWARM,
+    meaning="instances are due, but the swarm's format cannot forget them",
+    fix='update and start all robots, with no `format_max` below 29',
+)
+TASK_PROBLEM = FindingKind('task-problem', FindingGroup.SWARM, meaning='tasks cannot be assigned')
+KEY_PROBLEM = FindingKind(
+    'key-problem', FindingGroup.SWARM, meaning='a change of keys may not be in effect'
+)
+
+MEMBERS_DIFFER = FindingKind(
+    'members-differ',
+    FindingGroup.SETTINGS,
+    meaning="the list of robots differs between the robots' files, or between a file and the log",
+    fix="[follow the finding's advice](committed.md#when-swarmyaml-changes)",
+)
+SETTINGS_DIFFER = FindingKind(
+    'settings-differ',
+    FindingGroup.SETTINGS,
+    meaning='a [compared](configuration.md#what-is-compared) setting differs',
+    fix='copy the file, and restart the robot',
+)
+MODELS_DIFFER = FindingKind(
+    'models-differ',
+    FindingGroup.SETTINGS,
+    meaning='a [compared](configuration.md#what-is-compared) model differs',
+    fix='copy the file, and restart the robot',
+)
+VERSIONS_DIFFER = FindingKind(
+    'versions-differ',
+    FindingGroup.SETTINGS,
+    meaning='a robot runs another version or commit',
+    fix='[upgrade it](upgrading.md)',
+)
+SETTINGS_NOT_COMPARED = FindingKind(
+    'settings-not-compared',
+    FindingGroup.SETTINGS,
+    meaning="a robot's release is too old to report its settings",
+    fix='upgrade it, and remove `format_max`',
+)
+RELEASE_TOO_OLD = FindingKind(
+    'release-too-old',
+    FindingGroup.SETTINGS,
+    meaning="a robot's release or `format_max` is below the swarm's format",
+    fix='upgrade it',
+)
+
+DISK_FULL = FindingKind(
+    'disk-full',
+    FindingGroup.MACHINE,
+    meaning='less than 100 MB are free; below 1 MB, the finding is an error',
+    fix='free space',
+)
+DISK_SLOW = FindingKind(
+    'disk-slow',
+    FindingGroup.MACHINE,
+    meaning='a typical write takes over 0.1 s, or recent writes have stalled',
+    fix="move [the storage](storage.md), or other programs' writes, to another disk",
+)
+
+TOPIC_NO_PUBLISHER = FindingKind(
+    'topic-no-publisher',
+    FindingGroup.SENSORS,
+    meaning='a sensor topic has no publisher; the text suggests similar topics',
+    fix='start the driver, or correct the topic',
+)
+TOPIC_TYPE = FindingKind(
+    'topic-type',
+    FindingGroup.SENSORS,
+    meaning='the types of publisher and subscription are incompatible',
+    fix='[change the publisher or '
+    'subscription](troubleshooting.md#a-topic-exists-but-no-messages-arrive)',
+)
+TOPIC_QOS = FindingKind(
+    'topic-qos',
+    FindingGroup.SENSORS,
+    meaning='the QoS of publisher and subscription are incompatible',
+    fix='[change the publisher or '
+    'subscription](troubleshooting.md#a-topic-exists-but-no-messages-arrive)',
+)
+TOPIC_SILENT = FindingKind(
+    'topic-silent',
+    FindingGroup.SENSORS,
+    meaning='a publisher exists, but nothing arrives for `input_timeout`',
+    fix='check the driver; [large messages](sensors.md#large-messages) need a reliable publisher',
+)
+TRANSFORM_MISSING = FindingKind(
+    'transform-missing',
+    FindingGroup.SENSORS,
+    meaning='a transform is missing or late; the text suggests similar frames',
+    fix='publish it, or correct the name',
+)
+DETECTOR_FAILED = FindingKind(
+    'detector-failed', FindingGroup.SENSORS, meaning='a detector has no results'
+)
+BELIEFS_UNUSED = FindingKind(
+    'beliefs-unused',
+    FindingGroup.SENSORS,
+    meaning="a robot's beliefs [do not count](views.md#robots-that-see-nothing)",
+)
+BELIEF_PERIOD_TOO_LONG = FindingKind(
+    'belief-period-too-long',
+    FindingGroup.SENSORS,
+    meaning="a robot's belief [expires before its next "
+    'one](live-cameras.md#slow-cameras-and-models)',
+    fix='raise `evidence_age_max` and `expires_after` as the finding says',
+)
+MODEL_TOO_SLOW = FindingKind(
+    'model-too-slow',
+    FindingGroup.SENSORS,
+    meaning="a robot's beliefs arrive after the decisions are final",
+    fix='raise `settle`, or set `revise: on_change`',
+)
+NODE_SILENT = FindingKind(
+    'node-silent',
+    FindingGroup.SENSORS,
+    meaning='an `inference_node` of the file is silent. Views report only nodes that they have '
+    'heard at least once',
+    fix='see its log',
+)
+NODE_PROBLEM = FindingKind(
+    'node-problem', FindingGroup.SENSORS, meaning='a node reports another problem on `/diagnostics`'
+)

@@ -1,0 +1,102 @@
+"""The kinds of findings of the feature `routes`."""
+
+from swarm_consensus.core.health.finding import FindingGroup, FindingKind
+
+ROBOT_LOST = FindingKind(
+    'robot-lost',
+    FindingGroup.RIGHT_OF_WAY,
+    meaning='a robot has a reserved floor area but no longer reports, or is driven by hand '
+    'without a known position',
+    fix='bring it back, or remove it and [clear it](routes.md#clear-a-lost-robot)',
+    button='clearRobot',
+)
+ROBOT_REPLACED = FindingKind(
+    'robot-replaced',
+    FindingGroup.RIGHT_OF_WAY,
+    meaning='a robot with a new disk has closed the area that was reserved under its name',
+    fix='check that no robot is left there, and reopen the area',
+    button='reopenArea',
+)
+ROBOT_IN_THE_WAY = FindingKind(
+    'robot-in-the-way',
+    FindingGroup.RIGHT_OF_WAY,
+    meaning='a robot stays where a script or RViz sent it, and blocks others',
+    fix='call its service `park`',
+    button='serviceReporter',
+)
+FLOOR_CONFLICT = FindingKind(
+    'floor-conflict',
+    FindingGroup.RIGHT_OF_WAY,
+    meaning='two robots reserve overlapping areas; neither drives',
+    fix='move one of them away by hand',
+    button='driveRobot',
+)
+GOAL_CLOSED_OFF = FindingKind(
+    'goal-closed-off',
+    FindingGroup.RIGHT_OF_WAY,
+    meaning='closed areas or blocked edges leave this robot no way to its goal',
+    fix='reopen the area, or cancel the goal',
+    button='reopenAnyArea',
+)
+FOLLOW_PATH_MISSING = FindingKind(
+    'follow-path-missing',
+    FindingGroup.RIGHT_OF_WAY,
+    meaning='`route_driver` finds no active server of `follow_path`',
+    fix="start Nav2's `controller_server` in the robot's namespace",
+)
+NAV2_PLUGIN_UNKNOWN = FindingKind(
+    'nav2-plugin-unknown',
+    FindingGroup.RIGHT_OF_WAY,
+    meaning='`route_driver` selects a controller or checker that `controller_server` lacks, or '
+    'several exist and none is selected',
+    fix='set the plugin id in the section `route_driver`',
+)
+NAV2_ASSUMPTION = FindingKind(
+    'nav2-assumption',
+    FindingGroup.RIGHT_OF_WAY,
+    meaning='a [parameter of Nav2](nav2-parameters.md) breaks an assumption of right of way',
+    fix='set the named value',
+)
+NAV2_SLOW = FindingKind(
+    'nav2-slow',
+    FindingGroup.RIGHT_OF_WAY,
+    meaning="a [parameter of Nav2](nav2-parameters.md) slows the robot down, as AMCL's defaults "
+    'do. Only the doctor shows this',
+    fix='set the named value, or pass `--ignore nav2-slow`',
+)
+LOCALIZATION_POOR = FindingKind(
+    'localization-poor',
+    FindingGroup.RIGHT_OF_WAY,
+    meaning="the pose's standard deviation exceeds `site.uncertainty_max`, so the robot stops. "
+    'This check needs a pose with a reported deviation',
+    fix='give its localization the true pose, or drive it by hand',
+    button='driveReporter',
+)
+FLOOR_TOO_NARROW = FindingKind(
+    'floor-too-narrow',
+    FindingGroup.RIGHT_OF_WAY,
+    meaning='the robot needs [a wider reservation](routes.md#the-width-of-the-floor) for its '
+    'margin or uncertain pose, and other robots are in the way',
+    fix='move a robot that it waits for, or improve its localization',
+    button='driveReporter',
+)
+ROBOT_OFF_MAP = FindingKind(
+    'robot-off-map',
+    FindingGroup.RIGHT_OF_WAY,
+    meaning='the pose is in a wall, outside the map, or in a keepout zone',
+    fix='localize the robot again and check its map, or drive it out by hand',
+    button='driveReporter',
+)
+MAP_DIFFERS = FindingKind(
+    'map-differs',
+    FindingGroup.RIGHT_OF_WAY,
+    meaning="the walls on the robot's topic `map` differ from `site.map`. This check needs that "
+    'topic and `route_driver`',
+    fix="give `map_server` the site's file",
+)
+RIGHT_OF_WAY_INACTIVE = FindingKind(
+    'right-of-way-inactive',
+    FindingGroup.RIGHT_OF_WAY,
+    meaning='`site.right_of_way` is set, but not in force',
+    fix='[update all robots](upgrading.md#steps)',
+)

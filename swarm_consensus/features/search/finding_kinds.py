@@ -1,0 +1,25 @@
+"""The kinds of findings of the feature `search`."""
+
+from swarm_consensus.core.health.finding import FindingGroup, FindingKind
+
+SECOND_LOOK_INACTIVE = FindingKind(
+    'second-look-inactive',
+    FindingGroup.SCHEDULES,
+    meaning='`second_look` is set, but not all robots support it',
+    fix='start and [update all robots](upgrading.md#steps)',
+)
+QUESTION_WAITING = FindingKind(
+    'question-waiting',
+    FindingGroup.SCHEDULES,
+    meaning='the robots could not settle a [question](search.md) about an object',
+    fix='answer in the dashboard, or with `swarm questions`',
+    button='showQuestions',
+)
+SEARCH_STALLED = FindingKind(
+    'search-stalled',
+    FindingGroup.SCHEDULES,
+    meaning='no robot works on a [search](search.md)',
+    fix='make the search area accessible; provide an idle worker on a robot with detections and '
+    '`tracks_camera_info`',
+    button='showSearches',
+)
