@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from swarm_consensus.core.decisions.types import Decision
     from swarm_consensus.core.recording.comparer import Divergence
     from swarm_consensus.core.recording.corrections import Correction
-    from swarm_consensus.core.recording.replay import Replayed
+    from swarm_consensus.core.recording.replay import ReplayResult
 
 GROUP = 'develop'
 
@@ -43,7 +43,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument('--quiet', action='store_true', help='do not print the decisions')
 
 
-def describe(found: Replayed, quiet: bool = False) -> list[str]:
+def describe(found: ReplayResult, quiet: bool = False) -> list[str]:
     """Return the result of a replay as lines of text."""
     lines = [
         f'{found.robot}, boot {found.incarnation}: {found.calls} calls in {found.seconds:.1f} s'
@@ -83,7 +83,7 @@ def describe(found: Replayed, quiet: bool = False) -> list[str]:
     return [*lines, *_difference_lines('NOT THE SAME', found.divergence), *_platform_lines(found)]
 
 
-def _platform_lines(found: Replayed) -> Iterator[str]:
+def _platform_lines(found: ReplayResult) -> Iterator[str]:
     from swarm_consensus.core.recording.rounded import this_platform
 
     is_foreign = found.platform not in ('', this_platform())
@@ -101,7 +101,7 @@ def _decision_lines(decisions: Sequence[Decision]) -> list[str]:
     ]
 
 
-def _correction_lines(found: Replayed, correction: Correction, quiet: bool) -> Iterator[str]:
+def _correction_lines(found: ReplayResult, correction: Correction, quiet: bool) -> Iterator[str]:
     from swarm_consensus.core.recording.corrections import CORRECTED_IN
 
     release = correction.release

@@ -43,7 +43,7 @@ class Probe:
     def __init__(self, runtime: RobotRuntime) -> None:
         self._raft = runtime._raft
         self._members = runtime._members
-        self._policies = runtime._deciding.policies
+        self._policies = runtime._coordinator.policies
         self._state = runtime._state
         self._work = runtime._work
         self._robots = len(runtime._config.robots) + runtime._config.guest

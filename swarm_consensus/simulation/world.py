@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any
 from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.runtime_types.events import BeginAgain, FrameArrived, Input, Output
+from swarm_consensus.core.runtime_types.events import FrameArrived, Input, Output, RestartRequired
 from swarm_consensus.core.state.commands import COMMANDS, AnyCommand
 from swarm_consensus.core.storage.errors import StorageFull
 from swarm_consensus.core.storage.memory import DiskCopy, MemoryDisk, SimulatedCrash
@@ -170,7 +170,7 @@ class World:
 
     # -- robot lifecycle and faults ----------------------------------------------------------------
 
-    def start(self, robot: str, again: BeginAgain = BeginAgain(0, '')) -> bool:  # noqa: B008
+    def start(self, robot: str, again: RestartRequired = RestartRequired(0, '')) -> bool:  # noqa: B008
         """
         Boot a robot from its disk; return False if the disk is full.
 
@@ -228,7 +228,7 @@ class World:
         """Shut a robot down cleanly, announcing its departure."""
         host = self._hosts[robot]
         if host.runtime is not None:
-            host.runtime.farewell()
+            host.runtime.announce_shutdown()
             host.runtime.close()
             self.crash(robot)
 
@@ -376,7 +376,7 @@ class World:
         if self._listener is not None:
             for output in outputs:
                 self._listener(self.now_ns, host.place, output)
-                if isinstance(output, BeginAgain):
+                if isinstance(output, RestartRequired):
                     self.crash(host.place, 'begins again')
                     self.start(host.place, output)
         if host.runtime is runtime:
@@ -395,7 +395,7 @@ class World:
             if self.now_ns < host.writes_until_ns:
                 if not host.stalled:
                     host.stands_in = True
-                    runtime.stand_in()
+                    runtime.send_keepalive()
                     host.stands_in = False
                 self._write_on(host, runtime)
             else:

@@ -124,7 +124,7 @@ def rejected_label_is_decided(patch: pytest.MonkeyPatch) -> None:
 
 def restart_forgets_the_tuning(patch: pytest.MonkeyPatch) -> None:
     """Use the policy of the file until the log is applied again."""
-    patch.setattr(TuningFeature, 'booted', lambda _: None)
+    patch.setattr(TuningFeature, 'on_boot', lambda _: None)
 
 
 # For each bug, a seed and the rule that it breaks there.

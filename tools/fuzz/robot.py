@@ -213,7 +213,7 @@ class Member:
         """Run the timers, and shut down."""
         for wait_ms in (100, 1_000, 10_000):
             self.step([], wait_ms)
-        self.runtime.farewell()
+        self.runtime.announce_shutdown()
         self.runtime.close()
 
 

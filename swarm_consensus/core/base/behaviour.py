@@ -49,7 +49,7 @@ class Behaviour:
     publishes_in_log_order: bool = True
     """The decisions in a peer's snapshot are published in log order, not by subject."""
     skips_repeated_replies: bool = True
-    """A follower with a full disk does not repeat its replies to appends."""
+    """While log messages wait for the byte budget, each reply to a proposal is sent only once."""
     reports_uncertain_key_changes: bool = True
     """A response to a key change allows for earlier requests, missed changes and a revoked key."""
 

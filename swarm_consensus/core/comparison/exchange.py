@@ -81,7 +81,7 @@ class ProfileExchange(Feature):
         self._raft = core.raft
         self._members = core.members
         self._sender = core.sender
-        self._deciding = core.deciding
+        self._coordinator = core.coordinator
         self._formats = formats
         self._swim = swim
         policies = tuple(sorted(config.policies, key=lambda policy: policy.name))
@@ -92,15 +92,15 @@ class ProfileExchange(Feature):
         self._data = encoded(self._profile)
         self._digest = ProfileDigest(profile_digest(self._data), profile_digest(encoded(policies)))
         self._policies = Policies(policies)
-        self._agrees = any(policy.level is Level.AGREED for policy in policies)
+        self._has_agreed_level = any(policy.level is Level.AGREED for policy in policies)
         self._peers: dict[str, _Peer] = {}
         # Peers whose profile is being fetched.
         self._fetching: dict[str, _Peer] = {}
         self._due_ns: int | None = None
-        self._now_ns = core.now_ns
+        self._now_ns = core.boot.time_ns
         self.dormant = formats.known < PROFILE_FORMAT
         if not self.dormant:
-            core.deciding.electorate = self.electorate
+            core.coordinator.electorate = self.electorate
 
     # -- messages ----------------------------------------------------------------------------------
 
@@ -125,13 +125,13 @@ class ProfileExchange(Feature):
             part = ProfilePart(len(self._data), message.offset, data)
             self._sender.offer(part, (robot,), f'profile for {robot}')
         elif isinstance(message, ProfilePart):
-            self._take_part(robot, self._peer(robot, now_ns), message, now_ns)
+            self._on_part(robot, self._peer(robot, now_ns), message, now_ns)
         else:
             if message.reply:
                 self._sender.offer(self._digest, (robot,), f'digest for {robot}')
-            self._take_digest(robot, self._peer(robot, now_ns), message, now_ns)
+            self._on_digest(robot, self._peer(robot, now_ns), message, now_ns)
 
-    def _take_digest(self, robot: str, peer: _Peer, digest: ProfileDigest, now_ns: int) -> None:
+    def _on_digest(self, robot: str, peer: _Peer, digest: ProfileDigest, now_ns: int) -> None:
         if peer.digest is not None:
             return
         peer.digest = digest
@@ -142,55 +142,55 @@ class ProfileExchange(Feature):
         if digest.profile == self._digest.profile:
             peer.profile = self._profile
             return
-        twins = self._having(digest)
+        twins = self._peers_with_digest(digest)
         known = next((each.profile for each in twins if each.profile is not None), None)
         if known is not None:
-            self._learn(twins, known)
+            self._store_profile(twins, known)
             return
         self._fetching[robot] = peer
         if len(twins) == 1:
-            self._fetch(robot, peer, now_ns)
+            self._request_next_part(robot, peer, now_ns)
         else:
             # The profile is probably on its way from another robot.
             peer.ask_ns += RETRY_NS
 
-    def _take_part(self, robot: str, peer: _Peer, part: ProfilePart, now_ns: int) -> None:
+    def _on_part(self, robot: str, peer: _Peer, part: ProfilePart, now_ns: int) -> None:
         if peer.digest is None or peer.profile or peer.unreadable:
             return
         if part.offset != len(peer.data) or not part.data:
             return
         peer.data += part.data
         if len(peer.data) < part.size:
-            self._fetch(robot, peer, now_ns)
+            self._request_next_part(robot, peer, now_ns)
             return
         data = bytes(peer.data)
         peer.data = bytearray()
         if profile_digest(data) != peer.digest.profile:
-            self._deciding.dropped['WRONG_PROFILE'] += 1
+            self._coordinator.dropped['WRONG_PROFILE'] += 1
             return
         try:
-            self._learn(self._having(peer.digest), decoded(data))
+            self._store_profile(self._peers_with_digest(peer.digest), decoded(data))
         except ValueError:
             # Without policies, the peer supports no decision.
             peer.unreadable, peer.policies = True, _first(peer.policies, Policies(()))
 
-    def _having(self, digest: ProfileDigest) -> list[_Peer]:
+    def _peers_with_digest(self, digest: ProfileDigest) -> list[_Peer]:
         """Return the peers that have announced the same profile."""
         peers = self._peers.values()
         return [each for each in peers if each.digest and each.digest.profile == digest.profile]
 
-    def _learn(self, peers: Collection[_Peer], profile: Profile) -> None:
+    def _store_profile(self, peers: Collection[_Peer], profile: Profile) -> None:
         same = profile.policies == self._profile.policies
-        self._deciding.policies_differ |= not same
+        self._coordinator.policies_differ |= not same
         policies = self._policies if same else Policies(profile.policies)
         for peer in peers:
             peer.profile = profile
             peer.policies = policies
 
-    def _fetch(self, robot: str, peer: _Peer, now_ns: int) -> None:
+    def _request_next_part(self, robot: str, peer: _Peer, now_ns: int) -> None:
         assert peer.digest is not None
         self._sender.offer(ProfileRequest(len(peer.data)), (robot,), f'profile of {robot}')
-        for twin in self._having(peer.digest):
+        for twin in self._peers_with_digest(peer.digest):
             twin.ask_ns = max(twin.ask_ns, now_ns + RETRY_NS)
         _back_off(peer, now_ns)
 
@@ -215,13 +215,15 @@ class ProfileExchange(Feature):
         ask = []
         # At the level agreed, every robot votes.
         voters = self._raft.membership.voters
-        for robot in dict.fromkeys((*voters, *self._config.robots)) if self._agrees else voters:
+        for robot in (
+            dict.fromkeys((*voters, *self._config.robots)) if self._has_agreed_level else voters
+        ):
             if robot == self._config.robot:
                 continue
             peer = self._peer(robot, now_ns)
             if peer.digest is not None:
                 continue
-            if robot not in alive or self._is_older(robot, peer):
+            if robot not in alive or self._is_older_release(robot, peer):
                 peer.since_ns = now_ns
                 peer.ask_ns = now_ns
                 continue
@@ -237,7 +239,7 @@ class ProfileExchange(Feature):
             elif robot in alive:
                 waiting.append(peer)
                 if now_ns >= peer.ask_ns:
-                    self._fetch(robot, peer, now_ns)
+                    self._request_next_part(robot, peer, now_ns)
         self._due_ns = min((peer.ask_ns for peer in waiting), default=None)
         if len(self._peers) > len(self._config.robots) + self._config.members_max:
             # Guests come and go under any names.
@@ -269,13 +271,13 @@ class ProfileExchange(Feature):
             # for it, and takes the last policies that it had.
             if peer.policies is not None and (fused or robot in alive):
                 known[peer.policies] += 1
-            elif self._is_older(robot, peer):
+            elif self._is_older_release(robot, peer):
                 silent += 1
             elif fused and peer.former is not None:
                 known[peer.former] += 1
-            elif self._in_range(robot, now_ns) and now_ns - peer.since_ns < ANSWER_NS:
+            elif self._is_in_range(robot, now_ns) and now_ns - peer.since_ns < ANSWER_NS:
                 pending += 1
-            elif fused or (robot in alive and self._may_be_older(robot, peer, now_ns)):
+            elif fused or (robot in alive and self._may_be_older_release(robot, peer, now_ns)):
                 silent += 1
         same = known.pop(self._policies, 0)
         unknown = len(voters) - same - known.total() - silent
@@ -283,23 +285,23 @@ class ProfileExchange(Feature):
             majority(len(voters)), same, tuple(known.items()), silent, unknown, bool(pending)
         )
 
-    def _in_range(self, robot: str, now_ns: int) -> bool:
+    def _is_in_range(self, robot: str, now_ns: int) -> bool:
         return 0 <= self._members.silence(robot, now_ns)[0] <= self._config.peer_timeout_ns
 
-    def _is_older(self, robot: str, peer: _Peer) -> bool:
+    def _is_older_release(self, robot: str, peer: _Peer) -> bool:
         """Return whether a peer has shown that it sends no profile."""
         if peer.digest is not None:
             return False
-        announced = self._formats.announced(robot, peer.boot)
+        announced = self._formats.announced_by(robot, peer.boot)
         return 0 < announced < PROFILE_FORMAT or robot in self._members.legacy
 
-    def _may_be_older(self, robot: str, peer: _Peer, now_ns: int) -> bool:
+    def _may_be_older_release(self, robot: str, peer: _Peer, now_ns: int) -> bool:
         """Return whether the only explanation of a peer's silence may be a lost `KnownFormat`."""
         return (
             now_ns - peer.since_ns >= ANSWER_NS
             and peer.digest is None
             and not self._formats.allows(PROFILE_FORMAT)
-            and not self._formats.announced(robot, peer.boot)
+            and not self._formats.announced_by(robot, peer.boot)
         )
 
     def status(self) -> dict[str, Any]:
@@ -316,7 +318,7 @@ class ProfileExchange(Feature):
             for robot, peer in peers.items()
             # A robot that lacks the format in force has a finding of its own.
             if peer.unreadable
-            or (self._is_older(robot, peer) and robot not in self._formats.behind)
+            or (self._is_older_release(robot, peer) and robot not in self._formats.behind)
         ]
         if unknown:
             text = f'the settings, models and version of {listed(unknown)} are not compared'
@@ -328,13 +330,13 @@ class ProfileExchange(Feature):
             from swarm_consensus.core.comparison.differences import differences
 
             profiles[own] = self._profile
-            profiles = {robot: self._as_tuned(profile) for robot, profile in profiles.items()}
+            profiles = {robot: self._with_tunings(profile) for robot, profile in profiles.items()}
             findings += differences(profiles, self._raft.membership.voters, own)
         return {'findings': tuple(findings)}
 
-    def _as_tuned(self, profile: Profile) -> Profile:
+    def _with_tunings(self, profile: Profile) -> Profile:
         """Return a profile with the log's keys in place of those that they override."""
-        tunings = self._deciding.policies.tunings
+        tunings = self._coordinator.policies.tunings
         overrides = {
             f'subjects.{policy.name}.{key}': tuned
             for policy in profile.policies

@@ -50,11 +50,11 @@ class Averages(FusedSubjects[_Average]):
         self,
         config: RuntimeConfig,
         incarnation: int,
-        deciding: DecisionCoordinator,
+        coordinator: DecisionCoordinator,
         neighbours: Neighbours,
         random: Random,
     ) -> None:
-        super().__init__(config, incarnation, deciding, neighbours, random)
+        super().__init__(config, incarnation, coordinator, neighbours, random)
         self._sessions = itertools.count(1)
 
     def join_subject(self, subject: str, policy: Policy) -> _Average | None:
@@ -62,7 +62,7 @@ class Averages(FusedSubjects[_Average]):
         found = self._subjects.get(subject)
         if found is None:
             if len(self._subjects) >= self._config.subjects_open_max:
-                self._deciding.dropped['FULL'] += 1
+                self._coordinator.dropped['FULL'] += 1
                 return None
             config = AveragingConfig(
                 subject,
@@ -77,9 +77,9 @@ class Averages(FusedSubjects[_Average]):
 
     def receive(self, sender: str, message: Shares) -> None:
         """Process the shares received from a peer."""
-        policy = self._deciding.policy(message.topic)
+        policy = self._coordinator.policy(message.topic)
         if policy is None or policy.gossip is not Gossip.AVERAGING:
-            self._deciding.dropped['NOT_AVERAGED'] += 1
+            self._coordinator.dropped['NOT_AVERAGED'] += 1
             return
         found = self._subjects.get(message.topic)
         if found is None and message.oldest_us >= 0:
@@ -96,7 +96,7 @@ class Averages(FusedSubjects[_Average]):
             if each.protocol.idle_ticks() > 1 and each.protocol.rounds == each.round:
                 continue
             # The log may have tuned the policy.
-            each.policy = self._deciding.policy(subject) or each.policy
+            each.policy = self._coordinator.policy(subject) or each.policy
             self._set_own_input(subject, each, now_ns)
             if each.protocol.rounds != each.round:
                 each.round = each.protocol.rounds
@@ -105,7 +105,7 @@ class Averages(FusedSubjects[_Average]):
         return news
 
     def _set_own_input(self, subject: str, each: _Average, now_ns: int) -> None:
-        own = self._deciding.own_evidence(subject, now_ns)
+        own = self._coordinator.own_evidence(subject, now_ns)
         if own is None:
             each.protocol.set_input(None)
             return
@@ -118,7 +118,7 @@ class Averages(FusedSubjects[_Average]):
         sums = each.protocol.sums()
         if sums is None:
             each.counts.clear()
-            self._deciding.set_swarm_fusion(subject, None, now_ns)
+            self._coordinator.set_swarm_fusion(subject, None, now_ns)
             return
         count = float(sums[-1])
         each.counts.append(count)
@@ -129,13 +129,13 @@ class Averages(FusedSubjects[_Average]):
         each.empty_rounds = each.empty_rounds + 1 if steady and not robots else 0
         if each.empty_rounds > EMPTY_ROUNDS:
             del self._subjects[subject]
-            self._deciding.subjects.close(subject)
+            self._coordinator.subjects.close(subject)
             return
         labels = each.policy.labels
         discounted = sums[:-1] / design_effect(max(robots, 1), each.policy.correlation)
         found = pooled(each.policy.fusion, discounted, len(labels))
         if not steady or not robots or found is None:
-            self._deciding.set_swarm_fusion(subject, None, now_ns)
+            self._coordinator.set_swarm_fusion(subject, None, now_ns)
             return
         oldest_ns = max(0, each.protocol.oldest_us()) * 1000
         if each.policy.evidence_age_max_ns:
@@ -153,4 +153,4 @@ class Averages(FusedSubjects[_Average]):
             spread=spread,
             disagreement=best.disagreement,
         )
-        self._deciding.set_swarm_fusion(subject, fused, now_ns)
+        self._coordinator.set_swarm_fusion(subject, fused, now_ns)

@@ -97,11 +97,11 @@ class EvidenceExchange(Feature):
 
     def __init__(self, core: Core, *, swarm: int, signer: Signer | None) -> None:
         config = core.config
-        incarnation = core.incarnation
-        deciding = core.deciding
+        incarnation = core.boot.incarnation
+        coordinator = core.coordinator
         random = core.random_for('evidence')
         self._config = config
-        self._deciding = deciding
+        self._coordinator = coordinator
         self._signer = ItemSigner(core, swarm=swarm, signer=signer)
         # Subjects with new evidence are added to this set.
         self._touched = core.touched
@@ -124,7 +124,7 @@ class EvidenceExchange(Feature):
             self._signer.verify,
             self._wants_topic,
         )
-        self._fusion_arguments = (config, incarnation, deciding, self._relay.neighbours, random)
+        self._fusion_arguments = (config, incarnation, coordinator, self._relay.neighbours, random)
         modes = {policy.gossip for policy in config.policies}
         self._uses_robust = Gossip.ROBUST in modes
         # The methods that some subject uses; the others are imported only to reject a message.
@@ -154,19 +154,19 @@ class EvidenceExchange(Feature):
     def _send_own_belief(self, belief: OutgoingBelief) -> None:
         self._has_work = True
         evidence = belief.evidence
-        policy = self._deciding.policy(evidence.subject)
+        policy = self._coordinator.policy(evidence.subject)
         if policy is not None and policy.gossip is Gossip.AVERAGING:
             self._averages.join_subject(evidence.subject, policy)
             return
         item = item_of(evidence, belief.summary)
         if len(item.body) > BODY_BYTES_MAX:
-            self._deciding.dropped['TOO_LARGE'] += 1
+            self._coordinator.dropped['TOO_LARGE'] += 1
             return
         self._relay.publish(self._signer.sign(item), self._lifetime_ticks(evidence))
         self._routes.mark_routine_renewal(item.topic, is_routine=belief.is_routine)
 
     def _lifetime_ticks(self, evidence: RobotEvidence) -> int:
-        policy = self._deciding.policy(evidence.subject)
+        policy = self._coordinator.policy(evidence.subject)
         if policy is None or not policy.evidence_age_max_ns:
             return FOR_EVER
         left_ns = policy.evidence_age_max_ns - evidence.age_us * 1000
@@ -202,35 +202,35 @@ class EvidenceExchange(Feature):
             return
         # Bare evidence is unsigned, so it is accepted only from its origin.
         if message.robot != sender:
-            self._deciding.dropped['FORGED'] += 1
+            self._coordinator.dropped['FORGED'] += 1
             return
         try:
             item = item_of(message)
         except EncodeError:
-            self._deciding.dropped['TOO_LARGE'] += 1
+            self._coordinator.dropped['TOO_LARGE'] += 1
             return
         self._relay.receive(sender, Items((item,)))
 
     def _admit_item(self, item: RelayItem) -> int:
         """Put a new item into its table; return its lifetime in ticks, or KNOWN or REFUSED."""
-        taker = self._carried.taker(item.topic)
+        taker = self._carried.listener_for(item.topic)
         if taker is not None:
             self.needs_step = True
             return FOR_EVER if taker(item) else KNOWN
         is_guest_list = item.topic == HEARS_TOPIC and item.origin not in self.present.named
         if not self.present.may_use_evidence(item.origin, item.topic) or is_guest_list:
-            self._deciding.dropped['GUEST'] += 1
+            self._coordinator.dropped['GUEST'] += 1
             return REFUSED
         if item.topic == HEARS_TOPIC and self._uses_robust:
             return FOR_EVER if self._robust_fusion.on_neighbour_list(item) else KNOWN
         try:
             body = BODIES.decode(item.body)
         except MalformedError:
-            self._deciding.dropped['MALFORMED'] += 1
-            return KNOWN if self._deciding.accepts_evidence(item.topic) else REFUSED
-        policy = self._deciding.policy(item.topic)
+            self._coordinator.dropped['MALFORMED'] += 1
+            return KNOWN if self._coordinator.accepts_evidence(item.topic) else REFUSED
+        policy = self._coordinator.policy(item.topic)
         if policy is not None and policy.gossip is Gossip.AVERAGING:
-            self._deciding.dropped['NOT_EXACT'] += 1
+            self._coordinator.dropped['NOT_EXACT'] += 1
             return REFUSED
         bounds = None
         if isinstance(body, Evidence):
@@ -250,7 +250,7 @@ class EvidenceExchange(Feature):
             weight=body.weight,
             age_us=body.age_us + item.travel_us,
         )
-        outcome = self._deciding.add_evidence(evidence, self._now_ns, bounds)
+        outcome = self._coordinator.add_evidence(evidence, self._now_ns, bounds)
         if outcome is EvidenceResult.ACCEPTED:
             self._touched.add(item.topic)
             self.needs_step |= self._routes.forward(item, self._received_from)
@@ -258,16 +258,18 @@ class EvidenceExchange(Feature):
         return REFUSED if outcome in _OF_NO_USE else KNOWN
 
     def _wants_topic(self, topic: str) -> bool:
-        if self._carried.taker(topic) is not None:
+        if self._carried.listener_for(topic) is not None:
             return True
-        return self._uses_robust if topic == HEARS_TOPIC else self._deciding.accepts_evidence(topic)
+        return (
+            self._uses_robust if topic == HEARS_TOPIC else self._coordinator.accepts_evidence(topic)
+        )
 
     # -- sending -----------------------------------------------------------------------------------
 
     def send_pending(self, sender: Sender, now_ns: int) -> None:
         """Send the pending messages."""
-        closed = self._deciding.subjects.take_closed()
-        if not self.used or not (self._has_work or closed or self._carried.waits):
+        closed = self._coordinator.subjects.take_closed()
+        if not self.used or not (self._has_work or closed or self._carried.has_queued):
             return
         self._routes.update()
         for subject in closed:
@@ -285,7 +287,7 @@ class EvidenceExchange(Feature):
             neighbour_list = self._robust_fusion.take_neighbour_list()
             if neighbour_list is not None:
                 self._relay.publish(self._signer.sign(neighbour_list))
-        batches = [self._relay.take_effects(sender.waits(TrafficClass.BELIEF))]
+        batches = [self._relay.take_effects(sender.has_backlog(TrafficClass.BELIEF))]
         for fusion in self._fusions:
             batches += fusion.take_effects()
         for effects in batches:
@@ -293,7 +295,7 @@ class EvidenceExchange(Feature):
                 self._routes.send(send)
         self._routes.step()
         if self._relay.dropped:
-            self._deciding.dropped.update(self._relay.dropped)
+            self._coordinator.dropped.update(self._relay.dropped)
             self._relay.dropped.clear()
 
     def send_support_reports(self, judged: Iterable[str], now_ns: int) -> None:

@@ -77,7 +77,7 @@ class ItemSigner:
 
     def __init__(self, core: Core, *, swarm: int, signer: Signer | None) -> None:
         self._robot = core.config.robot
-        self._incarnation = core.incarnation
+        self._incarnation = core.boot.incarnation
         self._verifier = core.verifier
         self._swarm = swarm
         self._signer = signer

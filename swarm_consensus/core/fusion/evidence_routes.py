@@ -47,14 +47,14 @@ class EvidenceRoutes:
         core = self._core
         large = overlay.large and not self._needs_range
         self._relay.for_voters = self._is_only_for_voters if large and overlay.audience else None
-        core.deciding.has_partial_evidence = (
+        core.coordinator.has_partial_evidence = (
             large and self._robot not in core.raft.membership.voters
         )
 
     def _is_only_for_voters(self, topic: str) -> bool:
-        policy = self._core.deciding.policy(topic)
+        policy = self._core.coordinator.policy(topic)
         committed = policy is not None and policy.level is Level.COMMITTED
-        return committed and self._core.carried.taker(topic) is None
+        return committed and self._core.carried.listener_for(topic) is None
 
     def mark_routine_renewal(self, topic: str, *, is_routine: bool) -> None:
         """Record whether this robot's new item is a renewal that another will soon follow."""
@@ -69,7 +69,7 @@ class EvidenceRoutes:
         sender = self._sender
         relay = self._relay
         urgent = isinstance(message, Items) and any(
-            self._core.carried.taker(item.topic) is None for item in message.items
+            self._core.carried.listener_for(item.topic) is None for item in message.items
         )
         if isinstance(message, Hello) and not (send.to or self._needs_range):
             changed = message.digests != self._digests
@@ -120,7 +120,7 @@ class EvidenceRoutes:
                 longer = min(2 * interval, REPEAT_PERIODS_MAX * relay.hello_ticks)
                 self._repeats[topic] = relay.now + interval, longer
                 self._send_to_voters(item)
-        if self._core.deciding.has_partial_evidence and self._core.raft.leader not in (
+        if self._core.coordinator.has_partial_evidence and self._core.raft.leader not in (
             '',
             self._robot,
         ):
@@ -129,11 +129,11 @@ class EvidenceRoutes:
     def _request_missing_evidence(self) -> None:
         core = self._core
         relay = self._relay
-        awaited = core.requests.waited_for()
+        awaited = core.requests.awaited_subjects()
         undecided = {
             each
-            for each in core.deciding.subjects.pending
-            if core.deciding.may_defer_evaluation(each)
+            for each in core.coordinator.subjects.pending
+            if core.coordinator.may_defer_evaluation(each)
         }
         pulls = {}
         for topic in sorted(filter(self._is_only_for_voters, undecided.union(awaited))):

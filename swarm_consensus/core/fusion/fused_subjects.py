@@ -66,13 +66,13 @@ class FusedSubjects(Generic[WorkT]):
         self,
         config: RuntimeConfig,
         incarnation: int,
-        deciding: DecisionCoordinator,
+        coordinator: DecisionCoordinator,
         neighbours: Neighbours,
         random: Random,
     ) -> None:
         self._config = config
         self._incarnation = incarnation
-        self._deciding = deciding
+        self._coordinator = coordinator
         self._neighbours = neighbours
         self._random = random
         self._subjects: dict[str, WorkT] = {}
@@ -101,6 +101,6 @@ class FusedSubjects(Generic[WorkT]):
         for each in self._subjects.values():
             found.append(each.protocol.take_effects())
             if each.protocol.dropped:
-                self._deciding.dropped.update(each.protocol.dropped)
+                self._coordinator.dropped.update(each.protocol.dropped)
                 each.protocol.dropped.clear()
         return found

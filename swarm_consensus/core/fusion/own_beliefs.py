@@ -105,8 +105,8 @@ class OwnBeliefs:
         send: Callable[[OutgoingBelief], None],
     ) -> None:
         self._config = core.config
-        self._incarnation = core.incarnation
-        self._deciding = core.deciding
+        self._incarnation = core.boot.incarnation
+        self._coordinator = core.coordinator
         self._touched = core.touched
         self._contest = contest
         self._send = send
@@ -123,13 +123,13 @@ class OwnBeliefs:
 
     def on_belief(self, belief: BeliefSeen, policy: Policy, now_ns: int) -> None:
         """Send a new belief, withhold it, or count it as invalid."""
-        deciding = self._deciding
+        coordinator = self._coordinator
         if len(belief.subject) > SUBJECT_CHARACTERS_MAX:
             # Peers would reject a message with such a long subject (docs/wire.md).
-            deciding.dropped['SUBJECT_TOO_LONG'] += 1
+            coordinator.dropped['SUBJECT_TOO_LONG'] += 1
             return
         is_agreed = policy.level is Level.AGREED
-        agreed_weight = deciding.agreed_weight(self._config.robot) if is_agreed else None
+        agreed_weight = coordinator.agreed_weight(self._config.robot) if is_agreed else None
         evidence = RobotEvidence(
             robot=self._config.robot,
             incarnation=self._incarnation,
@@ -137,15 +137,15 @@ class OwnBeliefs:
             subject=belief.subject,
             labels_hash=belief.labels_hash or self._hashes[policy.name],
             log_likelihood=belief.log_likelihood,
-            weight=agreed_weight or deciding.weight,
+            weight=agreed_weight or coordinator.weight,
             age_us=max(belief.age_ns, 0) // 1000,
         )
-        if deciding.is_final(belief.subject):
+        if coordinator.is_final(belief.subject):
             result = EvidenceResult.DECIDED
         else:
-            result = deciding.subjects.check_evidence(evidence, now_ns)
+            result = coordinator.subjects.check_evidence(evidence, now_ns)
         if result is not EvidenceResult.ACCEPTED:
-            deciding.dropped[result.name] += 1
+            coordinator.dropped[result.name] += 1
             return
         newest = HeldBelief(evidence, now_ns - evidence.age_us * 1000)
         stream = self._streams.setdefault(belief.subject, _Stream(newest))
@@ -160,7 +160,7 @@ class OwnBeliefs:
             return
         for subject in sorted({*changed, *self._renewals.take_due(now_ns)}):
             stream = self._streams.get(subject)
-            policy = self._deciding.policy(subject)
+            policy = self._coordinator.policy(subject)
             if stream is None or policy is None:
                 continue
             if stream.newest.evidence.labels_hash == policy.labels_hash:
@@ -175,7 +175,7 @@ class OwnBeliefs:
         """Send the newest belief if that is due or matters."""
         if not stream.withheld and len(policy.labels) <= WHOLE_LABELS_MAX:
             return
-        sent = self._deciding.subjects.beliefs(subject, now_ns).get(self._config.robot)
+        sent = self._coordinator.subjects.beliefs(subject, now_ns).get(self._config.robot)
         if not stream.withheld and not _may_refine(stream, sent):
             return
         form = self._choose_form(policy, now_ns, is_first=sent is None)
@@ -205,12 +205,12 @@ class OwnBeliefs:
             self._renewals.set(subject, stream.renewal_ns)
 
     def _choose_form(self, policy: Policy, now_ns: int, *, is_first: bool) -> _Form:
-        deciding = self._deciding
+        coordinator = self._coordinator
         # Averaging sends sums at its own pace.
-        if policy.gossip is Gossip.AVERAGING or not deciding.peers_keep_tables():
+        if policy.gossip is Gossip.AVERAGING or not coordinator.peers_keep_tables():
             return _Form.ALWAYS_WHOLE
         has_summary = len(policy.labels) > WHOLE_LABELS_MAX and _is_pooled(policy)
-        if has_summary and deciding.policies_differ and self._has_other_rule(policy, now_ns):
+        if has_summary and coordinator.policies_differ and self._has_other_rule(policy, now_ns):
             return _Form.ALWAYS_WHOLE
         # Most final decisions are made from the first beliefs, and then have the exact confidence.
         if has_summary and (policy.is_revisable or not is_first):
@@ -219,7 +219,7 @@ class OwnBeliefs:
 
     def _has_other_rule(self, own: Policy, now_ns: int) -> bool:
         """Return whether a voter fuses a subject by a rule that cannot use summaries."""
-        tally = self._deciding.electorate(own.level, now_ns).count_by_policy(own.name, own)
+        tally = self._coordinator.electorate(own.level, now_ns).count_by_policy(own.name, own)
         return any(policy is not None and not _is_pooled(policy) for policy, _ in tally)
 
     def _publish(
@@ -237,8 +237,8 @@ class OwnBeliefs:
         evidence = replace(belief.evidence, sequence=self._sequence, age_us=-(-age_ns // 1000))
         if summary is not None:
             evidence = replace(evidence, log_likelihood=belief.bounds.estimate())
-        result = self._deciding.add_evidence(evidence, now_ns, belief.known_bounds)
-        policy = self._deciding.policy(subject)
+        result = self._coordinator.add_evidence(evidence, now_ns, belief.known_bounds)
+        policy = self._coordinator.policy(subject)
         if result is not EvidenceResult.ACCEPTED or policy is None:
             self.close(subject)
             return

@@ -31,7 +31,7 @@ class PresentRobots:
         self, core: Core, relay: Relay, *, uses_relay: bool, robust_fusion: RobustFusion | None
     ) -> None:
         self._config = core.config
-        self._deciding = core.deciding
+        self._coordinator = core.coordinator
         self._members = core.members
         self._log_members = core.log_members
         self._touched = core.touched
@@ -65,7 +65,7 @@ class PresentRobots:
                 self._robust_fusion.set_present(present)
             self._relay.set_present(present)
         if gone:
-            self._touched.update(self._deciding.remove_robots(gone))
+            self._touched.update(self._coordinator.remove_robots(gone))
         self._present_sorted = tuple(sorted(present))
         return self._present_sorted
 
@@ -96,7 +96,7 @@ class PresentRobots:
         """
         if robot in self.named and not self._config.guest:
             return True
-        policy = self._deciding.policy(subject)
+        policy = self._coordinator.policy(subject)
         if policy is None:
             return True
         if policy.level is Level.COMMITTED:

@@ -72,11 +72,11 @@ class RobustFusion(FusedSubjects[_Estimate]):
         self,
         config: RuntimeConfig,
         incarnation: int,
-        deciding: DecisionCoordinator,
+        coordinator: DecisionCoordinator,
         neighbours: Neighbours,
         random: Random,
     ) -> None:
-        super().__init__(config, incarnation, deciding, neighbours, random)
+        super().__init__(config, incarnation, coordinator, neighbours, random)
         # Neighbour masks announced by peers, and the last mask announced by this robot.
         self._hears: dict[str, int] = {}
         self._announced = b''
@@ -136,9 +136,9 @@ class RobustFusion(FusedSubjects[_Estimate]):
 
     def receive(self, sender: str, message: Estimate) -> None:
         """Process a peer's estimate."""
-        policy = self._deciding.policy(message.topic)
+        policy = self._coordinator.policy(message.topic)
         if policy is None or policy.gossip is not Gossip.ROBUST:
-            self._deciding.dropped['NOT_ROBUST'] += 1
+            self._coordinator.dropped['NOT_ROBUST'] += 1
             return
         found = self._subjects.get(message.topic)
         if found is not None:
@@ -147,18 +147,18 @@ class RobustFusion(FusedSubjects[_Estimate]):
     def step(self, now_ns: int) -> list[str]:
         """Contribute this robot's current beliefs and return the updated subjects."""
         for subject in [
-            each for each in self._subjects if each not in self._deciding.subjects.open
+            each for each in self._subjects if each not in self._coordinator.subjects.open
         ]:
             del self._subjects[subject]
-        for subject in self._deciding.subjects.open:
-            policy = self._deciding.policy(subject)
+        for subject in self._coordinator.subjects.open:
+            policy = self._coordinator.policy(subject)
             if policy is not None and policy.gossip is Gossip.ROBUST:
                 self._join_subject(subject, policy)
         news: list[str] = []
         for subject, each in self._subjects.items():
             # The log may have tuned the policy.
-            each.policy = self._deciding.policy(subject) or each.policy
-            own = self._deciding.own_evidence(subject, now_ns)
+            each.policy = self._coordinator.policy(subject) or each.policy
+            own = self._coordinator.own_evidence(subject, now_ns)
             if own is None:
                 each.protocol.set_input(None)
             else:
@@ -186,13 +186,13 @@ class RobustFusion(FusedSubjects[_Estimate]):
         self._subjects[subject] = _Estimate(policy, protocol)
 
     def _report_fusion(self, subject: str, each: _Estimate, now_ns: int) -> None:
-        evidence = self._deciding.subjects.local_fusion(subject, now_ns)
+        evidence = self._coordinator.subjects.local_fusion(subject, now_ns)
         if evidence is None:
-            self._deciding.subjects.close(subject)
+            self._coordinator.subjects.close(subject)
             return
         if each.protocol.values is None:
             each.recent.clear()
-            self._deciding.set_swarm_fusion(subject, None, now_ns)
+            self._coordinator.set_swarm_fusion(subject, None, now_ns)
             return
         probabilities = normalise(each.protocol.values)
         each.recent.append(probabilities)
@@ -201,7 +201,7 @@ class RobustFusion(FusedSubjects[_Estimate]):
         liars = each.policy.liars
         is_steady = len(each.recent) >= STEADY_ROUNDS and moved <= STEADY_STEP
         if not is_steady or self._is_outdated(subject, best.index, liars, now_ns):
-            self._deciding.set_swarm_fusion(subject, None, now_ns)
+            self._coordinator.set_swarm_fusion(subject, None, now_ns)
             return
         doubt = ''
         if not self._tolerates_liars(liars):
@@ -209,7 +209,7 @@ class RobustFusion(FusedSubjects[_Estimate]):
                 f'the graph of who hears whom is not known to be {2 * liars + 1}-robust, so '
                 f'{liars} that lie may not be outvoted'
             )
-        beliefs = self._deciding.subjects.beliefs(subject, now_ns)
+        beliefs = self._coordinator.subjects.beliefs(subject, now_ns)
         best = unless_rejected(
             best,
             np.exp([belief.bounds.lower for belief in beliefs.values()]),
@@ -225,7 +225,7 @@ class RobustFusion(FusedSubjects[_Estimate]):
             doubt=doubt,
             disagreement=best.disagreement,
         )
-        self._deciding.set_swarm_fusion(subject, fused, now_ns)
+        self._coordinator.set_swarm_fusion(subject, fused, now_ns)
 
     def _is_outdated(self, subject: str, label: int, liars: int, now_ns: int) -> bool:
         """
@@ -233,7 +233,7 @@ class RobustFusion(FusedSubjects[_Estimate]):
 
         An estimate follows slowly, and must not pass for the result of the newest beliefs.
         """
-        beliefs = self._deciding.subjects.beliefs(subject, now_ns).values()
+        beliefs = self._coordinator.subjects.beliefs(subject, now_ns).values()
         rows = np.array([belief.evidence.log_likelihood for belief in beliefs])
         against = int((rows > rows[:, [label]]).sum(axis=0).max())
         return against > liars and against >= len(rows) - liars

@@ -35,7 +35,7 @@ class SupportReports:
 
     def __init__(self, core: Core) -> None:
         self._core = core
-        self._deciding = core.deciding
+        self._coordinator = core.coordinator
         self._is_enabled = known_format(core.config) >= LIVE_FORMAT
         self._reported: dict[str, _Reported] = {}
         self._timers = SubjectTimers()
@@ -46,28 +46,28 @@ class SupportReports:
 
     def receive(self, sender: str, report: SupportReport, now_ns: int) -> None:
         """Take a report, if it is from a voter and this robot needs it."""
-        deciding = self._deciding
-        if not deciding.has_partial_evidence or sender not in self._core.raft.membership.voters:
+        coordinator = self._coordinator
+        if not coordinator.has_partial_evidence or sender not in self._core.raft.membership.voters:
             return
         policy = self._committed_policy(report.subject)
         if policy is None or report.labels_hash != policy.labels_hash:
-            deciding.dropped['WRONG_LABELS'] += 1
+            coordinator.dropped['WRONG_LABELS'] += 1
             return
         if report.contest is not None and not report.contest.is_valid_for(len(policy.labels)):
-            deciding.dropped['MALFORMED'] += 1
+            coordinator.dropped['MALFORMED'] += 1
             return
         for told in report.supports:
             born_ns = now_ns - told.age_us * 1000
             support = Support(told.label, told.is_firm, told.confidence, born_ns)
-            deciding.support.record(report.subject, support)
-        if report.contest is not None and report.subject in deciding.subjects.open:
+            coordinator.support.record(report.subject, support)
+        if report.contest is not None and report.subject in coordinator.subjects.open:
             self._contests[report.subject] = report.contest
             self._core.touched.add(report.subject)
 
     def contest(self, subject: str, now_ns: int) -> Contest | None:
         """Return the reduced pool of the swarm's evidence, as far as this robot knows it."""
-        policy = self._deciding.policy(subject)
-        reported = self._contests.get(subject) if self._deciding.has_partial_evidence else None
+        policy = self._coordinator.policy(subject)
+        reported = self._contests.get(subject) if self._coordinator.has_partial_evidence else None
         # A pushed model may have changed the labels since the report.
         if (
             reported is not None
@@ -75,7 +75,7 @@ class SupportReports:
             and reported.is_valid_for(len(policy.labels))
         ):
             return reported
-        return self._deciding.subjects.contest(subject, now_ns)
+        return self._coordinator.subjects.contest(subject, now_ns)
 
     def close(self, subject: str) -> None:
         """Drop the state of a subject that is no longer open; its last report is still sent."""
@@ -110,7 +110,7 @@ class SupportReports:
         reported = self._reported.get(subject)
         if self._firm_label(subject) != ('' if reported is None else reported.firm_label):
             return now_ns
-        contest = self._deciding.subjects.contest(subject, now_ns)
+        contest = self._coordinator.subjects.contest(subject, now_ns)
         if reported is not None and _has_moved(contest, reported.contest, policy):
             return min(routine_ns, reported.sent_ns + self._core.config.belief_resend_ns)
         return routine_ns
@@ -118,16 +118,16 @@ class SupportReports:
     def _report(self, subject: str, now_ns: int) -> None:
         core = self._core
         policy = self._committed_policy(subject)
-        supports = self._deciding.support.recent_supports(subject)
+        supports = self._coordinator.support.recent_supports(subject)
         voters = core.raft.membership.voters
         learners = tuple(robot for robot in core.members.alive(now_ns) if robot not in voters)
         if policy is None or not supports or not learners:
             return
-        contest = self._deciding.subjects.contest(subject, now_ns)
+        contest = self._coordinator.subjects.contest(subject, now_ns)
         told = tuple(_as_reported(support, now_ns) for support in supports)
         report = SupportReport(subject, policy.labels_hash, told, contest)
         core.sender.offer(report, learners, f'support {subject}')
-        if subject not in self._deciding.subjects.open:
+        if subject not in self._coordinator.subjects.open:
             return
         before = self._reported.get(subject)
         firm_label = self._firm_label(subject)
@@ -141,11 +141,11 @@ class SupportReports:
             self._timers.set(subject, now_ns + delay_ns)
 
     def _firm_label(self, subject: str) -> str:
-        supports = reversed(self._deciding.support.recent_supports(subject))
+        supports = reversed(self._coordinator.support.recent_supports(subject))
         return next((support.label for support in supports if support.is_firm), '')
 
     def _committed_policy(self, subject: str) -> Policy | None:
-        policy = self._deciding.policy(subject)
+        policy = self._coordinator.policy(subject)
         return policy if policy is not None and policy.level is Level.COMMITTED else None
 
 

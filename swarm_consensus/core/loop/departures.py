@@ -54,7 +54,7 @@ class Departures(Feature):
         is_possible = core.raft.has_quorum and self._formats.allows(VOTES_FORMAT)
         if is_possible and core.config.voters_max and self._has_spare_members:
             self._deadline_ns = now_ns + HANDOVER_NS
-            self._depart(self._deadline_ns, now_ns, outputs)
+            self._continue_departure(self._deadline_ns, now_ns, outputs)
         else:
             outputs.append(DepartureResponse())
 
@@ -72,11 +72,11 @@ class Departures(Feature):
         """Continue this robot's departure, and update the leader's view."""
         core = self._core
         if self._deadline_ns is not None:
-            self._depart(self._deadline_ns, now_ns, outputs)
+            self._continue_departure(self._deadline_ns, now_ns, outputs)
         if core.raft.leader != core.config.robot or not core.behaviour.replaces_departing_voters:
             return
         voters = set(core.raft.membership.voters)
-        announced = self._announced(now_ns)
+        announced = self._announced_departures(now_ns)
         departing = announced | core.members.left
         leaving = voters & departing
         if len(leaving) == 1:
@@ -90,10 +90,10 @@ class Departures(Feature):
         membership = self._core.raft.membership
         return bool(membership.learners) or membership.joint
 
-    def _announced(self, now_ns: int) -> set[str]:
+    def _announced_departures(self, now_ns: int) -> set[str]:
         return {x for x, at_ns in self._announced_ns.items() if now_ns - at_ns < HANDOVER_NS}
 
-    def _depart(self, deadline_ns: int, now_ns: int, outputs: list[Output]) -> None:
+    def _continue_departure(self, deadline_ns: int, now_ns: int, outputs: list[Output]) -> None:
         core = self._core
         robot = core.config.robot
         if now_ns >= self._repeat_ns:
@@ -108,7 +108,7 @@ class Departures(Feature):
         # Until the change is committed, the next leader may need the old voters.
         may_vote = self._demoted_index is None or core.raft.commit_index < self._demoted_index
         is_needed = may_vote or core.raft.leader == robot
-        staying = set(core.members.alive(now_ns)) - self._announced(now_ns)
+        staying = set(core.members.alive(now_ns)) - self._announced_departures(now_ns)
         is_being_replaced = membership.joint or robot not in membership.voters
         if is_needed and (is_being_replaced or staying.intersection(membership.learners)):
             if now_ns < deadline_ns:

@@ -18,7 +18,7 @@ from swarm_consensus.core.storage.port import Storage
 from swarm_consensus.core.storage.wrapper import Arguments, StorageWrapper
 
 
-class AttendedStorage(StorageWrapper):
+class WatchedStorage(StorageWrapper):
     """
     Storage wrapper that lets another thread run a callback during a write.
 
@@ -27,31 +27,31 @@ class AttendedStorage(StorageWrapper):
 
     def __init__(self, storage: Storage) -> None:
         super().__init__(storage)
-        self._turn = threading.Lock()
-        self._write = 0
-        self._under_way = False
+        self._lock = threading.Lock()
+        self._write_count = 0
+        self._is_writing = False
         self.writing = threading.Event()
 
     @property
     def write_number(self) -> int:
         """Return the number of the write in progress, or 0 if there is none."""
-        return self._write if self._under_way else 0
+        return self._write_count if self._is_writing else 0
 
-    def meanwhile(self, number: int, act: Callable[[], None]) -> bool:
+    def run_during_write(self, number: int, act: Callable[[], None]) -> bool:
         """Run `act` within write `number`; return False if that write has finished."""
-        with self._turn:
+        with self._lock:
             if self.write_number != number:
                 return False
             act()
             return True
 
     def _around(self, write: Callable[[*Arguments], None], *arguments: *Arguments) -> None:
-        self._write += 1
-        self._under_way = True
+        self._write_count += 1
+        self._is_writing = True
         if not self.writing.is_set():
             self.writing.set()
         try:
             write(*arguments)
         finally:
-            with self._turn:
-                self._under_way = False
+            with self._lock:
+                self._is_writing = False

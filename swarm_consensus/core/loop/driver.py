@@ -15,7 +15,7 @@ import threading
 import time
 from typing import Protocol
 
-from swarm_consensus.core.loop.disk_wait import AttendedStorage
+from swarm_consensus.core.loop.disk_wait import WatchedStorage
 from swarm_consensus.core.runtime.ports import Inbox
 from swarm_consensus.core.runtime_types.events import Input, Notice, Output
 
@@ -26,7 +26,7 @@ KEPT_MAX = 16_384
 # If one write takes longer, the disk counts as broken and the standby thread stops covering for it.
 STAND_IN_S_MAX = 10.0
 # Writes that take at least this long are reported.
-STALL_TOLD_S = 0.5
+STALL_WARNING_S = 0.5
 
 
 class MonotonicClock:
@@ -50,13 +50,13 @@ class Steppable(Protocol):
         """Return how long the runtime can sleep if no input arrives."""
 
     @property
-    def disk(self) -> AttendedStorage | None:
+    def disk(self) -> WatchedStorage | None:
         """The storage, which signals when it is writing; None if the runtime has none."""
 
-    def stand_in(self) -> None:
+    def send_keepalive(self) -> None:
         """Send a heartbeat; called from another thread while `disk` is writing."""
 
-    def farewell(self) -> None:
+    def announce_shutdown(self) -> None:
         """Notify the peers that this robot is leaving; only `close` may follow."""
 
     def close(self) -> None:
@@ -87,14 +87,14 @@ class Driver:
         self._open_runtime = open_runtime
         self._runtime: Steppable | None = None
         self._deliver = deliver
-        self._failed = failed
+        self._on_failure = failed
         self._inbox = inbox
         self._patience_s = patience_s
         self._inputs: deque[Input] = deque()
         # Set by the standby thread: buffered frames, duration of the stall, and any error.
-        self._kept: deque[Input] = deque()
+        self._buffered_frames: deque[Input] = deque()
         self._stalled_s = 0.0
-        self._stand_in_error: Exception | None = None
+        self._standby_error: Exception | None = None
         self._ended = threading.Event()
         # Set before the final queue check, so a producer that enqueues an item and then reads False
         # knows that the item will be seen.
@@ -157,26 +157,26 @@ class Driver:
             return
         self._opened.set()
         disk = runtime.disk
-        deputy = threading.Thread(
-            target=self._stand_by, args=(runtime, disk), name='stand-in', daemon=True
+        standby = threading.Thread(
+            target=self._watch_slow_writes, args=(runtime, disk), name='stand-in', daemon=True
         )
         if disk is not None:
-            deputy.start()
+            standby.start()
         try:
             self._loop(runtime)
-            runtime.farewell()
+            runtime.announce_shutdown()
         except Exception as error:  # noqa: BLE001 -- a broken invariant: stop at once and say so
-            self._failed(error)
+            self._on_failure(error)
         finally:
             self._ended.set()
             if disk is not None:
                 disk.writing.set()
-                deputy.join()
+                standby.join()
             runtime.close()
 
     def _loop(self, runtime: Steppable) -> None:
         while not self._stopping:
-            if not self._inputs and not self._kept:
+            if not self._inputs and not self._buffered_frames:
                 runtime.flush()
                 timeout_s = runtime.sleep_ns() * 1e-9
                 self._asleep = True
@@ -185,37 +185,37 @@ class Driver:
                 self._asleep = False
             if self._stopping:
                 return
-            inputs = self._take()
+            inputs = self._take_inputs()
             if not inputs and runtime.sleep_ns() > 0:
                 # Spurious wake-up: DDS delivered our own frame.
                 continue
             outputs = runtime.step(inputs)
-            if self._stand_in_error is not None:
-                raise self._stand_in_error
+            if self._standby_error is not None:
+                raise self._standby_error
             if self._stalled_s:
-                outputs += self._tell_stall()
+                outputs += self._report_stall()
             if outputs:
                 self._deliver(outputs)
 
-    def _take(self) -> list[Input]:
+    def _take_inputs(self) -> list[Input]:
         # The inbox is read first, because it may queue local inputs.
-        arrived = [] if self._kept else self._inbox.take(STEP_INPUTS_MAX)
+        arrived = [] if self._buffered_frames else self._inbox.take(STEP_INPUTS_MAX)
         # Local requests go first: they are few, while frames may arrive in a flood.
-        taken = _oldest(self._inputs, STEP_INPUTS_MAX) if self._inputs else []
-        if self._kept:
-            taken += _oldest(self._kept, STEP_INPUTS_MAX - len(taken))
+        taken = _pop_oldest(self._inputs, STEP_INPUTS_MAX) if self._inputs else []
+        if self._buffered_frames:
+            taken += _pop_oldest(self._buffered_frames, STEP_INPUTS_MAX - len(taken))
         taken += arrived
         return taken
 
     # -- while the disk is slow -----------------------------------------------------------------
 
-    def _stand_by(self, runtime: Steppable, disk: AttendedStorage) -> None:
+    def _watch_slow_writes(self, runtime: Steppable, disk: WatchedStorage) -> None:
         """Wait for a slow write and send heartbeats until it completes."""
 
-        def stand_in() -> None:
-            runtime.stand_in()
-            if len(self._kept) < KEPT_MAX:
-                self._kept += self._inbox.take(STEP_INPUTS_MAX)
+        def send_keepalive() -> None:
+            runtime.send_keepalive()
+            if len(self._buffered_frames) < KEPT_MAX:
+                self._buffered_frames += self._inbox.take(STEP_INPUTS_MAX)
 
         while True:
             disk.writing.wait()
@@ -232,22 +232,22 @@ class Driver:
                     return
                 waited_s += self._patience_s
                 try:
-                    if not number or not disk.meanwhile(number, stand_in):
+                    if not number or not disk.run_during_write(number, send_keepalive):
                         break
                 except Exception as error:  # noqa: BLE001 -- the runtime's thread ends with it
-                    self._stand_in_error = error
+                    self._standby_error = error
                     return
                 self._stalled_s = waited_s
 
-    def _tell_stall(self) -> list[Output]:
+    def _report_stall(self) -> list[Output]:
         stalled_s = self._stalled_s
         self._stalled_s = 0.0
-        if stalled_s < STALL_TOLD_S:
+        if stalled_s < STALL_WARNING_S:
             return []
         text = f'a disk write took {stalled_s:.1f} s; this robot made no decisions during that time'
         return [Notice(text, warning=True)]
 
 
-def _oldest(queue: deque[Input], count_max: int) -> list[Input]:
+def _pop_oldest(queue: deque[Input], count_max: int) -> list[Input]:
     """Pop the oldest items from a queue that other threads may append to."""
     return [queue.popleft() for _ in range(min(len(queue), count_max))]

@@ -56,15 +56,15 @@ class Standby(Feature):
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
         """Reserve a place in the step order, since another feature's step may load this one."""
 
-    def applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
+    def on_applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
         """Load the feature if the entry concerns it."""
         if self.part.needed(self._core):
-            self.load().applied(applied, now_ns, outputs)
+            self.load().on_applied(applied, now_ns, outputs)
 
-    def installed(self, now_ns: int, outputs: list[Output]) -> None:
+    def on_snapshot_installed(self, now_ns: int, outputs: list[Output]) -> None:
         """Load the feature if the snapshot concerns it."""
         if self.part.needed(self._core):
-            self.load().installed(now_ns, outputs)
+            self.load().on_snapshot_installed(now_ns, outputs)
 
 
 class FeatureSet:
@@ -89,7 +89,9 @@ class FeatureSet:
         for manifest, part in parts:
             self.idle_status |= part.status(core.config)
             # The first part of a feature owns its records.
-            has_records = part is manifest.runtime[0] and bool(manifest.own_records(core.records))
+            has_records = part is manifest.runtime[0] and bool(
+                manifest.own_records(core.boot.records)
+            )
             needed = part.needed(core) or has_records
             if needed or part.on_demand:
                 kind = manifest.load(part.standby) if part.standby else Standby
@@ -97,7 +99,7 @@ class FeatureSet:
                 self._parts.append((manifest, part))
                 self.all.append(standby)
                 if needed:
-                    standby.load().booted()
+                    standby.load().on_boot()
 
     def add(self, order: int, *features: Feature) -> None:
         """Add features of the core; call it before the first step."""

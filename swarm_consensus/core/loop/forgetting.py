@@ -48,9 +48,9 @@ class Forgetting(Feature):
         periods_ns = [each.keep_ns // SAVES_PER_KEEP for each in policies if each.keep_ns]
         self._instances = IdleInstances(
             core.storage,
-            core.records,
+            core.boot.records,
             period_ns=max(ROUND_NS, min([*periods_ns, SAVE_PERIOD_NS_MAX])),
-            now_ns=core.now_ns,
+            now_ns=core.boot.time_ns,
         )
         # A heap of the next time at which each subject of `_queued` may be due.
         self._queue: list[tuple[int, str]] = []
@@ -58,12 +58,12 @@ class Forgetting(Feature):
         # This leader's notices, as the end of the grace period, term, and rows by subject.
         self._notices: deque[tuple[int, int, dict[str, ForgetRow]]] = deque()
         self._read_index = 0
-        self._round_ns = core.now_ns
+        self._round_ns = core.boot.time_ns
         self._waits_for_format = False
         self.dormant = not periods_ns and self._instances.is_empty
         if not self.dormant:
-            core.deciding.on_seen = self._seen
-            self._read_ledger(core.now_ns)
+            core.coordinator.on_seen = self._on_evidence
+            self._read_ledger(core.boot.time_ns)
 
     def on_tick(self, now_ns: int, outputs: list[Output]) -> None:
         """Run a round, and save the idle times, if either is due."""
@@ -72,7 +72,7 @@ class Forgetting(Feature):
         if now_ns < self._round_ns:
             return
         self._round_ns = now_ns + ROUND_NS
-        due = self._take_due(now_ns)
+        due = self._take_due_instances(now_ns)
         if self._core.state.format < LIVE_FORMAT:
             self._waits_for_format |= bool(due)
             return
@@ -80,8 +80,10 @@ class Forgetting(Feature):
         while self._notices and self._notices[0][0] <= now_ns:
             _, term, rows = self._notices.popleft()
             if term == self._core.raft.term:
-                self._propose(ForgetStep.FORGET, self._approved(list(rows.values()), now_ns))
-        self._propose(ForgetStep.NOTICE, self._approved(due, now_ns))
+                self._propose(
+                    ForgetStep.FORGET, self._approved_instances(list(rows.values()), now_ns)
+                )
+        self._propose(ForgetStep.NOTICE, self._approved_instances(due, now_ns))
 
     def idle_ticks(self, now_ns: int) -> int:
         """Return the number of ticks, at least 1, until the next round."""
@@ -96,41 +98,41 @@ class Forgetting(Feature):
                 fix=f'update and start all robots, with no `format_max` below {LIVE_FORMAT}',
             )
 
-    def command_applied(self, command: ForgetCommand, now_ns: int) -> None:
+    def on_command_applied(self, command: ForgetCommand, now_ns: int) -> None:
         """React to a notice or an objection of the present term."""
         if self.dormant or command.term != self._core.raft.term:
             return
-        if command.step is ForgetStep.NOTICE and self._leads():
+        if command.step is ForgetStep.NOTICE and self._is_leader():
             rows = {row[0]: row for row in command.rows}
             self._notices.append((now_ns + GRACE_NS, command.term, rows))
         elif command.step is ForgetStep.NOTICE:
-            self._propose(ForgetStep.OBJECTION, self._objections(command.rows, now_ns))
-        elif command.step is ForgetStep.OBJECTION and self._leads():
+            self._propose(ForgetStep.OBJECTION, self._instances_still_in_use(command.rows, now_ns))
+        elif command.step is ForgetStep.OBJECTION and self._is_leader():
             for subject, _, idle_ms in command.rows:
-                self._instances.seen(subject, now_ns - idle_ms * MILLISECOND)
+                self._instances.on_evidence(subject, now_ns - idle_ms * MILLISECOND)
                 for _, _, rows in self._notices:
                     rows.pop(subject, None)
 
-    def forgotten(self, subjects: Iterable[str], now_ns: int) -> None:
+    def on_forgotten(self, subjects: Iterable[str], now_ns: int) -> None:
         """Drop the local state of subjects that have left the ledger."""
         for subject in subjects:
             self._instances.remove(subject)
-            self._core.deciding.forget(subject, now_ns)
+            self._core.coordinator.forget(subject, now_ns)
 
-    def _leads(self) -> bool:
+    def _is_leader(self) -> bool:
         return self._core.raft.leader == self._core.config.robot
 
     def _keep_ns(self, subject: str) -> int:
-        return _keep_ns(self._core.deciding.policy(subject), subject)
+        return _keep_ns(self._core.coordinator.policy(subject), subject)
 
-    def _seen(self, subject: str, now_ns: int) -> None:
+    def _on_evidence(self, subject: str, now_ns: int) -> None:
         self._read_ledger(now_ns)
-        self._instances.seen(subject, now_ns)
+        self._instances.on_evidence(subject, now_ns)
 
-    def _present(self, subject: str, now_ns: int) -> KeptInstance | None:
+    def _refreshed_instance(self, subject: str, now_ns: int) -> KeptInstance | None:
         """Return an instance. Its use by a feature, such as the object map, counts as evidence."""
-        if self._core.deciding.in_use(subject):
-            self._instances.seen(subject, now_ns)
+        if self._core.coordinator.in_use(subject):
+            self._instances.on_evidence(subject, now_ns)
         return self._instances.get(subject)
 
     def _read_ledger(self, now_ns: int) -> None:
@@ -139,13 +141,13 @@ class Forgetting(Feature):
             subject = decision.subject
             self._read_index = decision.index
             if keep_ns := self._keep_ns(subject):
-                instance = self._instances.decided(subject, decision.index, now_ns)
+                instance = self._instances.on_decided(subject, decision.index, now_ns)
                 if subject not in self._queued:
                     self._queued.add(subject)
                     due_ns = now_ns + keep_ns - self._instances.idle_ns(instance, now_ns)
                     heapq.heappush(self._queue, (due_ns, subject))
 
-    def _take_due(self, now_ns: int) -> list[ForgetRow]:
+    def _take_due_instances(self, now_ns: int) -> list[ForgetRow]:
         """Return instances whose `keep` has passed; they are due again until they are forgotten."""
         due = []
         for _ in range(ROUND_INSTANCES_BUDGETED if self._core.sender.budgeted else ROUND_INSTANCES):
@@ -154,7 +156,7 @@ class Forgetting(Feature):
             if not self._queue or self._queue[0][0] > now_ns:
                 break
             subject = self._queue[0][1]
-            instance = self._present(subject, now_ns)
+            instance = self._refreshed_instance(subject, now_ns)
             assert instance is not None
             wait_ns = self._keep_ns(subject) - self._instances.idle_ns(instance, now_ns)
             if wait_ns <= 0:
@@ -163,28 +165,28 @@ class Forgetting(Feature):
             heapq.heapreplace(self._queue, (now_ns + wait_ns, subject))
         return due
 
-    def _approved(self, rows: Sequence[ForgetRow], now_ns: int) -> list[ForgetRow]:
+    def _approved_instances(self, rows: Sequence[ForgetRow], now_ns: int) -> list[ForgetRow]:
         """Return the instances that this robot may forget now; none unless it leads."""
-        if not rows or not self._leads():
+        if not rows or not self._is_leader():
             return []
-        voters = self._core.deciding.electorate(Level.COMMITTED, now_ns)
-        return [row for row in rows if self._has_passed(row[0], voters, now_ns)]
+        voters = self._core.coordinator.electorate(Level.COMMITTED, now_ns)
+        return [row for row in rows if self._has_expired_for_majority(row[0], voters, now_ns)]
 
-    def _has_passed(self, subject: str, voters: Electorate, now_ns: int) -> bool:
+    def _has_expired_for_majority(self, subject: str, voters: Electorate, now_ns: int) -> bool:
         """Return whether the `keep` of a majority of the voters has passed."""
-        instance = self._present(subject, now_ns)
+        instance = self._refreshed_instance(subject, now_ns)
         if instance is None:
             return False
         idle_ns = self._instances.idle_ns(instance, now_ns)
-        tally = voters.count_by_policy(subject, self._core.deciding.policy(subject))
+        tally = voters.count_by_policy(subject, self._core.coordinator.policy(subject))
         support = sum(count for policy, count in tally if 0 < _keep_ns(policy, subject) <= idle_ns)
         return support >= voters.needed
 
-    def _objections(self, rows: Sequence[ForgetRow], now_ns: int) -> list[ForgetRow]:
+    def _instances_still_in_use(self, rows: Sequence[ForgetRow], now_ns: int) -> list[ForgetRow]:
         """Return the instances whose evidence on this robot outlasts the grace period."""
         objections = []
         for subject, index, _ in rows:
-            instance = self._present(subject, now_ns)
+            instance = self._refreshed_instance(subject, now_ns)
             if instance is not None and instance.has_evidence:
                 idle_ns = self._instances.idle_ns(instance, now_ns)
                 keep_ns = self._keep_ns(subject)

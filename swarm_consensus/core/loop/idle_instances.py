@@ -89,7 +89,7 @@ class IdleInstances:
         """Return for how long an instance has been idle, at least."""
         return now_ns + self._offset_ns - instance.since_ns
 
-    def decided(self, subject: str, index: int, now_ns: int) -> KeptInstance:
+    def on_decided(self, subject: str, index: int, now_ns: int) -> KeptInstance:
         """Record the newest decision on a subject."""
         self.remove(subject)
         page = index // _PAGE_INDEXES
@@ -100,7 +100,7 @@ class IdleInstances:
             self._changed_pages.add(page)
         return instance
 
-    def seen(self, subject: str, at_ns: int) -> None:
+    def on_evidence(self, subject: str, at_ns: int) -> None:
         """Record evidence on a subject."""
         instance = self._instances.get(subject)
         if instance is None:
@@ -123,7 +123,7 @@ class IdleInstances:
                 del self._pages[page]
 
     def save_if_due(self, applied_index: int, now_ns: int) -> None:
-        """Save the clock and the changed pages; `decided` must be up to date."""
+        """Save the clock and the changed pages; `on_decided` must be up to date."""
         if now_ns < self._save_ns or self.is_empty:
             return
         self._save_ns = now_ns + self._period_ns
@@ -131,7 +131,7 @@ class IdleInstances:
             del self._restored[index]
             self._changed_pages.add(index // _PAGE_INDEXES)
         clock_ns = now_ns + self._offset_ns
-        pages = {page: self._encode(page, clock_ns) for page in sorted(self._changed_pages)}
+        pages = {page: self._encode_page(page, clock_ns) for page in sorted(self._changed_pages)}
         changed = {page: data for page, data in pages.items() if data != self._saved.get(page)}
         records = [Record(f'{_PAGE_PREFIX}{page}', data) for page, data in changed.items()]
         try:
@@ -146,7 +146,7 @@ class IdleInstances:
             else:
                 self._saved[page] = data
 
-    def _encode(self, page: int, clock_ns: int) -> bytes | None:
+    def _encode_page(self, page: int, clock_ns: int) -> bytes | None:
         """Return a page's record. Instances in use get no time, so steady evidence costs none."""
         self._changed_pages.discard(page)
         rows: list[_Row] = []

@@ -36,7 +36,7 @@ _REASONS = {
 
 
 @dataclass(slots=True)
-class _Wish:
+class _PendingTransfer:
     request: TransferRequest
     deadline_ns: int
     sent_ns: int = -1
@@ -55,28 +55,28 @@ class LeadershipTransfers(Feature):
         self._raft = core.raft
         self._new_request_id = core.request_ids.new_read
         self._send = core.sender.offer
-        self._dropped = core.deciding.dropped
-        self._wishes: dict[str, _Wish] = {}
+        self._dropped = core.coordinator.dropped
+        self._pending: dict[str, _PendingTransfer] = {}
         # On the leader: the target of each pending request, by (origin, request id).
         self._served: dict[tuple[str, str], str] = {}
 
     def idle_ticks(self, now_ns: int) -> int:
         """Return 1 while a request is pending."""
-        return 1 if self._wishes else NEVER
+        return 1 if self._pending else NEVER
 
     def handle(self, request: TransferRequest, now_ns: int, outputs: list[Output]) -> None:
         """Accept a local transfer request."""
         reason = ''
         if request.timeout_ns <= 0:
             reason = 'the timeout must be greater than 0 s'
-        elif len(self._wishes) >= WISHES_MAX:
+        elif len(self._pending) >= WISHES_MAX:
             reason = 'too many requests are pending on this robot; try again later'
         if reason:
             outputs.append(TransferResponse(request.key, Status.REFUSED, reason, self._raft.leader))
             return
-        wish = _Wish(request, now_ns + request.timeout_ns)
-        self._wishes[self._new_request_id()] = wish
-        self.forward(now_ns, outputs)
+        pending = _PendingTransfer(request, now_ns + request.timeout_ns)
+        self._pending[self._new_request_id()] = pending
+        self.forward_pending(now_ns, outputs)
 
     def receive(
         self,
@@ -89,47 +89,51 @@ class LeadershipTransfers(Feature):
         if message.sender != receipt.sender:
             self._dropped['FORGED'] += 1
         elif isinstance(message, HandoverRequest):
-            self.requested(message)
+            self._on_request(message)
         else:
-            self.replied(message, outputs)
+            self._on_reply(message, outputs)
 
-    def forward(self, now_ns: int, outputs: list[Output]) -> None:
+    def forward_pending(self, now_ns: int, outputs: list[Output]) -> None:
         """Send or resend pending requests, and expire overdue ones."""
-        if not self._wishes:
+        if not self._pending:
             return
         leader = self._raft.leader
-        for request_id, wish in tuple(self._wishes.items()):
-            if now_ns >= wish.deadline_ns:
-                del self._wishes[request_id]
+        for request_id, pending in tuple(self._pending.items()):
+            if now_ns >= pending.deadline_ns:
+                del self._pending[request_id]
                 status = Status.UNKNOWN
                 reason = 'the leader did not answer in time'
                 if not leader:
                     status = Status.NO_QUORUM
                     reason = 'no leader with a quorum was found in time'
-                outputs.append(TransferResponse(wish.request.key, status, reason, leader))
-            elif leader and self._is_fulfilled(wish, leader):
+                outputs.append(TransferResponse(pending.request.key, status, reason, leader))
+            elif leader and self._is_fulfilled(pending, leader):
                 # The new leader is known before the old leader's reply has arrived.
-                del self._wishes[request_id]
-                outputs.append(TransferResponse(wish.request.key, Status.DECIDED, '', leader))
-            elif leader and (leader != wish.sent_to or now_ns - wish.sent_ns >= self._retry_ns):
-                wish.sent_to = leader
-                wish.sent_ns = now_ns
-                self._forward(leader, HandoverRequest(self._robot, request_id, wish.request.target))
+                del self._pending[request_id]
+                outputs.append(TransferResponse(pending.request.key, Status.DECIDED, '', leader))
+            elif leader and (
+                leader != pending.sent_to or now_ns - pending.sent_ns >= self._retry_ns
+            ):
+                pending.sent_to = leader
+                pending.sent_ns = now_ns
+                self._send_to_leader(
+                    leader, HandoverRequest(self._robot, request_id, pending.request.target)
+                )
 
     @staticmethod
-    def _is_fulfilled(wish: _Wish, leader: str) -> bool:
-        if wish.request.target:
-            return leader == wish.request.target
+    def _is_fulfilled(pending: _PendingTransfer, leader: str) -> bool:
+        if pending.request.target:
+            return leader == pending.request.target
         # Any other leader will do; forwarding the request would make it hand over again.
-        return wish.sent_to not in ('', leader)
+        return pending.sent_to not in ('', leader)
 
-    def _forward(self, leader: str, request: HandoverRequest) -> None:
+    def _send_to_leader(self, leader: str, request: HandoverRequest) -> None:
         if leader == self._robot:
-            self.requested(request)
+            self._on_request(request)
         else:
             self._send(request, (leader,))
 
-    def requested(self, request: HandoverRequest) -> None:
+    def _on_request(self, request: HandoverRequest) -> None:
         """Process any robot's request; a non-leader ignores it, and the origin resends it."""
         if self._raft.leader != self._robot:
             return
@@ -139,7 +143,7 @@ class LeadershipTransfers(Feature):
         self._served[key] = request.target
         self._raft.transfer(request.target)
 
-    def ended(self, result: TransferResult, outputs: list[Output]) -> None:
+    def on_transfer_ended(self, result: TransferResult, outputs: list[Output]) -> None:
         """Reply to the requests that waited for this transfer."""
         if result.end is TransferEnd.NOT_LEADER:
             # Leadership was just lost; the origins resend their requests to the next leader.
@@ -152,21 +156,21 @@ class LeadershipTransfers(Feature):
                 del self._served[origin, request_id]
                 reply = HandoverReply(self._robot, request_id, done, reason)
                 if origin == self._robot:
-                    self.replied(reply, outputs)
+                    self._on_reply(reply, outputs)
                 else:
                     self._send(reply, (origin,))
 
-    def replied(self, reply: HandoverReply, outputs: list[Output]) -> None:
+    def _on_reply(self, reply: HandoverReply, outputs: list[Output]) -> None:
         """Respond to the local caller that waits for this reply."""
-        wish = self._wishes.get(reply.request_id)
-        if wish is None:
+        pending = self._pending.get(reply.request_id)
+        if pending is None:
             return
         leader = self._raft.leader
         if reply.done:
             # The old leader's reply may arrive before the new leader is known.
-            leader = wish.request.target or leader
-            if not wish.request.target and leader in ('', wish.sent_to):
+            leader = pending.request.target or leader
+            if not pending.request.target and leader in ('', pending.sent_to):
                 return  # forward() completes the request once the leader is known
-        del self._wishes[reply.request_id]
+        del self._pending[reply.request_id]
         status = Status.DECIDED if reply.done else Status.REFUSED
-        outputs.append(TransferResponse(wish.request.key, status, reply.reason, leader))
+        outputs.append(TransferResponse(pending.request.key, status, reply.reason, leader))

@@ -69,10 +69,10 @@ class LinkHealth:
         regular = regular.intersection(alive) - {own} if self._peers.direct else set()
         self._since_ns = {robot: self._since_ns.get(robot, now_ns) for robot in regular}
         self._behind = {r: each for r, each in self._behind.items() if r in regular or r == own}
-        links = tuple(self._link(robot, now_ns) for robot in sorted(regular))
+        links = tuple(self._link_statistics(robot, now_ns) for robot in sorted(regular))
         reports = [self._sender.links.meter(robot).last for robot in regular]
         newest = max((each.applied for each in reports if each is not None), default=0)
-        problem = self._stall(own, self._state.index, newest - self._state.index, now_ns)
+        problem = self._stall_warning(own, self._state.index, newest - self._state.index, now_ns)
         problems = {each.robot: each.problem for each in links} | {own: problem}
         for robot, text in problems.items():
             if text and robot not in self._warned:
@@ -104,7 +104,7 @@ class LinkHealth:
                 'lower the rate of beliefs and other traffic, and check the CPU load',
             )
 
-    def _link(self, robot: str, now_ns: int) -> PeerLink:
+    def _link_statistics(self, robot: str, now_ns: int) -> PeerLink:
         meter = self._sender.links.meter(robot)
         oldest_ns = now_ns - self._patience_ns
         answers = meter.echoed_ns > max(0, oldest_ns)
@@ -115,7 +115,7 @@ class LinkHealth:
             problem = f'does not answer {self._config.robot}'
         if meter.last is None or meter.last_ns < oldest_ns:
             return PeerLink(robot, None, None, None, None, problem)
-        stall = self._stall(robot, meter.last.applied, meter.lag, meter.last_ns)
+        stall = self._stall_warning(robot, meter.last.applied, meter.lag, meter.last_ns)
         if answers:
             self._since_ns[robot] = meter.echoed_ns
         return PeerLink(
@@ -127,7 +127,7 @@ class LinkHealth:
             stall or problem,
         )
 
-    def _stall(self, robot: str, applied: int, lag: int, now_ns: int) -> str:
+    def _stall_warning(self, robot: str, applied: int, lag: int, now_ns: int) -> str:
         """Return a warning if a lagging log member is stuck at one index, otherwise ''."""
         before = self._behind.pop(robot, None)
         if lag <= 0 or robot not in self._raft.membership.robots:

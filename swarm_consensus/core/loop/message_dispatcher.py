@@ -92,7 +92,7 @@ class MessageDispatcher:
     ) -> None:
         self._config = config = core.config
         self._named = frozenset(config.robots)
-        self._incarnation = core.incarnation
+        self._incarnation = core.boot.incarnation
         self._guard = guard
         self._sender = core.sender
         self._members = core.members
@@ -103,18 +103,18 @@ class MessageDispatcher:
         self._roaming = roaming
         self._agreed = agreed
         self._features = features
-        self._serving_stations = features.having('station_frame')
+        self._serving_stations = features.having('on_station_frame')
         self._raft = core.raft
-        self._inspecting = features.having('rejected')
+        self._inspecting = features.having('on_frame_rejected')
         self._work = work
-        self._deciding = core.deciding
+        self._coordinator = core.coordinator
         self._formats = formats
         self._admission = admission
         self._skips_idle_work = core.behaviour.skips_idle_work
         self.ended = False
         self._core = core
         self._recovery_hash = recovery_hash(config.swarm)
-        self.fence = self._load_fence() if has_generation(core.records) else None
+        self.fence = self._load_fence() if has_generation(core.boot.records) else None
         always: dict[type[Any], Handler] = {
             **dict.fromkeys(SWIM_TYPES, self._on_swim),
             KnownFormat: self._on_known_format,
@@ -137,7 +137,7 @@ class MessageDispatcher:
             # A station is no peer: its frames are no sign of contact, and reach no protocol.
             if not self._members.probing:
                 for feature in self._serving_stations:
-                    feature.station_frame(frame.header, receipt, now_ns, outputs)
+                    feature.on_station_frame(frame.header, receipt, now_ns, outputs)
             return receipt.verdict is _ACCEPTED
         if receipt.verdict is not _ACCEPTED:
             return self._not_accepted(frame, receipt, now_ns, outputs)
@@ -147,7 +147,7 @@ class MessageDispatcher:
         if not routine:
             self._new_boot(frame.header, receipt, now_ns)
         if not self._members.probing:
-            if self._roaming.heard(frame.header, now_ns):
+            if self._roaming.on_frame(frame.header, now_ns):
                 routine = False
             in_use = self._members.name_in_use(frame.header, receipt.messages, now_ns)
             if in_use is not None:
@@ -156,14 +156,14 @@ class MessageDispatcher:
         if self._members.heard(receipt.sender, receipt.incarnation, now_ns):
             routine = False
             outputs.append(Notice(f'{receipt.sender} is reachable'))
-            self._swim.heard(receipt.sender, receipt.incarnation, now_ns)
-            self._formats.heard(now_ns)
+            self._swim.on_peer_heard(receipt.sender, receipt.incarnation, now_ns)
+            self._formats.on_new_peer(now_ns)
             for feature in self._features.all:
-                feature.look_around()
+                feature.on_peer_reconnected()
         elif receipt.contact is _REBOOTED:
             outputs.append(Notice(f'{receipt.sender} has rebooted', warning=True))
-            self._formats.heard(now_ns)
-            self._swim.heard(receipt.sender, receipt.incarnation, now_ns)
+            self._formats.on_new_peer(now_ns)
+            self._swim.on_peer_heard(receipt.sender, receipt.incarnation, now_ns)
         if self._members.probing:
             self._past.hear(receipt.sender, receipt.messages)
             if receipt.direct:
@@ -182,7 +182,7 @@ class MessageDispatcher:
             self._sender.links.forget(header.sender)
             self._members.note_isolation(header.sender, False, now_ns)
         if header.nonce & DIRECT_BIT:
-            self._formats.implied(header.sender, header.incarnation, DIRECT_FORMAT)
+            self._formats.note_implied_format(header.sender, header.incarnation, DIRECT_FORMAT)
 
     def _assemble(
         self, header: FrameHeader, receipt: Receipt[object], now_ns: int
@@ -193,7 +193,7 @@ class MessageDispatcher:
             wholes = links.receive(header.sender, header.traffic_class, receipt.messages, now_ns)
             return [self._guard.assembled(header, whole) for whole in wholes] if wholes else []
         except MalformedError:
-            self._deciding.dropped['MALFORMED_PIECES'] += 1
+            self._coordinator.dropped['MALFORMED_PIECES'] += 1
             return []
 
     def _not_accepted(
@@ -218,10 +218,10 @@ class MessageDispatcher:
             if self.fence is None and header.swarm == self._recovery_hash:
                 self.fence = self._load_fence()
             if self.fence is not None:
-                self.ended = self.fence.foreign_frame(frame, now_ns, outputs)
+                self.ended = self.fence.on_foreign_frame(frame, now_ns, outputs)
         if receipt.verdict in _UNPROVEN and not self._members.probing:
             for feature in self._inspecting:
-                feature.rejected(frame, now_ns)
+                feature.on_frame_rejected(frame, now_ns)
         return True
 
     def _load_fence(self) -> Fence:
@@ -281,7 +281,7 @@ class MessageDispatcher:
         if self._members.probing:
             return
         if self._config.open_membership and self._bars(receipt, message):
-            self._deciding.dropped['GUEST'] += 1
+            self._coordinator.dropped['GUEST'] += 1
             return
         handler, needs_disk = self._routes.get(kind) or self._add_route(kind)
         if handler is not None and not (needs_disk and self._work.held):
@@ -314,7 +314,7 @@ class MessageDispatcher:
     def _on_known_format(
         self, receipt: Receipt[object], message: KnownFormat, _: int, __: list[Output]
     ) -> None:
-        self._formats.told(receipt.sender, receipt.incarnation, message)
+        self._formats.on_announcement(receipt.sender, receipt.incarnation, message)
 
     def _on_not_named(
         self, receipt: Receipt[object], message: NotNamed, _: int, __: list[Output]
@@ -324,7 +324,7 @@ class MessageDispatcher:
     def _on_no_evidence(
         self, receipt: Receipt[object], message: NoEvidence, now_ns: int, _: list[Output]
     ) -> None:
-        self._deciding.belief_health.receive(receipt.sender, message, now_ns)
+        self._coordinator.belief_health.receive(receipt.sender, message, now_ns)
 
     def _on_reachability(
         self, receipt: Receipt[object], message: Reachability, now_ns: int, _: list[Output]
@@ -332,7 +332,7 @@ class MessageDispatcher:
         self._sender.overlay.receive(receipt.sender, message, now_ns)
 
     def _on_unknown(self, _: Receipt[object], __: Unknown, ___: int, ____: list[Output]) -> None:
-        self._deciding.dropped['UNKNOWN_KIND'] += 1
+        self._coordinator.dropped['UNKNOWN_KIND'] += 1
 
     def _on_presence(
         self, receipt: Receipt[object], message: Presence, _: int, __: list[Output]
@@ -348,7 +348,7 @@ class MessageDispatcher:
         """Return whether a message claims a different sender, and count it if so."""
         forged: bool = message.sender != receipt.sender
         if forged:
-            self._deciding.dropped['FORGED'] += 1
+            self._coordinator.dropped['FORGED'] += 1
         return forged
 
     # -- duplicate names ---------------------------------------------------------------------------

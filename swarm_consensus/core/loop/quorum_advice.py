@@ -32,7 +32,7 @@ class QuorumAdvice(Feature):
     def __init__(self, core: Core) -> None:
         self._core = core
         self._sends = known_format(core.config) >= VOTES_FORMAT
-        self._due_ns = core.now_ns + PERIOD_NS
+        self._due_ns = core.boot.time_ns + PERIOD_NS
         # The message of the peer with the newest log, and when it last came.
         self._heard: KnownVoters | None = None
         self._heard_ns = 0
@@ -41,7 +41,7 @@ class QuorumAdvice(Feature):
         self, receipt: Receipt[object], message: KnownVoters, now_ns: int, outputs: list[Output]
     ) -> None:
         """Keep a peer's voters, unless its log is older than the newest known."""
-        if message.voters and message.log_end >= self._newest().log_end:
+        if message.voters and message.log_end >= self._newest_voters().log_end:
             self._heard = message
             self._heard_ns = now_ns
             # One sender is enough for all in its range.
@@ -56,18 +56,18 @@ class QuorumAdvice(Feature):
             self._due_ns = now_ns + PERIOD_NS
         elif self._sends and raft.last_index and now_ns >= self._due_ns:
             self._due_ns = now_ns + PERIOD_NS
-            self._core.sender.offer(self._own(), ())
+            self._core.sender.offer(self._own_voters(), ())
 
     def status(self) -> dict[str, Any]:
         """Return the groups of voters, each of which needs a majority."""
-        newest = self._newest()
+        newest = self._newest_voters()
         return {'newest_voters': tuple(filter(None, (newest.voters, newest.outgoing)))}
 
-    def _own(self) -> KnownVoters:
+    def _own_voters(self) -> KnownVoters:
         raft = self._core.raft
         membership = raft.membership
         return KnownVoters(raft.last_term, raft.last_index, membership.voters, membership.outgoing)
 
-    def _newest(self) -> KnownVoters:
-        own = self._own()
+    def _newest_voters(self) -> KnownVoters:
+        own = self._own_voters()
         return self._heard if self._heard and self._heard.log_end > own.log_end else own

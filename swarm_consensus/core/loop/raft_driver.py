@@ -100,7 +100,7 @@ class RaftDriver:
         self._state = core.state
         self._storage = core.storage
         self._sender = core.sender
-        self._deciding = core.deciding
+        self._coordinator = core.coordinator
         self._requests = core.requests
         self._proposals = core.proposals
         self._request_ids = core.request_ids
@@ -119,15 +119,15 @@ class RaftDriver:
         self._needs_time = features.having('needs_time')
         self._asked_index = -1
         self._time_needed = False
-        self._applied = features.having('applied')
-        self._caught_up = features.having('caught_up')
+        self._applied = features.having('on_applied')
+        self._caught_up = features.having('on_caught_up')
         self._formats = formats
-        self.outdated = formats.outdated
+        self.outdated = formats.outdated_reason
         # Live views of the pending requests. Most entries have no local caller, so a lookup is
         # cheaper than a call.
         self._under_way = core.raft.under_way
-        self._in_flight = core.deciding.attempts.in_flight
-        self._proposed = core.proposals.under_way
+        self._in_flight = core.coordinator.attempts.in_flight
+        self._proposed = core.proposals.pending_ids
         self._commands = core.proposals.commands
         # Effects whose write failed on a full disk; the log is blocked until it succeeds.
         self._held: Effects | None = None
@@ -182,7 +182,7 @@ class RaftDriver:
             return False
         request_id = self._request_ids.new_read()
         command = TimeCommand(request_id, leases.time_index, elapsed_ms)
-        clock.proposed(request_id, now_ns, elapsed_ms)
+        clock.on_proposed(request_id, now_ns, elapsed_ms)
         self._raft.propose(request_id, self._codec.encode(command))
         return True
 
@@ -198,7 +198,9 @@ class RaftDriver:
         sender = self._sender
         while True:
             if sender.budgeted:
-                self._raft.pause(sender.waits(TrafficClass.LOG), sender.waits(TrafficClass.BULK))
+                self._raft.pause(
+                    sender.has_backlog(TrafficClass.LOG), sender.has_backlog(TrafficClass.BULK)
+                )
             effects = self._held or self._raft.take_effects()
             if effects is None:
                 return
@@ -242,11 +244,11 @@ class RaftDriver:
             for result in effects.proposals:
                 self._proposal_ended(result, now_ns, outputs)
             for change in effects.changes:
-                self._voter_changes.ended(change, outputs)
+                self._voter_changes.on_change_ended(change, outputs)
             for transfer in effects.transfers:
-                self._transfers.ended(transfer, outputs)
+                self._transfers.on_transfer_ended(transfer, outputs)
             for feature in self._caught_up:
-                feature.caught_up(changed, outputs)
+                feature.on_caught_up(changed, outputs)
 
     def hand_over(self) -> None:
         """
@@ -266,32 +268,32 @@ class RaftDriver:
         """Notify all features of the result of a log read."""
         if read.reason is Refusal.NONE:
             for feature in self._features:
-                feature.read_confirmed(read.request_id, read.index)
+                feature.on_read_confirmed(read.request_id, read.index)
             return
         status = _status(read.reason)
         reason = REFUSALS[read.reason]
         for feature in self._features:
-            feature.read_failed(read.request_id, status, reason, outputs)
+            feature.on_read_failed(read.request_id, status, reason, outputs)
 
     def _install(self, snapshot: Snapshot, now_ns: int, outputs: list[Output]) -> None:
         """Install a snapshot from a peer and report the resulting changes."""
         before = dict(self._state.ledger.in_force)
         restore_state(self._state, snapshot.data)
-        self.outdated = self._formats.outdated
+        self.outdated = self._formats.outdated_reason
         self._applied_bytes = 0
-        self._limits.measured(len(snapshot.data), self._limits.log_bytes)
-        self._forgetting.forgotten(_forgotten(before, self._state.ledger.in_force), now_ns)
-        waiting = (*self._request_ids.open, *self._proposed)
+        self._limits.record_size(len(snapshot.data), self._limits.log_bytes)
+        self._forgetting.on_forgotten(_forgotten(before, self._state.ledger.in_force), now_ns)
+        waiting = (*self._request_ids.pending, *self._proposed)
         for request_id in dict.fromkeys(waiting):
             outcome = self._state.outcome(request_id)
             if outcome is not None:
                 self._raft.settle(request_id, self._state.index, self._state.term)
                 if request_id in self._in_flight:
                     self._settled(request_id, outcome, now_ns, outputs)
-        self._proposals.installed(now_ns, outputs)
-        self._lease_clock.observe(self._state.keyvalue.leases.time_ms, now_ns)
+        self._proposals.on_snapshot_installed(now_ns, outputs)
+        self._lease_clock.on_time_committed(self._state.keyvalue.leases.time_ms, now_ns)
         for feature in self._features:
-            feature.installed(now_ns, outputs)
+            feature.on_snapshot_installed(now_ns, outputs)
         news = [x for name, x in self._state.ledger.in_force.items() if before.get(name) != x]
         if self._in_log_order:
             # Subscribers take a decision with a lower index than the last one for a duplicate.
@@ -319,7 +321,7 @@ class RaftDriver:
         except NewerSnapshotError as error:
             self.outdated = str(error)
         except SnapshotError:
-            self._deciding.dropped['INVALID_SNAPSHOT'] += 1
+            self._coordinator.dropped['INVALID_SNAPSHOT'] += 1
         return None
 
     # -- apply --------------------------------------------------------------------------------
@@ -348,16 +350,16 @@ class RaftDriver:
             applied = state.apply(entry.index, entry.term, data, command)
             if applied is not None and type(command) is ForgetCommand:
                 self._raft.settle(command.request_id, entry.index, entry.term)
-                self._forgetting.command_applied(command, now_ns)
-                self._forgetting.forgotten(applied.forgotten, now_ns)
+                self._forgetting.on_command_applied(command, now_ns)
+                self._forgetting.on_forgotten(applied.forgotten, now_ns)
             elif applied is not None:
                 changed += applied.events
                 self._tell(entry, applied, now_ns, outputs)
                 if type(command) is not KeyValueCommand or applied.tasks:
                     for feature in self._applied:
-                        feature.applied(applied, now_ns, outputs)
+                        feature.on_applied(applied, now_ns, outputs)
             if state.format != in_force:
-                self.outdated = self._formats.outdated
+                self.outdated = self._formats.outdated_reason
             if self.outdated:
                 break
             if entry.index % every == 0 or self._applied_bytes >= bytes_max:
@@ -382,25 +384,27 @@ class RaftDriver:
             if request_id in self._in_flight:
                 self._settled(request_id, outcome, now_ns, outputs)
             if request_id in self._proposed:
-                self._proposals.applied(request_id, outcome, now_ns, outputs)
+                self._proposals.on_applied(request_id, outcome, now_ns, outputs)
         elif applied.fresh:
             # The entry advanced committed time.
-            self._lease_clock.applied(request_id, entry.index, entry.term)
-            self._lease_clock.observe(self._state.keyvalue.leases.time_ms, now_ns)
+            self._lease_clock.on_applied(request_id, entry.index, entry.term)
+            self._lease_clock.on_time_committed(self._state.keyvalue.leases.time_ms, now_ns)
 
     def _decided(self, decision: Decision, now_ns: int, outputs: list[Output]) -> None:
         """Publish a decision from the log, with the locally measured latency."""
-        if (answer := self._deciding.on_committed(decision, now_ns)) is not None:
+        if (answer := self._coordinator.on_committed(decision, now_ns)) is not None:
             outputs.append(DecisionMade(answer))
-            self._requests.decided(answer, outputs)
+            self._requests.on_decided(answer, outputs)
 
     def _settled(
         self, request_id: str, outcome: object, now_ns: int, outputs: list[Output]
     ) -> None:
         """End the proposal of a verdict, and publish why the log has refused it, if it has."""
-        if (refusal := self._deciding.attempts.on_applied(request_id, outcome, now_ns)) is not None:
+        if (
+            refusal := self._coordinator.attempts.on_applied(request_id, outcome, now_ns)
+        ) is not None:
             outputs.append(DecisionMade(refusal))
-            self._requests.decided(refusal, outputs)
+            self._requests.on_decided(refusal, outputs)
 
     def _read(self, entry: Entry, in_force: int, outputs: list[Output]) -> AnyCommand | None:
         """
@@ -421,8 +425,8 @@ class RaftDriver:
         return None
 
     def _proposal_ended(self, result: ProposalResult, now_ns: int, outputs: list[Output]) -> None:
-        self._request_ids.ended(result.request_id)
-        self._lease_clock.ended(result.request_id)
+        self._request_ids.release(result.request_id)
+        self._lease_clock.on_proposal_ended(result.request_id)
         if result.outcome is _COMMITTED:
             # The caller was already answered when the entry was applied.
             return
@@ -432,14 +436,14 @@ class RaftDriver:
         else:
             status = _status(result.reason)
             reason = result.objection or REFUSALS[result.reason]
-        self._proposals.failed(result.request_id, status, reason, now_ns, outputs)
+        self._proposals.on_failed(result.request_id, status, reason, now_ns, outputs)
         if status is Status.UNKNOWN and not self._raft.status().has_quorum:
             status = Status.NO_QUORUM
-        told = self._deciding.attempts.on_failed(result.request_id, status, reason, now_ns)
+        told = self._coordinator.attempts.on_failed(result.request_id, status, reason, now_ns)
         if told is not None:
             outputs.append(DecisionMade(told))
             if result.objection:
-                self._requests.decided(told, outputs)
+                self._requests.on_decided(told, outputs)
 
 
 def _forgotten(before: Mapping[str, Decision], after: Mapping[str, Decision]) -> Iterator[str]:

@@ -117,7 +117,7 @@ class Reporter:
         handovers: bool,
     ) -> None:
         self._config = config = core.config
-        self._incarnation = core.incarnation
+        self._incarnation = core.boot.incarnation
         self._sender = core.sender
         self._raft = core.raft
         self._state = core.state
@@ -126,12 +126,12 @@ class Reporter:
         self._counters = counters
         self._allowances = allowances
         self._limited: set[str] = set()
-        self._dropped = core.deciding.dropped
+        self._dropped = core.coordinator.dropped
         self._swim = swim
         self._features = features
         self._findings = core.shared(FeatureFindings)
         self._findings.features = features.all
-        self._sight = core.deciding.belief_health
+        self._sight = core.coordinator.belief_health
         self._formats = formats
         self._format = formats.in_force
         self._lagging: tuple[str, ...] = ()
@@ -187,7 +187,7 @@ class Reporter:
         alive = members.alive(now_ns)
         changed |= alive != self._alive or raft.has_quorum != self._had_quorum
         changed |= raft.membership != self._membership or raft.lost != self._lost
-        changed |= swim.changes != self._changes or self._forks.news(raft.contradictions)
+        changed |= swim.change_count != self._changes or self._forks.news(raft.contradictions)
         changed |= raft.outside != self._outside
         handover = self._watch is not None and self._watch.under_way(alive, members.left, now_ns)
         changed |= handover != self._handover
@@ -203,7 +203,7 @@ class Reporter:
         admission = self._admission.look(status, alive, now_ns, outputs)
         radio = self._links.status(alive, now_ns, outputs)
         self._outside = status.outside
-        self._changes = swim.changes
+        self._changes = swim.change_count
         self._last = (status.role, status.leader, status.term)
         self._alive = alive
         self._due_ns = now_ns + self.period_ns
@@ -325,7 +325,7 @@ class Reporter:
         if self._members.direct:
             # The release of a robot that was never heard from directly is unknown.
             boots = [boot for boot in boots if boot[1]]
-        lagging = self._formats.lagging(boots, now_ns)
+        lagging = self._formats.lagging_robots(boots, now_ns)
         for robot in set(lagging) - set(self._lagging):
             text = (
                 f'{robot} runs an older release, which does not support format {self._format} '

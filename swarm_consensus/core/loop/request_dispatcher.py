@@ -36,12 +36,12 @@ class RequestDispatcher:
         self._handlers = dict(own)
         self._at_boot = set(own)
         self._features = features
-        self._waiting: list[Input] = []
+        self._queued: list[Input] = []
 
-    def take(self, request: Input, now_ns: int, outputs: list[Output]) -> None:
+    def dispatch(self, request: Input, now_ns: int, outputs: list[Output]) -> None:
         """Dispatch, refuse or queue a request."""
         kind = type(request)
-        handle = self._handlers.get(kind) or self._find(kind)
+        handle = self._handlers.get(kind) or self._find_handler(kind)
         reason = self._admission.outside
         if (
             reason
@@ -50,11 +50,11 @@ class RequestDispatcher:
         ):
             outputs.append(refused)
         elif self._members.probing and kind not in self._at_boot:
-            self._waiting.append(request)
+            self._queued.append(request)
         elif handle is not None:
             handle(request, now_ns, outputs)
 
-    def _find(self, kind: type[Any]) -> Handler | None:
+    def _find_handler(self, kind: type[Any]) -> Handler | None:
         """Find the handler for the first request of a type; None if this robot has none."""
         found = self._features.for_request(kind)
         if found is None:
@@ -64,9 +64,9 @@ class RequestDispatcher:
             self._at_boot.add(kind)
         return self._handlers.setdefault(kind, feature.handle)
 
-    def take_waiting(self, now_ns: int, outputs: list[Output]) -> None:
+    def dispatch_queued(self, now_ns: int, outputs: list[Output]) -> None:
         """Dispatch the requests queued during the name probe."""
-        waiting = self._waiting
-        self._waiting = []
+        waiting = self._queued
+        self._queued = []
         for request in waiting:
-            self.take(request, now_ns, outputs)
+            self.dispatch(request, now_ns, outputs)

@@ -36,7 +36,7 @@ class Roaming(Feature):
         self._heartbeat_ns = core.config.heartbeat_ticks * core.config.tick_ns
         self._gap_ns_max = GAP_TIMEOUTS * core.config.election_ticks * core.config.tick_ns
         # Arrival of the last frame. It starts so old that a boot does not count as a gap.
-        self._heard_ns = core.now_ns - self._gap_ns_max
+        self._heard_ns = core.boot.time_ns - self._gap_ns_max
         # Arrival of the last frame of the log's traffic class.
         self._appended_ns = self._heard_ns
         # The last known leader, since a robot that campaigns forgets it.
@@ -44,10 +44,10 @@ class Roaming(Feature):
         # By peer, when it may be answered again.
         self._answer_from_ns: dict[str, int] = {}
 
-    def heard(self, header: FrameHeader, now_ns: int) -> bool:
+    def on_frame(self, header: FrameHeader, now_ns: int) -> bool:
         """Record an accepted frame, and return whether it ends a gap."""
         silence_ns = now_ns - self._heard_ns
-        ends_gap = silence_ns > self._heartbeat_ns and self._in_gap(now_ns)
+        ends_gap = silence_ns > self._heartbeat_ns and self._is_in_gap(now_ns)
         self._heard_ns = now_ns
         if header.traffic_class == TrafficClass.LOG:
             self._appended_ns = now_ns
@@ -65,14 +65,14 @@ class Roaming(Feature):
         for peer in sorted(peers.union(core.raft.followers)):
             core.sender.links.retry(peer)
         core.raft.resync(robot)
-        self._resend(robot, silence_ns)
+        self._resend_missed(robot, silence_ns)
         if self._agreed is not None:
-            self._agreed.look_around()
+            self._agreed.on_peer_reconnected()
 
     def on_tick(self, now_ns: int, outputs: list[Output]) -> None:
         """During a gap, send a probe whose response shows its end."""
         self._leader = self._core.raft.leader or self._leader
-        if self._in_gap(now_ns):
+        if self._is_in_gap(now_ns):
             if self._leader == self._config.robot:
                 self._core.raft.resync(self._leader)
             else:
@@ -89,16 +89,16 @@ class Roaming(Feature):
     ) -> None:
         """Send a peer what it may have missed; its evidence at most once per heartbeat."""
         peer = receipt.sender
-        if not self._active(now_ns):
+        if not self._is_active(now_ns):
             return
         self._core.raft.resync(peer)
         self._answer_from_ns = {r: at for r, at in self._answer_from_ns.items() if at > now_ns}
         if message.gap_ms and peer not in self._answer_from_ns:
             self._answer_from_ns[peer] = now_ns + self._heartbeat_ns
             self._core.sender.links.retry(peer)
-            self._resend(peer, min(message.gap_ms * MILLISECOND, self._gap_ns_max))
+            self._resend_missed(peer, min(message.gap_ms * MILLISECOND, self._gap_ns_max))
 
-    def _resend(self, robot: str, gap_ns: int) -> None:
+    def _resend_missed(self, robot: str, gap_ns: int) -> None:
         self._evidence.resync(robot, gap_ns)
         if self._agreed is not None:
             self._agreed.resend()
@@ -117,7 +117,7 @@ class Roaming(Feature):
             )
         return due_ns + self._config.tick_ns // 2
 
-    def _in_gap(self, now_ns: int) -> bool:
+    def _is_in_gap(self, now_ns: int) -> bool:
         return now_ns >= self._overdue_ns() and self._expects_frames(now_ns)
 
     def _expects_frames(self, now_ns: int) -> bool:
@@ -125,9 +125,9 @@ class Roaming(Feature):
             return False
         # The only voter gets no regular responses.
         alone = self._core.raft.membership.voters == (self._config.robot,)
-        return not alone and self._active(now_ns)
+        return not alone and self._is_active(now_ns)
 
-    def _active(self, now_ns: int) -> bool:
+    def _is_active(self, now_ns: int) -> bool:
         core = self._core
         if not self._leader or core.state.format < RESYNC_FORMAT or core.log_held():
             return False

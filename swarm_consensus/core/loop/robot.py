@@ -19,7 +19,7 @@ from swarm_consensus.core.decisions.belief_flow import BeliefFlow
 from swarm_consensus.core.decisions.types import LIVE_FORMAT
 from swarm_consensus.core.fusion.evidence_exchange import EvidenceExchange
 from swarm_consensus.core.loop.departures import Departures
-from swarm_consensus.core.loop.disk_wait import AttendedStorage
+from swarm_consensus.core.loop.disk_wait import WatchedStorage
 from swarm_consensus.core.loop.feature_loader import FeatureSet, request_types
 from swarm_consensus.core.loop.leadership_transfers import LeadershipTransfers
 from swarm_consensus.core.loop.message_dispatcher import MessageDispatcher
@@ -30,7 +30,7 @@ from swarm_consensus.core.loop.request_dispatcher import RequestDispatcher
 from swarm_consensus.core.loop.roaming import Roaming
 from swarm_consensus.core.loop.subject_requests import SubjectRequests
 from swarm_consensus.core.loop.usual_voters import UsualVoters
-from swarm_consensus.core.loop.voter_changes import VoterChanges, begin
+from swarm_consensus.core.loop.voter_changes import VoterChanges, initialize_log
 from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.membership.admission import Admission
 from swarm_consensus.core.membership.log_members import LogMembers
@@ -42,7 +42,7 @@ from swarm_consensus.core.raft.raft import Raft
 from swarm_consensus.core.raft.status import Role
 from swarm_consensus.core.runtime.agreed_level import AgreedLevel
 from swarm_consensus.core.runtime.carried_items import CarriedItems
-from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.core import BootInfo, Core
 from swarm_consensus.core.runtime.features import Feature
 from swarm_consensus.core.runtime.formats import NEWEST_FORMAT, Formats, KnownFormat, known_format
 from swarm_consensus.core.runtime.lease_clock import LeaseClock
@@ -152,7 +152,7 @@ class RobotRuntime:
         self._clock = clock
         behaviour = behaviour.limited_to(known_format(config))
         self._behaviour = behaviour
-        self.disk = storage = AttendedStorage(storage)
+        self.disk = storage = WatchedStorage(storage)
         self._incarnation = incarnation
         nonce = random.getrandbits(63)
         if known_format(config) >= DIRECT_FORMAT:
@@ -189,7 +189,7 @@ class RobotRuntime:
             station_swarm=name_hash,
         )
         new = restored.snapshot is None and not restored.entries
-        restored = begin(config, storage, incarnation, restored)
+        restored = initialize_log(config, storage, incarnation, restored)
         if config.rejoin and new and not records_lost:
             # The disk is new, so the agreement records were lost along with the log.
             records_lost = True
@@ -216,7 +216,7 @@ class RobotRuntime:
         self._swim = MembershipService(
             config, incarnation, self._members, keyring, Random(nonce), self._guard.forget
         )
-        self._deciding = DecisionCoordinator(config, self._state, self._request_ids)
+        self._coordinator = DecisionCoordinator(config, self._state, self._request_ids)
         outbox = open_outbox(
             config,
             swarm=swarm,
@@ -232,7 +232,7 @@ class RobotRuntime:
             outbox,
             transport,
             self._members,
-            self._deciding.dropped,
+            self._coordinator.dropped,
             self._formats,
             lambda: self._state.index,
             now_ns,
@@ -256,15 +256,17 @@ class RobotRuntime:
         self._lease_clock = LeaseClock(config.time_period_ns, self._state.keyvalue.leases.time_ms)
         core = Core(
             config=config,
-            swarm=swarm,
-            incarnation=incarnation,
-            nonce=nonce & ~DIRECT_BIT,
-            now_ns=now_ns,
+            boot=BootInfo(
+                swarm=swarm,
+                incarnation=incarnation,
+                nonce=nonce & ~DIRECT_BIT,
+                time_ns=now_ns,
+                records=records,
+                records_lost=records_lost,
+                disk_is_new=new or bool(restored.hard_state.lost),
+            ),
             random=random,
             storage=storage,
-            records=records,
-            records_lost=records_lost,
-            disk_is_new=new or bool(restored.hard_state.lost),
             behaviour=behaviour,
             keys=keys,
             keyring=keyring,
@@ -275,7 +277,7 @@ class RobotRuntime:
             members=self._members,
             log_members=self._log_members,
             sender=self._sender,
-            deciding=self._deciding,
+            coordinator=self._coordinator,
             requests=self._requests,
             request_ids=self._request_ids,
             proposals=self._proposals,
@@ -286,10 +288,10 @@ class RobotRuntime:
             log_held=lambda: self._work.held,
             refusal_reason=self._refusal_reason,
         )
-        self._deciding.peers_keep_tables = self._peers_keep_tables
+        self._coordinator.peers_keep_tables = self._peers_keep_tables
         self._evidence = EvidenceExchange(core, swarm=swarm, signer=signer)
         if behaviour.tracks_absences:
-            absences = self._deciding.subjects.absences
+            absences = self._coordinator.subjects.absences
             absences.silence_ns = self._evidence.present.silence_ns
             absences.incarnation = lambda robot: self._members.silence(robot, 0)[1]
         self.features = features = FeatureSet(core)
@@ -368,13 +370,13 @@ class RobotRuntime:
     @property
     def correlations(self) -> dict[str, float]:
         """Return the `correlation` in force, by the name of the policy."""
-        return self._deciding.policies.correlations()
+        return self._coordinator.policies.correlations()
 
     @property
     def fenced(self) -> str:
         """Return why this robot serves nothing in this boot, or '' if it is not fenced."""
         fence = self._message_dispatcher.fence
-        return str(fence.apart_finding or '') if fence else ''
+        return str(fence.fenced_finding or '') if fence else ''
 
     @property
     def state(self) -> ReplicatedState:
@@ -398,8 +400,8 @@ class RobotRuntime:
             return outputs
         now_ns = self._clock.now_ns()
         self._allowances.begin_step(now_ns, self._raft.leader)
-        self._sender.begin(now_ns)
-        notice = self._sender.notice
+        self._sender.begin_step(now_ns)
+        notice = self._sender.commit_notice
         ticked = self._tick(now_ns)
         concerned = ticked or not inputs
         if ticked and inputs and self._can_skip_tick(now_ns):
@@ -419,16 +421,16 @@ class RobotRuntime:
             self._reach.step(now_ns, outputs)
             if self._stopped:
                 return outputs
-        self._transfers.forward(now_ns, outputs)
+        self._transfers.forward_pending(now_ns, outputs)
         if not self._members.probing:
             if self._restored:
-                answer = self._deciding.support.with_age_or_expired
+                answer = self._coordinator.support.with_age_or_expired
                 restored = tuple(answer(decision, now_ns) for decision in self._restored)
                 outputs.append(DecisionsRestored(restored))
                 self._restored = ()
-            self._swim.carry_out(self._sender, now_ns, outputs)
+            self._swim.step(self._sender, now_ns, outputs)
             self._evidence.send_pending(self._sender, now_ns)
-            self._subjects.judge(ticked, now_ns, outputs)
+            self._subjects.evaluate_due(ticked, now_ns, outputs)
             self._work.carry_out(now_ns, outputs)
             if self._work.outdated:
                 self._stopped = True
@@ -438,9 +440,9 @@ class RobotRuntime:
                 self._work.carry_out(now_ns, outputs)
             self._step_features(ticked, now_ns, outputs)
         self._touched.clear()
-        if notice is not None and notice is self._sender.notice and not self._notice_waits():
+        if notice is not None and notice is self._sender.commit_notice and not self._notice_waits():
             # The loop stays busy and no append has carried the commit notice, so send it now.
-            self._sender.send_notice()
+            self._sender.send_commit_notice()
         self._sender.send(acks=True)
         if ticked:
             for feature in self._expiring:
@@ -455,14 +457,14 @@ class RobotRuntime:
         for feature in self._stepping:
             if feature.dormant:
                 continue
-            made = proposals.made
+            made = proposals.proposed_count
             rounds = 1
             feature.step(ticked, now_ns, outputs)
-            while proposals.made != made:
+            while proposals.proposed_count != made:
                 self._work.carry_out(now_ns, outputs)
                 if rounds == feature.rounds_max:
                     break
-                made = proposals.made
+                made = proposals.proposed_count
                 rounds = rounds + 1
                 feature.step(ticked, now_ns, outputs)
 
@@ -489,13 +491,13 @@ class RobotRuntime:
         sender = self._sender
         return (
             sender.now_ns < self._work.notice_due_ns
-            and sender.notice is not None
+            and sender.commit_notice is not None
             and not sender.overlay.large
         )
 
     def _idle_ticks(self, now_ns: int) -> int:
         """Return the number of ticks, at least 1, until a timer may be due."""
-        if self._members.probing or self._work.held or self._proposals.any:
+        if self._members.probing or self._work.held or self._proposals.has_pending:
             return 1
         ticks = self._swim.idle_ticks
         for feature in self._waking:
@@ -513,10 +515,10 @@ class RobotRuntime:
 
     def flush(self) -> None:
         """Send the messages held back for batching; call before the thread sleeps."""
-        if not self._stopped and not self._notice_waits() and self._sender.send_notice():
+        if not self._stopped and not self._notice_waits() and self._sender.send_commit_notice():
             self._wake_ns = None
 
-    def stand_in(self) -> None:
+    def send_keepalive(self) -> None:
         """Send a heartbeat; called from another thread while `disk` is writing."""
         if self._stopped or self._members.probing:
             return
@@ -527,7 +529,7 @@ class RobotRuntime:
             self._sender.offer(alive.message, alive.to)
         self._sender.send()
 
-    def farewell(self) -> None:
+    def announce_shutdown(self) -> None:
         """Notify the peers that this robot is leaving; only `close` may follow."""
         if not self._stopped and not self._members.probing:
             if self._behaviour.hands_over_leadership:
@@ -577,7 +579,7 @@ class RobotRuntime:
         """Return whether the evidence of this step, if any, can wait for the planned wake-up."""
         if self._evidence.needs_step:
             return False
-        return not self._touched or self._subjects.can_wait(self._planned_ticks)
+        return not self._touched or self._subjects.can_defer_evaluation(self._planned_ticks)
 
     def _on_tick(self, now_ns: int, outputs: list[Output]) -> None:
         self._losses.look(self._raft.forgetful, outputs)
@@ -589,17 +591,17 @@ class RobotRuntime:
                 return
             if not self._members.all_near:
                 self._raft.keep_apart()
-            self._request_dispatcher.take_waiting(now_ns, outputs)
+            self._request_dispatcher.dispatch_queued(now_ns, outputs)
         self._members.expire(now_ns)
         self._sender.overlay.update(now_ns)
         self._present(now_ns)
         self._evidence.present.update(self._members.alive(now_ns), self._members.left)
         if not self._members.probing:
-            if (known := self._formats.message_due(now_ns)) is not None:
+            if (known := self._formats.take_announcement(now_ns)) is not None:
                 self._announce_format(known)
                 self._profiles.announce()
             if self._formats.allows(KINDS[NoEvidence].format):
-                no_evidence = self._deciding.belief_health.message_due(
+                no_evidence = self._coordinator.belief_health.message_due(
                     now_ns, self._sender.overlay.stretch
                 )
                 if no_evidence is not None:
@@ -608,7 +610,9 @@ class RobotRuntime:
                 if not feature.dormant:
                     feature.on_tick(now_ns, outputs)
             if self._raft.role is Role.LEADER:
-                newer = self._formats.upgrade(self._raft.membership, self._members, now_ns)
+                newer = self._formats.upgrade_to_propose(
+                    self._raft.membership, self._members, now_ns
+                )
                 if newer is not None:
                     for feature in self.features.all:
                         feature.propose_format(newer, now_ns, outputs)
@@ -634,7 +638,7 @@ class RobotRuntime:
         pressure = self._sender.pressure(TrafficClass.BELIEF)
         presence = self._members.presence_due(now_ns, standing, pressure)
         if presence is not None:
-            self._sender.heartbeat(presence)
+            self._sender.offer_heartbeat(presence)
 
     # -- inputs ------------------------------------------------------------------------------------
 
@@ -644,7 +648,7 @@ class RobotRuntime:
             concerned = self._message_dispatcher.frame(item, now_ns, outputs)
             self._stopped = self._message_dispatcher.ended
             return concerned
-        self._request_dispatcher.take(item, now_ns, outputs)
+        self._request_dispatcher.dispatch(item, now_ns, outputs)
         return True
 
     def _refusal_reason(self, of_class: TrafficClass = TrafficClass.LOG) -> str:
@@ -654,12 +658,12 @@ class RobotRuntime:
             return reason
         if (self._agreed and self._agreed.paused_by_full_disk) if agreed else self._work.held:
             return 'the disk of this robot is full'
-        return self._sender.overloaded(of_class)
+        return self._sender.overload_reason(of_class)
 
     def _peers_keep_tables(self) -> bool:
-        return self._formats.all_know(LIVE_FORMAT, self._members, self._sender.now_ns)
+        return self._formats.is_known_to_all(LIVE_FORMAT, self._members, self._sender.now_ns)
 
     def _tune(self, settings: Tuned, now_ns: int, outputs: list[Output]) -> None:
-        self._deciding.weight = settings.weight
+        self._coordinator.weight = settings.weight
         self._evidence.set_resend_interval(settings.belief_resend_ns)
         self._reporter.period_ns = settings.status_period_ns

@@ -46,7 +46,7 @@ class SnapshotTaker(Feature):
         # The work in progress; its result is the reason for its failure, or ''.
         self._steps: Steps[str] | None = None
         self._compacts = False
-        self._measure_from_ns = core.now_ns
+        self._measure_from_ns = core.boot.time_ns
         self._problem = ''
 
     def begin(self, now_ns: int) -> None:
@@ -54,18 +54,22 @@ class SnapshotTaker(Feature):
         # A measurement in progress serves as the snapshot.
         self._compacts = True
         if self._steps is None:
-            self._steps = self._take()
-            self._advance(now_ns)
+            self._steps = self._snapshot_steps()
+            self._run_next_step(now_ns)
 
     def on_tick(self, now_ns: int, outputs: list[Output]) -> None:
         """Take the next step, or begin a measurement."""
-        if self._steps is None and self._limits.is_in_doubt and now_ns >= self._measure_from_ns:
+        if (
+            self._steps is None
+            and self._limits.needs_measurement
+            and now_ns >= self._measure_from_ns
+        ):
             self._compacts = False
-            self._steps = self._take()
+            self._steps = self._snapshot_steps()
         if self._steps is not None and not self._core.log_held():
-            self._advance(now_ns)
+            self._run_next_step(now_ns)
 
-    def installed(self, now_ns: int, outputs: list[Output]) -> None:
+    def on_snapshot_installed(self, now_ns: int, outputs: list[Output]) -> None:
         """Abandon the snapshot of an older state."""
         self._steps = None
         self._problem = ''
@@ -74,7 +78,7 @@ class SnapshotTaker(Feature):
         """Return the number of ticks, at least 1, until there is work."""
         if self._steps is not None:
             return 1
-        due_ns = self._measure_from_ns if self._limits.is_in_doubt else None
+        due_ns = self._measure_from_ns if self._limits.needs_measurement else None
         return ticks_until(due_ns, now_ns, self._core.config.tick_ns)
 
     def findings(self, now_ns: int) -> Iterable[Finding]:
@@ -86,7 +90,7 @@ class SnapshotTaker(Feature):
                 severity=Severity.ERROR,
             )
 
-    def _advance(self, now_ns: int) -> None:
+    def _run_next_step(self, now_ns: int) -> None:
         assert self._steps is not None
         try:
             problem = advance(self._steps, self._step_work)
@@ -98,13 +102,13 @@ class SnapshotTaker(Feature):
             if self._compacts:
                 self._problem = problem
 
-    def _take(self) -> Steps[str]:
+    def _snapshot_steps(self) -> Steps[str]:
         state = self._core.state
         index = state.index
         in_force = state.format
         log_bytes = self._limits.log_bytes
         data = yield from encode_state_in_steps(state)
-        self._limits.measured(len(data), log_bytes)
+        self._limits.record_size(len(data), log_bytes)
         if len(data) > (bytes_max := snapshot_bytes_max(in_force)):
             return f'the state has {len(data)} bytes, but a snapshot is limited to {bytes_max}'
         if self._compacts:

@@ -44,13 +44,13 @@ class StateLimits(Feature):
         self._state_bytes = core.raft.snapshot_bytes
         self._measured_at_bytes = 0
 
-    def measured(self, state_bytes: int, log_bytes: int) -> None:
+    def record_size(self, state_bytes: int, log_bytes: int) -> None:
         """Record the size that the state had at a value of `log_bytes`."""
         self._state_bytes = state_bytes
         self._measured_at_bytes = log_bytes
 
     @property
-    def is_in_doubt(self) -> bool:
+    def needs_measurement(self) -> bool:
         """Whether the state has changed since it was measured, and may be full."""
         added = self.log_bytes - self._measured_at_bytes
         return added > 0 and self._state_bytes + added >= state_bytes_max(self._state.format)

@@ -132,7 +132,7 @@ class SubjectRequests(Feature):
         self._state = core.state
         self._members = core.members
         self._log_members = core.log_members
-        self._deciding = core.deciding
+        self._coordinator = core.coordinator
         self._requests = core.requests
         self._proposals = core.proposals
         self._decisions = _Decisions(core.config.robot)
@@ -160,7 +160,7 @@ class SubjectRequests(Feature):
         self._pending_ticks = 0
 
     @property
-    def _agreed(self) -> AgreedRequestHandler:
+    def _agreed_handler(self) -> AgreedRequestHandler:
         assert self._agreed_level is not None, 'no feature implements the level AGREED'
         return self._agreed_level.subjects
 
@@ -168,125 +168,127 @@ class SubjectRequests(Feature):
         """Accept a belief or request, or respond to it immediately."""
         if isinstance(request, BeliefSeen):
             if not self._members.probing:
-                self._belief(request, now_ns)
+                self._on_belief(request, now_ns)
         elif isinstance(request, ProposeRequest):
-            self._propose(request, now_ns, outputs)
+            self._on_propose_request(request, now_ns, outputs)
         elif isinstance(request, DecisionReadRequest):
-            self._read(request, now_ns, outputs)
+            self._on_read_request(request, now_ns, outputs)
         elif isinstance(request, DecideRequest):
-            self._decide(request, now_ns, outputs)
+            self._on_decide_request(request, now_ns, outputs)
         elif isinstance(request, DecideCancelled):
             self._requests.cancel_decide(request.key)
         elif isinstance(request, InferenceUpdate):
-            self._deciding.belief_health.on_inference_update(request, now_ns)
+            self._coordinator.belief_health.on_inference_update(request, now_ns)
         elif isinstance(request, BeliefsRefused):
-            self._deciding.dropped['BELIEFS_REFUSED'] += request.count
+            self._coordinator.dropped['BELIEFS_REFUSED'] += request.count
         else:
-            self._deciding.dropped['UNREADABLE'] += 1
-            self._deciding.belief_health.on_unreadable_belief(now_ns)
+            self._coordinator.dropped['UNREADABLE'] += 1
+            self._coordinator.belief_health.on_unreadable_belief(now_ns)
 
     # -- beliefs ----------------------------------------------------------------------------------
 
-    def _belief(self, belief: BeliefSeen, now_ns: int) -> None:
+    def _on_belief(self, belief: BeliefSeen, now_ns: int) -> None:
         self._flow.count_belief()
         serves = self._evidence.present.may_use_evidence(self._config.robot, belief.subject)
-        self._deciding.belief_health.on_own_belief(belief, serves, now_ns)
+        self._coordinator.belief_health.on_own_belief(belief, serves, now_ns)
         if not serves:
-            self._deciding.dropped['GUEST'] += 1
+            self._coordinator.dropped['GUEST'] += 1
             return
-        policy = self._deciding.policy(belief.subject)
+        policy = self._coordinator.policy(belief.subject)
         if policy is None:
-            self._deciding.dropped['NO_POLICY'] += 1
+            self._coordinator.dropped['NO_POLICY'] += 1
             return
-        self._deciding.note_evidence(belief.subject, now_ns)
+        self._coordinator.note_evidence(belief.subject, now_ns)
         self._timing.record(
-            belief, policy, now_ns, is_final=self._deciding.is_final(belief.subject)
+            belief, policy, now_ns, is_final=self._coordinator.is_final(belief.subject)
         )
-        if policy.level is Level.AGREED and not self._agreed.on_belief(belief, now_ns):
+        if policy.level is Level.AGREED and not self._agreed_handler.on_belief(belief, now_ns):
             return
-        if self._deciding.has_table(policy):
+        if self._coordinator.has_table(policy):
             self._evidence.on_own_belief(belief, policy, now_ns)
 
     def findings(self, now_ns: int) -> Iterable[Finding]:
         """Return the policies that this robot's beliefs are too slow for."""
         return self._timing.findings(now_ns, is_throttled=bool(self._flow.rate_hz))
 
-    def can_wait(self, ticks: int) -> bool:
+    def can_defer_evaluation(self, ticks: int) -> bool:
         """Return whether the subjects with new evidence can be judged `ticks` later."""
-        return ticks <= self._first_tick and self._leaves_to_leader(self._touched)
+        return ticks <= self._first_tick and self._defers_to_leader(self._touched)
 
-    def _leaves_to_leader(self, subjects: Collection[str]) -> bool:
-        if self._raft.leader == self._config.robot or self._requests.any:
+    def _defers_to_leader(self, subjects: Collection[str]) -> bool:
+        if self._raft.leader == self._config.robot or self._requests.has_pending:
             return False
-        return all(map(self._deciding.may_defer_evaluation, subjects))
+        return all(map(self._coordinator.may_defer_evaluation, subjects))
 
-    def judge(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
+    def evaluate_due(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
         """Decide the subjects that have enough evidence, and expire decisions that have none."""
-        deciding = self._deciding
+        coordinator = self._coordinator
         subjects = sorted(self._touched)
         # Before a decision expires, the beliefs that remain must get the chance to support it.
-        expiry_ns = deciding.support.due_ns
+        expiry_ns = coordinator.support.due_ns
         ticked = ticked or (expiry_ns is not None and expiry_ns <= now_ns)
         if ticked:
-            deciding.forget_unused_instances(now_ns)
-            due = [*deciding.subjects.pending, *deciding.subjects.take_due(now_ns), *subjects]
+            coordinator.forget_unused_instances(now_ns)
+            due = [*coordinator.subjects.pending, *coordinator.subjects.take_due(now_ns), *subjects]
             subjects = list(dict.fromkeys(due))
-        if subjects and (ticked or not self._leaves_to_leader(subjects)):
+        if subjects and (ticked or not self._defers_to_leader(subjects)):
             self._evaluate(subjects, now_ns, outputs)
         if subjects or ticked:
             self._evidence.send_support_reports(subjects, now_ns)
-        self._publish(deciding.support.take_changes(now_ns), outputs)
+        self._publish(coordinator.support.take_changes(now_ns), outputs)
 
     def _publish(self, decisions: Iterable[Decision], outputs: list[Output]) -> None:
         for decision in decisions:
             outputs.append(DecisionMade(decision))
-            self._requests.decided(decision, outputs)
+            self._requests.on_decided(decision, outputs)
 
     def _evaluate(self, subjects: Collection[str], now_ns: int, outputs: list[Output]) -> None:
         leads = self._raft.leader == self._config.robot
         members = self._members
         present = self._evidence.present.update(members.alive(now_ns), members.left)
         alive = self._log_members.among(present)
-        proposals, decisions = self._deciding.evaluate(subjects, now_ns, alive, leads)
+        proposals, decisions = self._coordinator.evaluate(subjects, now_ns, alive, leads)
         for command in proposals:
             ticks = max(1, self._config.proposal_timeout_ns // self._config.tick_ns)
             self._raft.propose(command.request_id, self._codec.encode(command), ticks)
         self._publish(decisions, outputs)
-        if self._deciding.has_partial_evidence and not self._raft.has_quorum:
-            answers = self._deciding.take_no_quorum_answers(
+        if self._coordinator.has_partial_evidence and not self._raft.has_quorum:
+            answers = self._coordinator.take_no_quorum_answers(
                 'no leader with a quorum is heard', now_ns
             )
             outputs += map(DecisionMade, answers)
-        waited_for = self._requests.waited_for()
+        waited_for = self._requests.awaited_subjects()
         if waited_for:
             has_quorum = self._raft.status().has_quorum
             for subject in waited_for.intersection(subjects):
-                if self._deciding.level(subject) is Level.AGREED:
+                if self._coordinator.level(subject) is Level.AGREED:
                     # `AgreedLevel` holds this subject's inputs and reports its progress.
                     continue
-                view = self._deciding.subjects.round_view(subject, now_ns)
-                self._requests.progress(subject, view, has_quorum, outputs)
+                view = self._coordinator.subjects.round_view(subject, now_ns)
+                self._requests.report_progress(subject, view, has_quorum, outputs)
 
     # -- requests ---------------------------------------------------------------------------------
 
-    def _propose(self, asked: ProposeRequest, now_ns: int, outputs: list[Output]) -> None:
+    def _on_propose_request(
+        self, asked: ProposeRequest, now_ns: int, outputs: list[Output]
+    ) -> None:
         """Validate a proposal and submit it to the log."""
         reason = self._refusal_reason(asked)
-        level = self._deciding.level(asked.subject)
-        if not reason and self._deciding.policies_differ and level is Level.COMMITTED:
-            reason = self._voters_objection(asked, now_ns)
+        level = self._coordinator.level(asked.subject)
+        if not reason and self._coordinator.policies_differ and level is Level.COMMITTED:
+            reason = self._voters_refusal_reason(asked, now_ns)
         if reason:
             answer = no_answer(asked.subject, level, Status.REFUSED, reason)
             outputs.append(ProposeResponse(asked.key, answer))
             return
         if level is Level.AGREED:
-            self._agreed.propose(asked, now_ns, outputs)
+            self._agreed_handler.propose(asked, now_ns, outputs)
             return
         request = _Proposal((asked, now_ns), asked, asked.request_id, asked.timeout_ns)
         self._proposals.request(self._decisions, request, now_ns, outputs)
 
     def _refusal_reason(self, request: ProposeRequest) -> str:
-        policy = self._deciding.policy(request.subject)
+        policy = self._coordinator.policy(request.subject)
         if not request.subject:
             return 'the subject is empty'
         for what in ('subject', 'choice', 'request_id'):
@@ -300,12 +302,12 @@ class SubjectRequests(Feature):
                 f'the value has {len(request.value)} bytes, value_bytes_max allows '
                 f'{self._config.value_bytes_max}'
             )
-        if reason := self._guest_reason(request.subject):
+        if reason := self._guest_refusal_reason(request.subject):
             return reason
-        agreed = self._deciding.level(request.subject) is Level.AGREED
+        agreed = self._coordinator.level(request.subject) is Level.AGREED
         if reason := self._robot_refusal_reason(_AGREEMENT if agreed else _LOG):
             return reason
-        if reason := self._cannot_wait(request.timeout_ns):
+        if reason := self._queue_refusal_reason(request.timeout_ns):
             return reason
         if policy is None:
             return ''
@@ -321,13 +323,13 @@ class SubjectRequests(Feature):
             )
         return ''
 
-    def _voters_objection(self, request: ProposeRequest, now_ns: int) -> str:
+    def _voters_refusal_reason(self, request: ProposeRequest, now_ns: int) -> str:
         """Return why the voters would refuse a proposal that this robot accepts, or ''."""
-        voters = self._deciding.electorate(Level.COMMITTED, now_ns)
+        voters = self._coordinator.electorate(Level.COMMITTED, now_ns)
         support = sum(
             count
             for policy, count in voters.count_by_policy(
-                request.subject, self._deciding.policy(request.subject)
+                request.subject, self._coordinator.policy(request.subject)
             )
             if policy is None
             or (
@@ -339,26 +341,30 @@ class SubjectRequests(Feature):
             return ''
         return 'most voters have another level or other labels for this subject in their swarm.yaml'
 
-    def _read(self, request: DecisionReadRequest, now_ns: int, outputs: list[Output]) -> None:
+    def _on_read_request(
+        self, request: DecisionReadRequest, now_ns: int, outputs: list[Output]
+    ) -> None:
         """Answer a local read immediately, or start confirming a linearizable one."""
         if not request.linearizable:
             outputs.append(self.answer_read(request))
             return
-        reason = self._guest_reason(request.subject) or self._cannot_wait(request.timeout_ns)
+        reason = self._guest_refusal_reason(request.subject) or self._queue_refusal_reason(
+            request.timeout_ns
+        )
         if reason:
             outputs.append(DecisionReadResponse(request.key, Status.REFUSED, reason, 0, '', ()))
             return
-        if request.subject and self._deciding.level(request.subject) is Level.AGREED:
-            self._agreed.read(request, now_ns, outputs)
+        if request.subject and self._coordinator.level(request.subject) is Level.AGREED:
+            self._agreed_handler.read(request, now_ns, outputs)
             return
         request_id = self._request_ids.new_read()
         self._requests.add_read(request_id, request, now_ns)
-        self._raft.read(request_id, self._ticks(request.timeout_ns))
+        self._raft.read(request_id, self._to_ticks(request.timeout_ns))
 
     def answer_read(self, request: DecisionReadRequest) -> DecisionReadResponse:
         """Build the response to a read from the locally applied state."""
         if request.subject:
-            current = self._deciding.answer(request.subject, self._sender.now_ns)
+            current = self._coordinator.answer(request.subject, self._sender.now_ns)
             decisions: tuple[Decision, ...] = () if current is None else (current,)
         else:
             count_max = min(request.count_max, READ_COUNT_MAX)
@@ -375,14 +381,18 @@ class SubjectRequests(Feature):
             self._state.ledger.history_from,
         )
 
-    def _decide(self, request: DecideRequest, now_ns: int, outputs: list[Output]) -> None:
+    def _on_decide_request(
+        self, request: DecideRequest, now_ns: int, outputs: list[Output]
+    ) -> None:
         """Respond with the current decision, or wait for one."""
-        level = self._deciding.level(request.subject)
-        current = self._deciding.answer(request.subject, now_ns)
+        level = self._coordinator.level(request.subject)
+        current = self._coordinator.answer(request.subject, now_ns)
         if current is not None and not current.expired and current.revision >= request.revision_min:
             outputs.append(DecideResponse(request.key, current))
             return
-        reason = self._guest_reason(request.subject) or self._cannot_wait(request.timeout_ns)
+        reason = self._guest_refusal_reason(request.subject) or self._queue_refusal_reason(
+            request.timeout_ns
+        )
         if not request.subject:
             reason = 'the subject is empty'
         if reason:
@@ -394,35 +404,37 @@ class SubjectRequests(Feature):
 
     def pass_time(self, ticks: int, ticks_max: int) -> None:
         """Count the ticks during which subjects are pending."""
-        self._pending_ticks = self._pending_ticks + ticks if self._deciding.subjects.pending else 0
+        self._pending_ticks = (
+            self._pending_ticks + ticks if self._coordinator.subjects.pending else 0
+        )
 
     def idle_ticks(self, now_ns: int) -> int:
         """Return the number of ticks until a subject, a decision or a request needs a check."""
-        if self._requests.any:
+        if self._requests.has_pending:
             return 1
-        deciding = self._deciding
-        ticks = ticks_until(deciding.support.due_ns, now_ns, self._config.tick_ns)
-        if deciding.subjects.pending:
+        coordinator = self._coordinator
+        ticks = ticks_until(coordinator.support.due_ns, now_ns, self._config.tick_ns)
+        if coordinator.subjects.pending:
             return min(ticks, max(1, self._first_tick - self._pending_ticks))
-        return min(ticks, ticks_until(deciding.subjects.due_ns, now_ns, self._config.tick_ns))
+        return min(ticks, ticks_until(coordinator.subjects.due_ns, now_ns, self._config.tick_ns))
 
-    def read_confirmed(self, request_id: str, index: int) -> None:
+    def on_read_confirmed(self, request_id: str, index: int) -> None:
         """Record that a read may be answered once `index` is applied."""
-        self._requests.read_confirmed(request_id, index)
+        self._requests.on_read_confirmed(request_id, index)
 
-    def read_failed(
+    def on_read_failed(
         self, request_id: str, status: Status, reason: str, outputs: list[Output]
     ) -> None:
         """Fail a read that could not be confirmed."""
-        self._requests.read_failed(request_id, status, reason, outputs)
+        self._requests.on_read_failed(request_id, status, reason, outputs)
 
-    def caught_up(self, changed: Sequence[Event], outputs: list[Output]) -> None:
+    def on_caught_up(self, changed: Sequence[Event], outputs: list[Output]) -> None:
         """Answer the reads whose index is now applied."""
-        self._requests.applied(self._state.index, self.answer_read, outputs)
+        self._requests.answer_confirmed_reads(self._state.index, self.answer_read, outputs)
 
     def expire(self, now_ns: int, outputs: list[Output]) -> None:
         """Expire the requests whose deadline has passed."""
-        if not self._requests.any:
+        if not self._requests.has_pending:
             return
         alive = self._members.named_alive(now_ns)
         no_log = '' if self._raft.status().has_quorum else self._admission.outside or NO_QUORUM
@@ -430,30 +442,33 @@ class SubjectRequests(Feature):
             Level.FUSED: '',
             Level.AGREED: ''
             if self._agreed_level is None
-            else self._agreed.no_quorum_reason(alive),
+            else self._agreed_handler.no_quorum_reason(alive),
             Level.COMMITTED: no_log,
         }
         self._requests.expire(
             now_ns,
             no_quorum,
-            level=self._deciding.level,
-            missing=self._deciding.belief_health.describe_missing,
-            answer=self._deciding.answer,
+            level=self._coordinator.level,
+            missing=self._coordinator.belief_health.describe_missing,
+            answer=self._coordinator.answer,
             outputs=outputs,
         )
 
-    def _guest_reason(self, subject: str) -> str:
+    def _guest_refusal_reason(self, subject: str) -> str:
         """Return why this robot cannot serve a subject as a guest, or '' if it can."""
-        fused = self._deciding.level(subject) is Level.FUSED
+        fused = self._coordinator.level(subject) is Level.FUSED
         return '' if fused else self._log_members.guest_reason
 
-    def _cannot_wait(self, timeout_ns: int) -> str:
+    def _queue_refusal_reason(self, timeout_ns: int) -> str:
         """Return why a request cannot be queued, or '' if it can."""
         if timeout_ns <= 0:
             return 'the timeout must be greater than 0 s'
-        if self._requests.waiting + self._proposals.users(self._decisions) >= REQUESTS_MAX:
+        if (
+            self._requests.pending_count + self._proposals.pending_user_commands(self._decisions)
+            >= REQUESTS_MAX
+        ):
             return 'too many requests are pending on this robot; try again later'
         return ''
 
-    def _ticks(self, duration_ns: int) -> int:
+    def _to_ticks(self, duration_ns: int) -> int:
         return max(1, duration_ns // self._config.tick_ns)

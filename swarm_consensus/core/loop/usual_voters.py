@@ -31,13 +31,13 @@ class UsualVoters(Feature):
     def __init__(self, core: Core, stores: Sequence[Feature]) -> None:
         self._core = core
         self._stores = stores
-        self._of_file = first_membership(core.config).voters
+        self._configured_voters = first_membership(core.config).voters
         # The voters that this robot has yet to store, and the time of its next attempt.
         self._chosen: tuple[str, ...] = ()
         self._retry_ns = 0
-        core.raft.host.on_voters_chosen = self._on_choice
+        core.raft.host.on_voters_chosen = self._on_voters_chosen
 
-    def _on_choice(self, voters: tuple[str, ...]) -> None:
+    def _on_voters_chosen(self, voters: tuple[str, ...]) -> None:
         self._chosen = voters
 
     def on_tick(self, now_ns: int, outputs: list[Output]) -> None:
@@ -53,13 +53,13 @@ class UsualVoters(Feature):
         has_learners = bool(core.raft.membership.learners)
         leads = core.raft.leader == core.config.robot
         if leads and has_learners and core.state.term == core.raft.term:
-            stored = self._stored()
+            stored = self._stored_voters()
             if stored is None:
                 self._chosen = core.raft.membership.voters
             elif core.state.format >= VOTES_FORMAT:
-                host.usual_voters = stored.decode().split() if stored else self._of_file
+                host.usual_voters = stored.decode().split() if stored else self._configured_voters
 
-    def _stored(self) -> bytes | None:
+    def _stored_voters(self) -> bytes | None:
         state = self._core.state
         item = state.keyvalue.get(VOTERS_KEY)
         if item is None:
@@ -69,9 +69,13 @@ class UsualVoters(Feature):
 
     def _store_choice(self, voters: Collection[str], now_ns: int) -> None:
         raft = self._core.raft
-        names = b'' if set(voters) == set(self._of_file) else ' '.join(sorted(voters)).encode()
+        names = (
+            b''
+            if set(voters) == set(self._configured_voters)
+            else ' '.join(sorted(voters)).encode()
+        )
         is_outdated = set(voters) != set(raft.membership.voters)
-        if names == self._stored() or is_outdated or raft.outside:
+        if names == self._stored_voters() or is_outdated or raft.outside:
             self._chosen = ()
         elif now_ns >= self._retry_ns:
             self._retry_ns = now_ns + RETRY_NS

@@ -41,7 +41,7 @@ def first_membership(config: RuntimeConfig) -> Membership:
     return Membership(config.robots[:count], config.robots[count:])
 
 
-def begin(
+def initialize_log(
     config: RuntimeConfig, storage: Storage, incarnation: int, restored: Restored
 ) -> Restored:
     """
@@ -80,16 +80,16 @@ class VoterChanges(Feature):
 
     def handle(self, request: VoterChangeRequest, now_ns: int, outputs: list[Output]) -> None:
         """Validate a request and submit it to the log, which completes it by its deadline."""
-        reason = self._log_members.guest_reason or self._objection(request, now_ns)
+        reason = self._log_members.guest_reason or self._refusal_reason(request, now_ns)
         if reason:
-            outputs.append(self._answer(request.key, Status.REFUSED, reason))
+            outputs.append(self._response(request.key, Status.REFUSED, reason))
             return
         request_id = self._new_request_id()
         self._waiting[request_id] = request.key
         ticks = max(1, request.timeout_ns // self._tick_ns)
         self._raft.change(request_id, request.voters, request.learners, ticks)
 
-    def _objection(self, request: VoterChangeRequest, now_ns: int) -> str:
+    def _refusal_reason(self, request: VoterChangeRequest, now_ns: int) -> str:
         if request.timeout_ns <= 0:
             return 'the timeout must be greater than 0 s'
         if len(self._waiting) >= CHANGES_MAX:
@@ -101,9 +101,9 @@ class VoterChanges(Feature):
         # Departing robots may already be missing from every file, and may be removed one at a time.
         known = {*self._config.robots, *self._raft.membership.robots}
         strangers = [robot for robot in named if robot not in known]
-        return self._objection_to(strangers, now_ns) if strangers else ''
+        return self._admission_refusal_reason(strangers, now_ns) if strangers else ''
 
-    def _objection_to(self, strangers: Sequence[str], now_ns: int) -> str:
+    def _admission_refusal_reason(self, strangers: Sequence[str], now_ns: int) -> str:
         """Return why robots unknown to swarm.yaml and the log cannot be admitted, or ''."""
         robots = ', '.join(sorted(self._config.robots))
         if not self._config.open_membership:
@@ -125,12 +125,12 @@ class VoterChanges(Feature):
             )
         return ''
 
-    def ended(self, result: ChangeResult, outputs: list[Output]) -> None:
+    def on_change_ended(self, result: ChangeResult, outputs: list[Output]) -> None:
         """Respond to the caller that waits for this change."""
         key = self._waiting.pop(result.request_id, None)
         if key is not None:
-            outputs.append(self._answer(key, _STATUSES[result.end], result.reason))
+            outputs.append(self._response(key, _STATUSES[result.end], result.reason))
 
-    def _answer(self, key: int, status: Status, reason: str) -> VoterChangeResponse:
+    def _response(self, key: int, status: Status, reason: str) -> VoterChangeResponse:
         membership = self._raft.status().membership
         return VoterChangeResponse(key, status, reason, membership.voters, membership.learners)

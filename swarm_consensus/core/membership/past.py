@@ -27,7 +27,7 @@ from swarm_consensus.core.membership.peer_tracker import NameInUse
 from swarm_consensus.core.raft.entry import Restored
 from swarm_consensus.core.raft.messages import AppendReply, Message, VoteReply, VoteRequest
 from swarm_consensus.core.raft.promises import Promise, is_kept
-from swarm_consensus.core.runtime_types.events import BeginAgain, Notice, Output
+from swarm_consensus.core.runtime_types.events import Notice, Output, RestartRequired
 
 # Maximum boot number, which leaves room for later boots.
 INCARNATION_MAX = 2**62
@@ -122,11 +122,11 @@ class Past:
         if not self._restored.hard_state.lost:
             self._finding = self._finding or finding
 
-    def verdict(self) -> BeginAgain | None:
+    def verdict(self) -> RestartRequired | None:
         """Return the required restart, or None if this robot may take part."""
         if not self._finding and self._newest < self._incarnation:
             return None
-        return BeginAgain(max(self._newest, self._incarnation), self._finding)
+        return RestartRequired(max(self._newest, self._incarnation), self._finding)
 
 
 class LossNotices:

@@ -51,11 +51,11 @@ from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.core.runtime.ports import Clock, Transport
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import (
-    BeginAgain,
     NameTaken,
     Notice,
     Outdated,
     Output,
+    RestartRequired,
 )
 from swarm_consensus.core.settings.consensus_parameters import (
     CONSENSUS_PARAMETERS,
@@ -108,7 +108,7 @@ class ConsensusNode(ManagedNode):
         self._driver: Driver | None = None
         self._runtime: RobotRuntime | None = None
         self._requests = RuntimeRequests(self)
-        self._again = BeginAgain(0, '')
+        self._again = RestartRequired(0, '')
         # Whether the runtime has stopped, so that there is nothing to wait for.
         self._runtime_ended = False
         self._simulation: SimulationLink | None = None
@@ -304,7 +304,7 @@ class ConsensusNode(ManagedNode):
             on_damage=on_damage,
             forgot=self._again.forgot,
         )
-        self._again = BeginAgain(0, '')
+        self._again = RestartRequired(0, '')
         if opened.notice:
             self.get_logger().error(opened.notice)
 
@@ -453,7 +453,7 @@ class ConsensusNode(ManagedNode):
                 notices.append(output)
             elif isinstance(output, (NameTaken, Outdated)):
                 self._failed(StartError(output.reason))
-            elif isinstance(output, BeginAgain):
+            elif isinstance(output, RestartRequired):
                 self._again = output
                 self._runtime_ended = True
                 if self.executor is not None:

@@ -27,7 +27,7 @@ from swarm_consensus.core.storage.recovery import Opened
 if TYPE_CHECKING:
     from swarm_consensus.core.loop.driver import Steppable
     from swarm_consensus.core.recording.recorder import Make
-    from swarm_consensus.core.recording.replay import Begun
+    from swarm_consensus.core.recording.replay import RecordingHeader
 
 # The newest format that the recorded robot supported. A replay must announce the same one.
 KNOWN_FORMAT = 'known_format'
@@ -87,7 +87,7 @@ def recorded(
     )
 
 
-def runtime_maker(begun: Begun, keys_folder: str | None = None) -> Make:
+def runtime_maker(header: RecordingHeader, keys_folder: str | None = None) -> Make:
     """
     Return a factory that recreates the runtime of a recorded robot.
 
@@ -103,7 +103,7 @@ def runtime_maker(begun: Begun, keys_folder: str | None = None) -> Make:
     )
     from swarm_consensus.core.recording.replay import OtherRelease
 
-    values = {KNOWN_FORMAT: _FORMAT_OF_0_2, 'loss_repair': False, **begun.settings}
+    values = {KNOWN_FORMAT: _FORMAT_OF_0_2, 'loss_repair': False, **header.settings}
     if values.get('keys_folder') and keys_folder is not None:
         values['keys_folder'] = keys_folder
     try:
@@ -132,12 +132,12 @@ def runtime_maker(begun: Begun, keys_folder: str | None = None) -> Make:
             clock=clock,
             transport=transport,
             storage=storage,
-            incarnation=begun.incarnation,
-            restored=begun.restored,
+            incarnation=header.incarnation,
+            restored=header.restored,
             random=random,
-            records=begun.records,
-            records_lost=begun.records_lost,
-            before=begun.before,
+            records=header.records,
+            records_lost=header.records_lost,
+            before=header.before,
             keys=keys,
             codec=detector,
             behaviour=behaviour,

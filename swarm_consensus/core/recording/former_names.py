@@ -2,6 +2,7 @@
 
 FORMER_NAMES = {
     'ActivityBeat': 'ActivityHeartbeat',
+    'BeginAgain': 'RestartRequired',
     'ChangeAnswered': 'VoterChangeResponse',
     'ChangeAsked': 'VoterChangeRequest',
     'DecideAnswered': 'DecideResponse',

@@ -46,7 +46,7 @@ class GrowingFile:
         self._parts: list[bytes] = []
         self._waiting = 0
         self._error: OSError | None = None
-        self._news = threading.Event()
+        self._has_unsynced_data = threading.Event()
         self._closing = threading.Event()
         self._thread = threading.Thread(target=self._sync, name='recording', daemon=True)
         self._thread.start()
@@ -73,8 +73,8 @@ class GrowingFile:
         :raises OSError: if the disk is full, now or during an earlier sync. The file ends before
             the data that could not be written.
         """
-        self._put(END)
-        self._news.set()
+        self._write_buffer(END)
+        self._has_unsynced_data.set()
 
     def close(self) -> None:
         """
@@ -83,15 +83,15 @@ class GrowingFile:
         :raises OSError: see `flush`.
         """
         self._closing.set()
-        self._news.set()
+        self._has_unsynced_data.set()
         self._thread.join()
         try:
-            self._put(b'')
+            self._write_buffer(b'')
             os.fdatasync(self._descriptor)
         finally:
             os.close(self._descriptor)
 
-    def _put(self, end: bytes) -> None:
+    def _write_buffer(self, end: bytes) -> None:
         data = b''.join(self._parts)
         self._parts.clear()
         self._waiting = 0
@@ -117,8 +117,8 @@ class GrowingFile:
     def _sync(self) -> None:
         """Sync written data to disk, at most once every `SYNC_S`."""
         while not self._closing.wait(SYNC_S):
-            self._news.wait()
-            self._news.clear()
+            self._has_unsynced_data.wait()
+            self._has_unsynced_data.clear()
             try:
                 os.fdatasync(self._descriptor)
             except OSError as error:

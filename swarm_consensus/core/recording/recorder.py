@@ -10,7 +10,7 @@ import time
 from typing import Any
 
 from swarm_consensus.core.base.records import Record
-from swarm_consensus.core.loop.disk_wait import AttendedStorage
+from swarm_consensus.core.loop.disk_wait import WatchedStorage
 from swarm_consensus.core.loop.robot import RobotRuntime, input_types
 from swarm_consensus.core.raft.entry import Restored
 from swarm_consensus.core.recording.former_names import FORMER_NAMES, FORMER_QUALIFIED_NAMES
@@ -103,15 +103,15 @@ class RecordedRuntime:
             'robot': robot,
             'settings': dict(settings),
             'incarnation': opened.incarnation,
-            'restored': VALUES.plain(opened.restored),
-            'records': VALUES.plain(tuple(opened.records)),
+            'restored': VALUES.serialize(opened.restored),
+            'records': VALUES.serialize(tuple(opened.records)),
             'records_lost': opened.records_lost,
             'before': opened.before,
             'platform': this_platform(),
             # The seed is too large for a msgpack integer.
             'seed': seed.to_bytes(SEED_BITS // 8, 'big'),
         }
-        self._write(RecordedCall.BEGIN, lambda: begun)
+        self._record_call(RecordedCall.BEGIN, lambda: begun)
 
     def step(self, inputs: Sequence[Input]) -> list[Output]:
         """See RobotRuntime."""
@@ -120,42 +120,42 @@ class RecordedRuntime:
             with tapped_encoding(self._tape.note_message):
                 outputs = self._runtime.step(inputs)
         finally:
-            self._write(
+            self._record_call(
                 RecordedCall.STEP,
-                lambda: [VALUES.plain(item) for item in inputs],
+                lambda: [VALUES.serialize(item) for item in inputs],
                 lambda: [repr(output) for output in outputs],
                 lambda: self._tape.slow,
                 lambda: self._tape.messages,
             )
-        return self._with_problem(outputs)
+        return self._with_failure_notice(outputs)
 
     @property
-    def disk(self) -> AttendedStorage:
+    def disk(self) -> WatchedStorage:
         """See RobotRuntime."""
         return self._runtime.disk
 
-    def stand_in(self) -> None:
+    def send_keepalive(self) -> None:
         """See RobotRuntime."""
         self._tape.slow.append(self._tape.writes - 1)
-        self._runtime.stand_in()
+        self._runtime.send_keepalive()
 
     def flush(self) -> None:
         """See RobotRuntime."""
         self._runtime.flush()
         # Most flushes send nothing. A replay infers them from the sleep that follows.
         if self._tape.sent or self._tape.times:
-            self._write(RecordedCall.FLUSH)
+            self._record_call(RecordedCall.FLUSH)
 
     def sleep_ns(self) -> int:
         """See RobotRuntime."""
         sleep_ns = self._runtime.sleep_ns()
-        self._write(RecordedCall.SLEEP)
+        self._record_call(RecordedCall.SLEEP)
         return sleep_ns
 
-    def farewell(self) -> None:
+    def announce_shutdown(self) -> None:
         """See RobotRuntime."""
-        self._runtime.farewell()
-        self._write(RecordedCall.FAREWELL)
+        self._runtime.announce_shutdown()
+        self._record_call(RecordedCall.FAREWELL)
 
     def close(self) -> None:
         """See RobotRuntime."""
@@ -163,9 +163,9 @@ class RecordedRuntime:
             self._runtime.close()
         finally:
             if self._journal is not None:
-                self._end()
+                self._close_journal()
 
-    def _write(self, call: RecordedCall, *more: Callable[[], Any]) -> None:
+    def _record_call(self, call: RecordedCall, *more: Callable[[], Any]) -> None:
         tape = self._tape
         if self._journal is not None:
             try:
@@ -175,10 +175,10 @@ class RecordedRuntime:
                 )
             except (OSError, ValueFormError, OverflowError) as error:
                 self._problem = str(error)
-                self._end()
+                self._close_journal()
         tape.clear()
 
-    def _end(self) -> None:
+    def _close_journal(self) -> None:
         journal = self._journal
         self._journal = None
         if journal is not None:
@@ -188,7 +188,7 @@ class RecordedRuntime:
                 # The recording can be replayed without its footer.
                 self._problem = str(error)
 
-    def _with_problem(self, outputs: list[Output]) -> list[Output]:
+    def _with_failure_notice(self, outputs: list[Output]) -> list[Output]:
         if not self._problem:
             return outputs
         problem = self._problem

@@ -84,7 +84,7 @@ _EXTRA_STEPS_MAX = 50
 
 
 @value
-class Begun:
+class RecordingHeader:
     """Header of a recording: the data needed to create the runtime."""
 
     robot: str
@@ -99,7 +99,7 @@ class Begun:
 
 
 @value
-class Replayed:
+class ReplayResult:
     """
     Result of a replay.
 
@@ -140,7 +140,7 @@ class OtherRelease(ValueError):
     """The recording is from another release; this one would send different frames."""
 
 
-class _World:
+class _RecordedPorts:
     """Fake clock, transport and storage that return the recorded values."""
 
     def __init__(self) -> None:
@@ -151,9 +151,11 @@ class _World:
         self.sent: list[Sent] = []
         self.frames = 0
         self.last_reading_ns = 0
-        self.stand_in: Callable[[], None] = lambda: None
+        self.send_keepalive: Callable[[], None] = lambda: None
 
-    def begin(self, times: Sequence[int], full: Sequence[int], slow: Sequence[int] = ()) -> None:
+    def begin_call(
+        self, times: Sequence[int], full: Sequence[int], slow: Sequence[int] = ()
+    ) -> None:
         """Prepare for the next call."""
         self._times = iter(times)
         self._full = frozenset(full)
@@ -161,7 +163,7 @@ class _World:
         self._writes = 0
         self.sent = []
 
-    def end(self) -> None:
+    def end_call(self) -> None:
         """Verify that the call consumed all recorded clock readings."""
         left = sum(1 for _ in self._times)
         if left:
@@ -195,7 +197,7 @@ class _World:
     def write(self, persist: Persist, records: Sequence[Record] = ()) -> None:
         self._writes += 1
         for _ in range(self._slow.count(self._writes - 1)):
-            self.stand_in()
+            self.send_keepalive()
         if self._writes - 1 in self._full:
             raise StorageFull(Path('recording'), 'the disk was full')
 
@@ -224,7 +226,7 @@ class _Calls:
         self.first: Any = next(self._journal, None)
         if self.first is None:
             raise JournalError(f'{path}: the recording is empty')
-        self.begun = _begun(path, self.first)
+        self.header = _parse_header(path, self.first)
         self.number = 0
         self.seconds = 0.0
         self._last = RecordedCall.BEGIN
@@ -235,7 +237,7 @@ class _Calls:
         try:
             for recorded in self._journal:
                 self.number += 1
-                with self.naming():
+                with self.locating_errors():
                     self._last, times, _, _ = msgspec.convert(recorded[:4], _Taped)
                     if self._last is RecordedCall.STEP:
                         parts = _STEP_PARTS[: max(2, len(recorded) - 4)]
@@ -248,18 +250,18 @@ class _Calls:
             self._damage = str(error)
 
     @contextmanager
-    def naming(self) -> Iterator[None]:
+    def locating_errors(self) -> Iterator[None]:
         """Convert parse errors into a `JournalError` that names the call."""
         try:
             yield
         except _INVALID as error:
             raise JournalError(f'{self._path}: call {self.number} is invalid: {error}') from None
 
-    def result(self, frames: int, decisions: Sequence[Decision]) -> Replayed:
+    def result(self, frames: int, decisions: Sequence[Decision]) -> ReplayResult:
         """Return the result of the calls so far."""
-        return Replayed(
-            self.begun.robot,
-            self.begun.incarnation,
+        return ReplayResult(
+            self.header.robot,
+            self.header.incarnation,
             self.number,
             self.seconds,
             frames,
@@ -267,17 +269,19 @@ class _Calls:
             whole=self._last is RecordedCall.FAREWELL,
             divergence=None,
             damage=self._damage,
-            platform=self.begun.platform,
+            platform=self.header.platform,
         )
 
 
 def replay(
     path: Path,
-    make: Callable[[Begun], Make],
-    extract: Callable[[Begun, Iterable[Input | Output]], Iterable[object]] = lambda *_: (),
+    make: Callable[[RecordingHeader], Make],
+    extract: Callable[
+        [RecordingHeader, Iterable[Input | Output]], Iterable[object]
+    ] = lambda *_: (),
     *,
     rounding: RoundingFilter | None = None,
-) -> Replayed:
+) -> ReplayResult:
     """
     Replay a recording up to its end, the first corruption or the first divergence.
 
@@ -294,48 +298,50 @@ def replay(
     """
     calls = _Calls(path)
     try:
-        make_runtime = make(calls.begun)
+        make_runtime = make(calls.header)
     except OtherRelease:
-        return _read(calls)
+        return _summarize(calls)
     corrections = None
     if isinstance(make_runtime, UncorrectedRobot):
         corrections = CorrectionComparer(make_runtime, rounding)
-    world = _World()
+    ports = _RecordedPorts()
     decisions: list[Decision] = []
     extracted: list[object] = []
     divergence = None
     try:
-        world.begin(calls.first[1], calls.first[2])
-        runtime = make_runtime(world, world, world, Random(calls.begun.seed))
-        world.stand_in = runtime.stand_in
-        compare_frames(_effects(calls.first).frames, world.sent)
-        world.end()
+        ports.begin_call(calls.first[1], calls.first[2])
+        runtime = make_runtime(ports, ports, ports, Random(calls.header.seed))
+        ports.send_keepalive = runtime.send_keepalive
+        compare_frames(_recorded_effects(calls.first).frames, ports.sent)
+        ports.end_call()
         previous = RecordedCall.BEGIN
         for call, recorded in calls:
-            with calls.naming():
+            with calls.locating_errors():
                 _, times, full, _, *more = recorded
                 inputs = (
-                    [VALUES.value(item) for item in more[0]] if call is RecordedCall.STEP else []
+                    [VALUES.deserialize(item) for item in more[0]]
+                    if call is RecordedCall.STEP
+                    else []
                 )
                 if rounding is not None:
                     rounding.begin(more[3] if len(more) > 3 else ())
             outputs: list[Output] = []
             if corrections and corrections.first and previous is RecordedCall.SLEEP and times:
-                outputs += _run_timers(runtime, world, until_ns=times[0])
+                outputs += _run_timers(runtime, ports, until_ns=times[0])
             # Recordings from earlier releases lack the list of slow writes.
-            world.begin(times, full, more[2] if len(more) > 2 else ())
+            ports.begin_call(times, full, more[2] if len(more) > 2 else ())
             with tapped_encoding(rounding.message) if rounding else nullcontext():
-                outputs += _run(runtime, call, previous, inputs)
+                outputs += _run_call(runtime, call, previous, inputs)
             previous = call
-            old = _effects(recorded)
-            new = CallEffects([repr(output) for output in outputs], world.sent)
+            old = _recorded_effects(recorded)
+            new = CallEffects([repr(output) for output in outputs], ports.sent)
             if corrections is None:
                 compare_outputs(old.outputs, new.outputs, rounding)
                 compare_frames(old.frames, new.frames)
             else:
                 corrections.compare(calls.number, calls.seconds, inputs, old, new)
-            world.end()
-            extracted += extract(calls.begun, (*inputs, *outputs))
+            ports.end_call()
+            extracted += extract(calls.header, (*inputs, *outputs))
             decisions += [each.decision for each in outputs if isinstance(each, DecisionMade)]
     except Diverged as diverged:
         divergence = diverged.at(calls.number, calls.seconds)
@@ -351,20 +357,20 @@ def replay(
         # The recorded peers answer frames that the corrected robot has never sent.
         divergence = Divergence(calls.number, calls.seconds, 'crashes', 'unknown', repr(error))
     result = replace(
-        calls.result(world.frames, decisions),
+        calls.result(ports.frames, decisions),
         divergence=divergence,
         extracted=(*extracted,),
         rounding=rounding.summary if rounding else None,
     )
     if corrections is None or corrections.first is None:
         return result
-    original = _read(_Calls(path))
+    original = _summarize(_Calls(path))
     return replace(
         result, correction=corrections.result(original.decisions), damage=original.damage
     )
 
 
-def _run(
+def _run_call(
     runtime: RobotRuntime, call: RecordedCall, previous: RecordedCall, inputs: Sequence[Input]
 ) -> list[Output]:
     """Repeat one call, and return its outputs."""
@@ -379,54 +385,54 @@ def _run(
             runtime.flush()
         runtime.sleep_ns()
     elif call is RecordedCall.FAREWELL:
-        runtime.farewell()
+        runtime.announce_shutdown()
     return []
 
 
-def _run_timers(runtime: RobotRuntime, world: _World, until_ns: int) -> list[Output]:
+def _run_timers(runtime: RobotRuntime, ports: _RecordedPorts, until_ns: int) -> list[Output]:
     """Wake a corrected runtime while the recorded one slept, or it would assume a stall."""
     outputs: list[Output] = []
-    now_ns = world.last_reading_ns
+    now_ns = ports.last_reading_ns
     for _ in range(_EXTRA_STEPS_MAX):
-        world.begin([now_ns], full=())
+        ports.begin_call([now_ns], full=())
         now_ns += runtime.sleep_ns()
         if now_ns + _WAKE_DELAY_NS_MAX >= until_ns:
             break
-        world.begin([now_ns], full=())
+        ports.begin_call([now_ns], full=())
         outputs += runtime.step([])
         runtime.flush()
     return outputs
 
 
-def _effects(recorded: Any) -> CallEffects:
+def _recorded_effects(recorded: Any) -> CallEffects:
     call, _, _, frames, *more = recorded
     outputs = more[1] if call == RecordedCall.STEP else []
     return CallEffects(outputs, [tuple(frame) for frame in frames])
 
 
-def _read(calls: _Calls) -> Replayed:
+def _summarize(calls: _Calls) -> ReplayResult:
     """Summarize a recording without running it."""
     frames = 0
     decisions: list[Decision] = []
     for _, recorded in calls:
-        with calls.naming():
-            effects = _effects(recorded)
+        with calls.locating_errors():
+            effects = _recorded_effects(recorded)
             frames += len(effects.frames)
             decisions += filter(None, map(decision_in, effects.outputs))
     return replace(calls.result(frames, decisions), other_release=True)
 
 
-def _begun(path: Path, first: Any) -> Begun:
+def _parse_header(path: Path, first: Any) -> RecordingHeader:
     try:
         (call, _, _, _), (data,) = msgspec.convert(first[:4], _Taped), first[4:]
         if call != RecordedCall.BEGIN or data['format'] != FORMAT:
             raise JournalError(f'{path}: recorded in another format than {FORMAT}')
-        return Begun(
+        return RecordingHeader(
             msgspec.convert(data['robot'], str),
             msgspec.convert(data['settings'], dict[str, Any]),
             msgspec.convert(data['incarnation'], int),
-            VALUES.value(data['restored']),
-            VALUES.value(data['records']),
+            VALUES.deserialize(data['restored']),
+            VALUES.deserialize(data['records']),
             data['records_lost'],
             int.from_bytes(data['seed'], 'big'),
             # The first release neither recorded nor used this field.

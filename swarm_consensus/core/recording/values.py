@@ -22,7 +22,7 @@ class ValueFormError(ValueError):
     """A value cannot be serialized or deserialized; the message gives the details."""
 
 
-def _reachable(roots: Iterable[Any]) -> dict[str, type]:
+def _reachable_types(roots: Iterable[Any]) -> dict[str, type]:
     found: dict[str, type] = {}
     edge = list(roots)
     while edge:
@@ -47,10 +47,10 @@ class Values:
     """
 
     def __init__(self, *roots: Any, former: Mapping[str, str] = MappingProxyType({})) -> None:
-        self.types = _reachable(roots)
+        self.types = _reachable_types(roots)
         self._former = former
 
-    def plain(self, value: Any) -> Any:
+    def serialize(self, value: Any) -> Any:
         """
         Return a value as plain data.
 
@@ -60,26 +60,26 @@ class Values:
         if value is None or cls in (bool, int, float, str, bytes):
             return value
         if cls in (tuple, list):
-            return [self.plain(each) for each in value]
+            return [self.serialize(each) for each in value]
         if cls is frozenset:
-            return {_TYPE: _SET, _FIELDS: [self.plain(each) for each in sorted(value)]}
+            return {_TYPE: _SET, _FIELDS: [self.serialize(each) for each in sorted(value)]}
         if self.types.get(cls.__name__) is not cls:
             raise ValueFormError(f'{cls.__name__} cannot be serialized in a recording')
         if isinstance(value, Enum):
             return {_TYPE: cls.__name__, _FIELDS: value.value}
         return {
             _TYPE: cls.__name__,
-            _FIELDS: [self.plain(getattr(value, field.name)) for field in fields(value)],
+            _FIELDS: [self.serialize(getattr(value, field.name)) for field in fields(value)],
         }
 
-    def value(self, data: Any) -> Any:
+    def deserialize(self, data: Any) -> Any:
         """
         Deserialize a value from plain data; sequences become tuples.
 
         :raises ValueFormError: if the data is invalid.
         """
         if isinstance(data, list):
-            return tuple([self.value(each) for each in data])
+            return tuple([self.deserialize(each) for each in data])
         if not isinstance(data, dict):
             return data
         if data.keys() != {_TYPE, _FIELDS}:
@@ -87,7 +87,7 @@ class Values:
         name = data[_TYPE]
         content = data[_FIELDS]
         if name == _SET:
-            return frozenset(self.value(content))
+            return frozenset(self.deserialize(content))
         short = str(name).rpartition(':')[2]
         cls = self.types.get(self._former.get(name) or self._former.get(short, short))
         if cls is None:
@@ -97,6 +97,6 @@ class Values:
         try:
             if issubclass(cls, Enum):
                 return cls(content)
-            return cls(*[self.value(each) for each in content])
+            return cls(*[self.deserialize(each) for each in content])
         except (TypeError, ValueError) as error:
             raise ValueFormError(f'{name}: {error}') from None

@@ -26,7 +26,7 @@ from swarm_consensus.core.recovery.messages import GenerationNews
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import Feature
 from swarm_consensus.core.runtime.wire import GENERATION_NEWS
-from swarm_consensus.core.runtime_types.events import BeginAgain, FrameArrived, Notice, Output
+from swarm_consensus.core.runtime_types.events import FrameArrived, Notice, Output, RestartRequired
 from swarm_consensus.core.storage.folder import is_valid_name
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.errors import MalformedError
@@ -53,7 +53,7 @@ _NEWS: Codec[GenerationNews] = Codec({GENERATION_NEWS: GenerationNews})
 
 
 @dataclass(slots=True)
-class _Other:
+class _ForeignRobot:
     """One boot of a robot of another generation; `mark` is its number or FENCED_MARK."""
 
     nonce: int
@@ -79,16 +79,16 @@ class Fence(Feature):
         self._core = core
         self._config = config = core.config
         self._proven = proven
-        self._kept = stored_generation(core.records)
+        self._record = stored_generation(core.boot.records)
         self._swarm = swarm_hash(config.swarm)
         self._channel = recovery_hash(config.swarm)
         self._liars = liars
-        self._others: dict[str, _Other] = {}
-        self._next_ns = core.now_ns
+        self._others: dict[str, _ForeignRobot] = {}
+        self._next_ns = core.boot.time_ns
         # The generation that each robot has announced, and when.
         self._announced: dict[str, tuple[Generation, int]] = {}
 
-    def foreign_frame(self, frame: FrameArrived, now_ns: int, outputs: list[Output]) -> bool:
+    def on_foreign_frame(self, frame: FrameArrived, now_ns: int, outputs: list[Output]) -> bool:
         """
         Inspect a frame that the guard has dropped as foreign; return whether the runtime must end.
 
@@ -98,16 +98,18 @@ class Fence(Feature):
         if header.version != VERSION:
             return False
         if header.swarm == self._channel:
-            news = self._read(frame)
-            return news is not None and self._take(header.sender, news, now_ns, outputs)
+            news = self._authentic_news(frame)
+            return news is not None and self._on_generation_news(
+                header.sender, news, now_ns, outputs
+            )
         if header.swarm ^ self._swarm <= FENCED_MARK:
-            self._answer(header, now_ns)
+            self._send_generation_news(header, now_ns)
         return False
 
     # -- sending -----------------------------------------------------------------------------------
 
-    def _answer(self, header: FrameHeader, now_ns: int) -> None:
-        kept = self._kept
+    def _send_generation_news(self, header: FrameHeader, now_ns: int) -> None:
+        kept = self._record
         mark = header.swarm ^ self._swarm
         member = kept.standing is Standing.MEMBER
         if not kept.generation.number or kept.standing is Standing.JOINING:
@@ -121,7 +123,7 @@ class Fence(Feature):
             return
         other = self._others.pop(header.sender, None)
         if other is None or (other.nonce, other.mark) != (header.nonce, mark):
-            other = _Other(header.nonce, mark, now_ns, now_ns, now_ns)
+            other = _ForeignRobot(header.nonce, mark, now_ns, now_ns, now_ns)
         self._others[header.sender] = other
         if len(self._others) > OTHERS_MAX:
             del self._others[next(iter(self._others))]
@@ -132,11 +134,13 @@ class Fence(Feature):
         other.due_ns = now_ns + other.repeat_ns
         other.repeat_ns = min(other.repeat_ns * 5 // 4, REPEAT_NS_MAX)
         news = GenerationNews(header.nonce & ~DIRECT_BIT, kept.generation, member)
-        self._core.sender.send_apart(self._channel, header.sender, _NEWS.encode_batch((news,)))
+        self._core.sender.send_to_other_generation(
+            self._channel, header.sender, _NEWS.encode_batch((news,))
+        )
 
     # -- receiving ---------------------------------------------------------------------------------
 
-    def _read(self, frame: FrameArrived) -> GenerationNews | None:
+    def _authentic_news(self, frame: FrameArrived) -> GenerationNews | None:
         """Return the news of a frame, if it is authentic and replaces this robot's generation."""
         core = self._core
         header = frame.header
@@ -148,23 +152,27 @@ class Fence(Feature):
             news = next(iter(_NEWS.decode_batch(frame.batch)), None)
         except MalformedError:
             return None
-        if not isinstance(news, GenerationNews) or news.nonce != core.nonce:
+        if not isinstance(news, GenerationNews) or news.nonce != core.boot.nonce:
             return None
-        if self._concerns(news.generation) and self._proven(header, frame.batch, frame.signature):
+        if self._is_replaced_by(news.generation) and self._proven(
+            header, frame.batch, frame.signature
+        ):
             return news
         return None
 
-    def _concerns(self, new: Generation) -> bool:
-        own = self._kept.generation
-        standing = self._kept.standing
+    def _is_replaced_by(self, new: Generation) -> bool:
+        own = self._record.generation
+        standing = self._record.standing
         if standing is Standing.JOINING and new.number == own.number:
             return True
         unused = not own.number and not self._core.raft.last_index
         return new.number > own.number and (new.origin == own.origin or unused)
 
-    def _take(self, sender: str, news: GenerationNews, now_ns: int, outputs: list[Output]) -> bool:
+    def _on_generation_news(
+        self, sender: str, news: GenerationNews, now_ns: int, outputs: list[Output]
+    ) -> bool:
         new = news.generation
-        kept = self._kept
+        kept = self._record
         standing = self._standing_in(new)
         # A fenced robot cannot know whether the generation still exists.
         if standing is not Standing.FENCED and not news.member:
@@ -176,13 +184,13 @@ class Fence(Feature):
         self._core.storage.write_records((GenerationRecord(new, standing).record(),))
         if standing is not Standing.FENCED:
             outputs.append(Notice(f'this robot joins generation {new.number} of the swarm'))
-        outputs.append(BeginAgain(self._core.incarnation, ''))
+        outputs.append(RestartRequired(self._core.boot.incarnation, ''))
         return True
 
     def _standing_in(self, new: Generation) -> Standing:
         """Return this robot's standing in a generation that replaces its own."""
         raft = self._core.raft
-        kept = self._kept
+        kept = self._record
         robot = self._config.robot
         if kept.standing is not Standing.MEMBER:
             return Standing.MEMBER if kept.standing is Standing.JOINING else Standing.FENCED
@@ -198,11 +206,11 @@ class Fence(Feature):
     # -- findings ----------------------------------------------------------------------------------
 
     @property
-    def apart_finding(self) -> Finding | None:
+    def fenced_finding(self) -> Finding | None:
         """Return why this robot serves nothing, or None if it is a member."""
-        number = self._kept.generation.number
+        number = self._record.generation.number
         robot = self._config.robot
-        if self._kept.standing is Standing.FENCED:
+        if self._record.standing is Standing.FENCED:
             return FENCED.finding(
                 f'the swarm was recovered without {robot} (generation {number}), so its data is '
                 'outdated and it serves nothing',
@@ -210,7 +218,7 @@ class Fence(Feature):
                 'and start it again',
                 Severity.ERROR,
             )
-        if self._kept.standing is Standing.JOINING:
+        if self._record.standing is Standing.JOINING:
             return FENCED.finding(
                 f'{robot} waits to join generation {number}, and has heard no robot of it',
                 'start a robot of that generation, or check the number',
@@ -220,10 +228,10 @@ class Fence(Feature):
 
     def status(self) -> dict[str, Any]:
         """Return the findings."""
-        if (apart := self.apart_finding) is not None:
+        if (apart := self.fenced_finding) is not None:
             return {'findings': (apart,)}
         since_ns = self._core.sender.now_ns - REPORT_NS
-        own = self._kept.generation.number
+        own = self._record.generation.number
         findings = [
             OTHER_GENERATION.finding(
                 f'{robot} runs in generation {other.mark} of this swarm and is ignored by '

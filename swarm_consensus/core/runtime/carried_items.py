@@ -21,17 +21,17 @@ class CarriedItems:
     """Outgoing and incoming feature items of one robot."""
 
     def __init__(self) -> None:
-        self._takers: dict[str, Taker] = {}
+        self._listeners: dict[str, Taker] = {}
         self._waiting: dict[str, bytes] = {}
 
     @property
-    def waits(self) -> bool:
+    def has_queued(self) -> bool:
         """Return whether items are waiting to be sent."""
         return bool(self._waiting)
 
     def listen(self, feature: str, taker: Taker) -> None:
         """Register a feature's callback for items from other robots."""
-        self._takers[feature] = taker
+        self._listeners[feature] = taker
 
     def put(self, feature: str, topic: str, body: bytes) -> None:
         """Queue an item, superseding any earlier item on the same topic."""
@@ -43,8 +43,8 @@ class CarriedItems:
         self._waiting = {}
         return waiting
 
-    def taker(self, topic: str) -> Taker | None:
+    def listener_for(self, topic: str) -> Taker | None:
         """Return the callback for a topic, or None if no feature handles it."""
         if not topic.startswith(MARK):
             return None
-        return self._takers.get(topic.removeprefix(MARK).partition('/')[0])
+        return self._listeners.get(topic.removeprefix(MARK).partition('/')[0])

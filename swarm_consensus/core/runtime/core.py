@@ -60,18 +60,34 @@ class StepInterlock:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class BootInfo:
+    """
+    The facts that are fixed when a robot starts.
+
+    :param swarm: the `swarm` in the header of this robot's frames to other robots.
+    :param incarnation: the number of this boot.
+    :param nonce: 63 random bits.
+    :param time_ns: the time of this boot.
+    :param records: records restored from storage, which are persisted separately from the log.
+    :param records_lost: whether some of the records were lost.
+    :param disk_is_new: whether the robot has no stored history: it is new, replaced or damaged.
+    """
+
+    swarm: int
+    incarnation: int
+    nonce: int
+    time_ns: int
+    records: Sequence[Record]
+    records_lost: bool
+    disk_is_new: bool
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Core:
     """
     Shared components on which a robot's features are built.
 
-    :param swarm: the `swarm` in the header of this robot's frames to other robots.
-    :param incarnation: incarnation number of this boot.
-    :param nonce: 63 random bits, drawn at boot.
-    :param now_ns: time of this boot.
     :param random: shared random generator; `random_for` gives a feature its own.
-    :param records: records restored from storage, which are persisted separately from the log.
-    :param records_lost: whether some of the records were lost.
-    :param disk_is_new: whether the robot has no stored history: it is new, replaced or damaged.
     :param behaviour: that of this release, or of the recorded one in a replay.
     :param keys: this robot's keys; None if the swarm has no keys.
     :param keyring: the valid keys and their roles; None if the swarm has no keys.
@@ -87,15 +103,9 @@ class Core:
     """
 
     config: RuntimeConfig
-    swarm: int
-    incarnation: int
-    nonce: int
-    now_ns: int
+    boot: BootInfo
     random: Random
     storage: Storage
-    records: Sequence[Record]
-    records_lost: bool
-    disk_is_new: bool
     behaviour: Behaviour
     keys: Keys | None
     keyring: Keyring | None
@@ -106,7 +116,7 @@ class Core:
     members: PeerTracker
     log_members: LogMembers
     sender: Sender
-    deciding: DecisionCoordinator
+    coordinator: DecisionCoordinator
     requests: Requests
     request_ids: RequestIds
     proposals: Proposals
@@ -126,4 +136,4 @@ class Core:
 
     def random_for(self, feature: str) -> Random:
         """Return a random generator that is independent of other features."""
-        return Random(f'{self.nonce}/{feature}')
+        return Random(f'{self.boot.nonce}/{feature}')

@@ -42,7 +42,7 @@ class Feature:
     def __init__(self, core: Core) -> None:
         """Initialize the feature, at boot or at its first use."""
 
-    def booted(self) -> None:
+    def on_boot(self) -> None:
         """Take over the restored replicated state; called only if the feature is loaded at boot."""
 
     def handle(self, request: Any, now_ns: int, outputs: list[Output]) -> None:
@@ -55,12 +55,12 @@ class Feature:
         """Process a peer's message; `receipt` describes its frame."""
         raise NotImplementedError
 
-    def station_frame(
+    def on_station_frame(
         self, header: FrameHeader, receipt: Receipt[object], now_ns: int, outputs: list[Output]
     ) -> None:
         """Process a frame that names a station as its sender, whether accepted or not."""
 
-    def rejected(self, frame: FrameArrived, now_ns: int) -> None:
+    def on_frame_rejected(self, frame: FrameArrived, now_ns: int) -> None:
         """Inspect a frame whose sender is unknown or unproven; its content cannot be trusted."""
 
     def pass_time(self, ticks: int, ticks_max: int) -> None:
@@ -90,24 +90,24 @@ class Feature:
         """Return whether committed time must advance because replicated state can expire."""
         return False
 
-    def applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
-        """Handle an applied log entry; key-value changes are reported only by `caught_up`."""
+    def on_applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
+        """Handle an applied log entry; key-value changes are reported only by `on_caught_up`."""
 
-    def caught_up(self, changed: Sequence[Event], outputs: list[Output]) -> None:
+    def on_caught_up(self, changed: Sequence[Event], outputs: list[Output]) -> None:
         """Handle the key changes once all known committed entries are applied."""
 
-    def read_confirmed(self, request_id: str, index: int) -> None:
+    def on_read_confirmed(self, request_id: str, index: int) -> None:
         """Handle a confirmed read, which may be answered once `index` is applied."""
 
-    def read_failed(
+    def on_read_failed(
         self, request_id: str, status: Status, reason: str, outputs: list[Output]
     ) -> None:
         """Handle a log read that could not be confirmed."""
 
-    def installed(self, now_ns: int, outputs: list[Output]) -> None:
+    def on_snapshot_installed(self, now_ns: int, outputs: list[Output]) -> None:
         """Handle the replacement of the replicated state by a snapshot."""
 
-    def look_around(self) -> None:
+    def on_peer_reconnected(self) -> None:
         """Handle a reconnected peer, whose state may be behind or ahead of ours."""
 
     def expire(self, now_ns: int, outputs: list[Output]) -> None:

@@ -113,7 +113,7 @@ class Formats:
     :param state: the replicated state.
     :ivar known: newest format that this robot may use.
     :ivar due_ns: time of the next announcement.
-    :ivar behind: the last result of `lagging`.
+    :ivar behind: the last result of `lagging_robots`.
     """
 
     def __init__(self, config: RuntimeConfig, state: ReplicatedState, now_ns: int) -> None:
@@ -121,13 +121,13 @@ class Formats:
         self._robots = config.robots
         self._state = state
         self.known = known_format(config)
-        self._told: dict[str, tuple[int, int]] = {}
+        self._peer_formats: dict[str, tuple[int, int]] = {}
         self._announced: dict[str, tuple[int, int]] = {}
         self.behind: tuple[str, ...] = ()
         # Members that do not support the format in use, and since when.
         self._lagging: dict[str, tuple[int, int]] = {}
         self.due_ns = now_ns
-        self._tell_from_ns = now_ns
+        self._announce_from_ns = now_ns
         self._proposed_ns = -PROPOSAL_TIMEOUT_NS
 
     @property
@@ -136,7 +136,7 @@ class Formats:
         return self._state.format
 
     @property
-    def outdated(self) -> str:
+    def outdated_reason(self) -> str:
         """Return why this release can no longer take part, or '' if it can."""
         in_force = self.in_force
         if in_force <= NEWEST_FORMAT:
@@ -152,50 +152,56 @@ class Formats:
 
     # -- peer formats ------------------------------------------------------------------------------
 
-    def heard(self, now_ns: int) -> None:
+    def on_new_peer(self, now_ns: int) -> None:
         """Schedule an early announcement because a new peer has appeared."""
-        self.due_ns = min(self.due_ns, max(now_ns, self._tell_from_ns))
+        self.due_ns = min(self.due_ns, max(now_ns, self._announce_from_ns))
 
-    def told(self, robot: str, incarnation: int, message: KnownFormat) -> None:
+    def on_announcement(self, robot: str, incarnation: int, message: KnownFormat) -> None:
         """Record a peer's format for this boot; its next boot may run another release."""
-        self._told[robot] = self._announced[robot] = (incarnation, message.newest)
+        self._peer_formats[robot] = self._announced[robot] = (incarnation, message.newest)
 
-    def announced(self, robot: str, incarnation: int) -> int:
+    def announced_by(self, robot: str, incarnation: int) -> int:
         """Return the format that a boot of a peer has announced, or 0 if none has arrived."""
         boot, newest = self._announced.get(robot, (0, 0))
         return newest if boot == incarnation else 0
 
-    def all_know(self, format_: int, peers: PeerTracker, now_ns: int) -> bool:
+    def is_known_to_all(self, format_: int, peers: PeerTracker, now_ns: int) -> bool:
         """Return whether a format is in use, or known to all live robots while others are off."""
         return self.allows(format_) or all(
-            self._newest(robot, peers.silence(robot, now_ns)[1]) >= format_
+            self._newest_format_of(robot, peers.silence(robot, now_ns)[1]) >= format_
             for robot in peers.alive(now_ns)
         )
 
-    def implied(self, robot: str, incarnation: int, format_: int) -> None:
+    def note_implied_format(self, robot: str, incarnation: int, format_: int) -> None:
         """Record that a frame header shows its sender to support a format."""
-        self._told[robot] = (incarnation, max(format_, self._newest(robot, incarnation)))
+        self._peer_formats[robot] = (
+            incarnation,
+            max(format_, self._newest_format_of(robot, incarnation)),
+        )
 
     def reads_macs(self, robot: str) -> bool:
         """Return whether direct frames to a robot may have a MAC instead of a signature."""
-        return self._state.format >= MAC_FORMAT and self._told.get(robot, (0, 1))[1] >= MAC_FORMAT
+        return (
+            self._state.format >= MAC_FORMAT
+            and self._peer_formats.get(robot, (0, 1))[1] >= MAC_FORMAT
+        )
 
-    def message_due(self, now_ns: int) -> KnownFormat | None:
+    def take_announcement(self, now_ns: int) -> KnownFormat | None:
         """Return the announcement to broadcast, if one is due."""
         if now_ns < self.due_ns:
             return None
-        self._tell_from_ns = now_ns + TELL_PERIOD_NS
+        self._announce_from_ns = now_ns + TELL_PERIOD_NS
         self.due_ns = now_ns + (REMIND_NS if self.in_force >= self.known else REPEAT_NS)
         return KnownFormat(self.known)
 
-    def _newest(self, robot: str, incarnation: int) -> int:
+    def _newest_format_of(self, robot: str, incarnation: int) -> int:
         """Return the newest format that a boot of a robot is known to support."""
         if robot == self._robot:
             return self.known
-        told, newest = self._told.get(robot, (0, 1))
+        told, newest = self._peer_formats.get(robot, (0, 1))
         return newest if told == incarnation else 1
 
-    def lagging(self, boots: Iterable[tuple[str, int]], now_ns: int) -> tuple[str, ...]:
+    def lagging_robots(self, boots: Iterable[tuple[str, int]], now_ns: int) -> tuple[str, ...]:
         """
         Return the live robots that do not support the format in use.
 
@@ -208,19 +214,23 @@ class Formats:
             return ()
         since = {}
         for robot, incarnation in boots:
-            if self._newest(robot, incarnation) < in_force:
+            if self._newest_format_of(robot, incarnation) < in_force:
                 boot, at_ns = self._lagging.get(robot, (incarnation, now_ns))
                 since[robot] = (incarnation, at_ns if boot == incarnation else now_ns)
         self._lagging = since
         self.behind = tuple(r for r, (_, at_ns) in since.items() if now_ns - at_ns > SILENT_NS)
         return self.behind
 
-    def upgrade(self, membership: Membership, peers: PeerTracker, now_ns: int) -> int | None:
+    def upgrade_to_propose(
+        self, membership: Membership, peers: PeerTracker, now_ns: int
+    ) -> int | None:
         """Return the format that the leader should propose, if all members support a newer one."""
         if self.allows(self.known) or now_ns - self._proposed_ns < PROPOSAL_TIMEOUT_NS:
             return None
         members = {*membership.voters, *membership.learners, *self._robots}
-        newest = min(self._newest(robot, peers.silence(robot, now_ns)[1]) for robot in members)
+        newest = min(
+            self._newest_format_of(robot, peers.silence(robot, now_ns)[1]) for robot in members
+        )
         if newest <= self.in_force:
             return None
         self._proposed_ns = now_ns

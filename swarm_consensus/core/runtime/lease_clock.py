@@ -19,7 +19,7 @@ class LeaseClock:
     :ivar advanced_ns: local time at which committed time last changed; 0 if it has not.
     :ivar _term: term in which the clock runs; 0 if it is stopped.
     :ivar _previous: log index of the time advance from which it measures.
-    :ivar _under_way: request id of the in-flight time advance; '' if there is none.
+    :ivar _in_flight: request id of the in-flight time advance; '' if there is none.
     :ivar _counted_to_ns: end of the interval that the in-flight advance covers.
     """
 
@@ -30,13 +30,13 @@ class LeaseClock:
         self._term = 0
         self._previous = 0
         self._since_ns = 0
-        self._under_way = ''
+        self._in_flight = ''
         self._counted_to_ns = 0
 
     @property
     def due_ns(self) -> int | None:
         """Return when the next time advance is due, or None if none is scheduled."""
-        if not self._term or self._under_way:
+        if not self._term or self._in_flight:
             return None
         return self._since_ns + self._period_ns
 
@@ -55,31 +55,31 @@ class LeaseClock:
             self._term = term
             self._previous = previous
             self._since_ns = now_ns
-            self._under_way = ''
-        if self._under_way or now_ns - self._since_ns < self._period_ns:
+            self._in_flight = ''
+        if self._in_flight or now_ns - self._since_ns < self._period_ns:
             return 0
         return min((now_ns - self._since_ns) // MILLISECOND, ELAPSED_MS_MAX)
 
-    def proposed(self, request_id: str, now_ns: int, elapsed_ms: int) -> None:
+    def on_proposed(self, request_id: str, now_ns: int, elapsed_ms: int) -> None:
         """Record that the advance returned by `poll` was proposed."""
-        self._under_way = request_id
+        self._in_flight = request_id
         whole = elapsed_ms < ELAPSED_MS_MAX
         self._counted_to_ns = self._since_ns + elapsed_ms * MILLISECOND if whole else now_ns
 
-    def applied(self, request_id: str, index: int, term: int) -> None:
+    def on_applied(self, request_id: str, index: int, term: int) -> None:
         """Record that a time advance was applied at the given index and term."""
-        if request_id == self._under_way and term == self._term:
+        if request_id == self._in_flight and term == self._term:
             self._previous = index
             self._since_ns = self._counted_to_ns
-            self._under_way = ''
+            self._in_flight = ''
 
-    def observe(self, time_ms: int, now_ns: int) -> None:
+    def on_time_committed(self, time_ms: int, now_ns: int) -> None:
         """Record the committed time; followers call this too."""
         if time_ms != self._time_ms:
             self._time_ms = time_ms
             self.advanced_ns = now_ns
 
-    def ended(self, request_id: str) -> None:
+    def on_proposal_ended(self, request_id: str) -> None:
         """Record that a proposal has finished; uncommitted time carries over."""
-        if request_id == self._under_way:
-            self._under_way = ''
+        if request_id == self._in_flight:
+            self._in_flight = ''

@@ -139,7 +139,7 @@ class MembershipService:
         return self._swim.incarnation(robot)
 
     @property
-    def changes(self) -> int:
+    def change_count(self) -> int:
         """Return a number that grows whenever the state of a robot changes."""
         return self._swim.changes
 
@@ -174,18 +174,18 @@ class MembershipService:
             passed, self._remainder = divmod(self._remainder + ticks, self._stretch)
             self._elapsed += passed
 
-    def heard(self, robot: str, incarnation: int, now_ns: int) -> None:
+    def on_peer_heard(self, robot: str, incarnation: int, now_ns: int) -> None:
         """Immediately record a frame from a previously absent robot or a newer boot."""
-        self._catch_up(now_ns)
+        self._apply_elapsed_ticks(now_ns)
         self._swim.heard(robot, incarnation)
 
     def receive(self, sender: str, incarnation: int, message: Message, now_ns: int) -> None:
         """Process a membership message."""
         if sender not in self._members.deaf:
-            self._catch_up(now_ns)
+            self._apply_elapsed_ticks(now_ns)
             self._swim.receive(sender, incarnation, message)
 
-    def carry_out(self, sender: Sender, now_ns: int, outputs: list[Output]) -> None:
+    def step(self, sender: Sender, now_ns: int, outputs: list[Output]) -> None:
         """Run the due timers, then send the resulting messages and emit the events."""
         overlay = sender.overlay
         watched = overlay.ring if overlay.audience else ()
@@ -194,7 +194,7 @@ class MembershipService:
         self._swim.set_neighbours(direct, watched, overlay.audience, voters)
         self._swim.throttled = overlay.throttled(now_ns)
         if self._elapsed >= self._due:
-            self._catch_up(now_ns)
+            self._apply_elapsed_ticks(now_ns)
         effects = self._swim.take_effects()
         if effects is None:
             return
@@ -204,7 +204,7 @@ class MembershipService:
             if isinstance(send.message, MemberGossip):
                 overlay.spend(send.to, len(send.message.claims), now_ns)
         for event in effects.events:
-            self._tell(event, outputs)
+            self._report_event(event, outputs)
             if event.news is News.FORGOTTEN:
                 sender.links.forget(event.robot)
             elif event.news is News.SUSPECTED and watched and event.robot in self._members.certain:
@@ -229,7 +229,7 @@ class MembershipService:
                 sender.offer(send.message, send.to)
             sender.send()
 
-    def _catch_up(self, now_ns: int) -> None:
+    def _apply_elapsed_ticks(self, now_ns: int) -> None:
         """Apply the counted ticks; robots heard from meanwhile need no probe."""
         if self._elapsed >= self._due:
             self._note_heard(now_ns)
@@ -249,7 +249,7 @@ class MembershipService:
             if robot not in self._members.deaf
         )
 
-    def _tell(self, event: MemberEvent, outputs: list[Output]) -> None:
+    def _report_event(self, event: MemberEvent, outputs: list[Output]) -> None:
         outputs.append(MemberChanged(event.news, event.robot, event.incarnation, event.accuser))
         if event.news is News.FORGOTTEN:
             self._members.forget(event.robot)

@@ -139,7 +139,7 @@ class Proposals:
         them.
     :param commands: codec for the commands in the log.
     :param admits_repeats: whether a duplicate gets the original's outcome even under overload.
-    :ivar made: number of commands proposed since boot.
+    :ivar proposed_count: number of commands proposed since boot.
     """
 
     def __init__(
@@ -161,17 +161,17 @@ class Proposals:
         self._admits_repeats = admits_repeats
         self._waiting: dict[str, _Waiting] = {}
         # Number of pending user requests, by kind.
-        self._users: defaultdict[CommandKind, int] = defaultdict(int)
+        self._user_counts: defaultdict[CommandKind, int] = defaultdict(int)
         self._commands: dict[bytes, AnyCommand] = {}
-        self.made = 0
+        self.proposed_count = 0
 
     @property
-    def any(self) -> bool:
+    def has_pending(self) -> bool:
         """Return whether any command is in flight."""
         return bool(self._waiting)
 
     @property
-    def under_way(self) -> KeysView[str]:
+    def pending_ids(self) -> KeysView[str]:
         """Return a live view of the request ids of the in-flight commands."""
         return self._waiting.keys()
 
@@ -180,9 +180,9 @@ class Proposals:
         """Return a live view of the commands that need no decoding, keyed by entry payload."""
         return self._commands
 
-    def users(self, kind: CommandKind) -> int:
+    def pending_user_commands(self, kind: CommandKind) -> int:
         """Return the number of pending user commands of a kind."""
-        return self._users[kind]
+        return self._user_counts[kind]
 
     # -- into the log -----------------------------------------------------------------------------
 
@@ -204,7 +204,7 @@ class Proposals:
             refusal_reason = self._refusal_reason()
             if not refusal_reason and request.timeout_ns <= 0:
                 refusal_reason = TIMEOUT_NEEDED
-            elif not refusal_reason and self._users[kind] >= WAITING_MAX:
+            elif not refusal_reason and self._user_counts[kind] >= WAITING_MAX:
                 refusal_reason = TOO_MANY_WAIT
             # A refusal would tell the caller that the original was not applied.
             if refusal_reason and self._admits_repeats and self._is_repeated(request_id):
@@ -232,7 +232,7 @@ class Proposals:
         except EncodeError as error:
             outputs.append(kind.refuse(request.key, Status.REFUSED, str(error), now_ns))
             return
-        self._users[kind] += 1
+        self._user_counts[kind] += 1
 
     def _is_repeated(self, request_id: str) -> bool:
         return bool(request_id) and (request_id in self._waiting or self._state.knows(request_id))
@@ -261,7 +261,7 @@ class Proposals:
         if request_id:
             acked = self._state.acked_for(request_id)
         else:
-            request_id = self._request_ids.new()
+            request_id = self._request_ids.new_proposal()
             acked = self._request_ids.acked
         command = kind.command(request_id, operation, acked, self._state.index)
         try:
@@ -269,32 +269,32 @@ class Proposals:
                 raise EncodeError(NOT_ALL_KNOW)
             data = self._codec.encode(command)
         except EncodeError:
-            self._request_ids.ended(request_id)
+            self._request_ids.release(request_id)
             raise
         self._waiting[request_id] = _Waiting(kind, data, keys, ended)
         if kind.applied_as_made:
             self._commands[data] = command
-        self.made += 1
+        self.proposed_count += 1
         self._raft.propose(request_id, data, timeout_ns // self._config.tick_ns or 1)
 
     # -- out of the log ---------------------------------------------------------------------------
 
-    def applied(
+    def on_applied(
         self, request_id: str, outcome: Outcome, now_ns: int, outputs: list[Output]
     ) -> None:
         """Respond to the callers waiting for an applied command."""
-        waiting = self._end(request_id)
+        waiting = self._remove_pending(request_id)
         if waiting is not None:
             for key in waiting.keys:
                 outputs.append(waiting.kind.answer(key, outcome, now_ns))
             if waiting.ended is not None:
                 waiting.ended(outcome)
 
-    def failed(
+    def on_failed(
         self, request_id: str, status: Status, reason: str, now_ns: int, outputs: list[Output]
     ) -> None:
         """Respond to the callers of a command that failed or has an unknown outcome."""
-        waiting = self._end(request_id)
+        waiting = self._remove_pending(request_id)
         if waiting is not None:
             for key in waiting.keys:
                 outputs.append(waiting.kind.refuse(key, status, reason, now_ns))
@@ -310,18 +310,18 @@ class Proposals:
                 waiting.keys[:] = [key for key in waiting.keys if not is_settled(key)]
         return settled
 
-    def installed(self, now_ns: int, outputs: list[Output]) -> None:
+    def on_snapshot_installed(self, now_ns: int, outputs: list[Output]) -> None:
         """Respond to the pending requests whose outcomes are in an installed snapshot."""
         for request_id in tuple(self._waiting):
             outcome = self._state.outcome(request_id)
             if outcome is not None:
-                self.applied(request_id, outcome, now_ns, outputs)
+                self.on_applied(request_id, outcome, now_ns, outputs)
 
-    def _end(self, request_id: str) -> _Waiting | None:
+    def _remove_pending(self, request_id: str) -> _Waiting | None:
         waiting = self._waiting.pop(request_id, None)
         if waiting is not None:
             if waiting.ended is None:
-                self._users[waiting.kind] -= 1
+                self._user_counts[waiting.kind] -= 1
             if waiting.kind.applied_as_made:
                 del self._commands[waiting.data]
         return waiting

@@ -51,12 +51,12 @@ class Requests:
         self._decides: dict[int, _Decide] = {}
 
     @property
-    def waiting(self) -> int:
+    def pending_count(self) -> int:
         """Return the number of pending read and decision requests."""
         return len(self._reads) + len(self._decides)
 
     @property
-    def any(self) -> bool:
+    def has_pending(self) -> bool:
         """Return whether any request is pending."""
         return bool(self._reads or self._decides)
 
@@ -66,12 +66,12 @@ class Requests:
         """Register a pending linearizable read."""
         self._reads[request_id] = _Read(request, now_ns + request.timeout_ns)
 
-    def read_confirmed(self, request_id: str, index: int) -> None:
+    def on_read_confirmed(self, request_id: str, index: int) -> None:
         """Record that a read may be answered once `index` is applied."""
         if request_id in self._reads:
             self._confirmed[request_id] = index
 
-    def read_failed(
+    def on_read_failed(
         self, request_id: str, status: Status, reason: str, outputs: list[Output]
     ) -> None:
         """Fail a read that could not be confirmed."""
@@ -80,7 +80,7 @@ class Requests:
         if waiting is not None:
             outputs.append(DecisionReadResponse(waiting.request.key, status, reason, 0, '', ()))
 
-    def applied(
+    def answer_confirmed_reads(
         self,
         index: int,
         answer: Callable[[DecisionReadRequest], DecisionReadResponse],
@@ -109,11 +109,11 @@ class Requests:
         """Cancel a decision request without a response."""
         self._decides.pop(key, None)
 
-    def waited_for(self) -> set[str]:
+    def awaited_subjects(self) -> set[str]:
         """Return the subjects that have pending decision requests."""
         return {waiting.request.subject for waiting in self._decides.values()}
 
-    def progress(
+    def report_progress(
         self, subject: str, view: RoundView, has_quorum: bool, outputs: list[Output]
     ) -> None:
         """Notify a subject's waiting callers if its evidence summary has changed."""
@@ -122,7 +122,7 @@ class Requests:
                 waiting.told = view
                 outputs.append(DecideProgress(key, view, has_quorum))
 
-    def decided(self, decision: Decision, outputs: list[Output]) -> None:
+    def on_decided(self, decision: Decision, outputs: list[Output]) -> None:
         """
         Respond to the callers that wait for this decision.
 
@@ -160,10 +160,10 @@ class Requests:
         :param answer: returns the present answer on a subject, given the time.
         """
         for request_id in [k for k, w in self._reads.items() if w.deadline_ns <= now_ns]:
-            status, reason = _why(
+            status, reason = _timeout_reason(
                 no_quorum[Level.COMMITTED], Status.UNKNOWN, 'no answer from the leader in time'
             )
-            self.read_failed(request_id, status, reason, outputs)
+            self.on_read_failed(request_id, status, reason, outputs)
         for key in [k for k, w in self._decides.items() if w.deadline_ns <= now_ns]:
             waiting_decide = self._decides.pop(key)
             subject = waiting_decide.request.subject
@@ -174,9 +174,9 @@ class Requests:
             status = Status.UNDECIDED
             reason = f'deadline passed, {describe_evidence_count(len(robots))}'
             reason = waiting_decide.disagreement or reason + missing(subject, robots)
-            status, reason = _why(no_quorum[level(subject)], status, reason)
+            status, reason = _timeout_reason(no_quorum[level(subject)], status, reason)
             outputs.append(DecideResponse(key, no_answer(subject, level(subject), status, reason)))
 
 
-def _why(no_quorum: str, status: Status, reason: str) -> tuple[Status, str]:
+def _timeout_reason(no_quorum: str, status: Status, reason: str) -> tuple[Status, str]:
     return (Status.NO_QUORUM, no_quorum) if no_quorum else (status, reason)

@@ -101,7 +101,7 @@ class Sender:
     :param applied: returns the applied log index.
     :ivar now_ns: current time, used by the byte budget.
     :ivar budgeted: whether there is a byte budget, so that messages may have to wait.
-    :ivar notice: commit notice that is waiting to be piggybacked.
+    :ivar commit_notice: commit notice that is waiting to be piggybacked.
     :ivar stations: the stations that have recently sent an authentic frame. Frames to other
         stations are signed, because a station with a wrong key could not check a MAC.
     """
@@ -146,7 +146,7 @@ class Sender:
         credit = CREDIT_SWARM // max(SMALL_SWARM, len(config.robots))
         self.links.credit_max = max(CREDIT_MIN, credit)
         rate = config.radio_bytes_per_second
-        self.radio = Radio(Budget(rate, rate, now_ns) if rate else None, self._listeners)
+        self.radio = Radio(Budget(rate, rate, now_ns) if rate else None, self._listener_count)
         self._budgets = [each for each in (outbox.budget, self.radio.budget) if each is not None]
         self.budgeted = bool(self._budgets)
         if self.budgeted:
@@ -162,7 +162,7 @@ class Sender:
         self._formats = formats
         # A commit index for the followers, sent separately only if no append carries it soon. This
         # halves the message count of a robot that proposes sequentially.
-        self.notice: Send | None = None
+        self.commit_notice: Send | None = None
         self._waiting_learners = WaitingLearners()
         # Appends for many learners are sent after the step, so that responses to clients go first.
         self._deferred: list[Send] = []
@@ -176,7 +176,7 @@ class Sender:
                 due_ns = other_ns
         return due_ns
 
-    def begin(self, now_ns: int) -> None:
+    def begin_step(self, now_ns: int) -> None:
         """Start a step: update the time and send the messages that are due."""
         self.now_ns = now_ns
         due_ns = self._outbox.due_ns
@@ -203,7 +203,7 @@ class Sender:
         """
         # Name probes must be broadcast, and an unlisted robot may not support direct frames.
         direct = self._peers.direct and to not in ((), self._own) and type(message) is not NotNamed
-        if not direct and len(to) > 1 and self._are_all(to):
+        if not direct and len(to) > 1 and self._covers_all_peers(to):
             # Broadcast instead: the list of names would be larger than many messages.
             to = ()
         slot: object = key or None
@@ -218,7 +218,9 @@ class Sender:
             return EnqueueResult.TOO_NEW
         if direct:
             format_ = DIRECT
-            if (in_class is _LOG or type(message) in _VOTES) and self._is_awaited(message, to):
+            if (in_class is _LOG or type(message) in _VOTES) and self._is_urgent_raft_message(
+                message, to
+            ):
                 urgent = True
         return self._enqueue(message, to, in_class, slot, format_, urgent or in_class is _AGREEMENT)
 
@@ -226,7 +228,7 @@ class Sender:
         """Queue a message in a direct frame of its own, whichever format is in force."""
         self._enqueue(message, (station,), of_class, None, SINGLE)
 
-    def send_apart(self, swarm: int, to: str, batch: bytes) -> None:
+    def send_to_other_generation(self, swarm: int, to: str, batch: bytes) -> None:
         """Send a batch at once to a robot of another generation, in a frame with this `swarm`."""
         frame = self._outbox.framer.frame(TrafficClass.ELECTION, to, batch, swarm)
         if released := self.radio.release([frame], self.now_ns):
@@ -262,7 +264,7 @@ class Sender:
         """Return the size of the messages that are queued in a class."""
         return self._outbox.waiting_bytes(of_class)
 
-    def holds_calls(self, of_class: TrafficClass) -> bool:
+    def has_queued_calls(self, of_class: TrafficClass) -> bool:
         """Return whether a message for a station is still queued in a class."""
         return self._outbox.has_single(of_class)
 
@@ -283,7 +285,7 @@ class Sender:
         few = not self.overlay.large and len(self._config.robots) > SMALL_SWARM
         return few and self._peers.direct
 
-    def heartbeat(self, presence: Presence) -> None:
+    def offer_heartbeat(self, presence: Presence) -> None:
         """Queue the heartbeat and the messages deferred until then."""
         waiting = self._with_heartbeat
         self._with_heartbeat = {}
@@ -307,7 +309,7 @@ class Sender:
         for message in filter(None, (reachability, *waiting.values())):
             self.offer(message, audience, in_class=TrafficClass.ELECTION)
 
-    def _listeners(self) -> int:
+    def _listener_count(self) -> int:
         return len(self._peers.alive(self.now_ns)) - 1
 
     def _route(
@@ -315,7 +317,7 @@ class Sender:
     ) -> list[Frame]:
         links = self.links
         frames = []
-        urgent = urgent and self._repairs(of_class, receivers)
+        urgent = urgent and self._needs_fast_repair(of_class, receivers)
         if not receivers:
             if to[:1] == DIRECT_MARK:
                 # The frame is for a station, which knows nothing of generations.
@@ -331,21 +333,21 @@ class Sender:
                 receivers = [robot for robot in receivers if robot in links.lossy]
         return frames + links.send(of_class, batch, receivers, self.now_ns, urgent)
 
-    def _repairs(self, of_class: TrafficClass, receivers: Sequence[str]) -> bool:
+    def _needs_fast_repair(self, of_class: TrafficClass, receivers: Sequence[str]) -> bool:
         """Return whether an urgent batch needs fast repair, and the channel has room for it."""
         lossy = self.links.lossy
         if not lossy or lossy.isdisjoint(receivers or self._peers.alive(self.now_ns)):
             return False
-        copies = len(receivers) if receivers and of_class <= _LOG else self._listeners()
+        copies = len(receivers) if receivers and of_class <= _LOG else self._listener_count()
         return 0 < copies < REPAIR_ROBOTS_MAX and self.links.repair.allowed(self.now_ns)
 
-    def _is_awaited(self, message: object, to: tuple[str, ...]) -> bool:
+    def _is_urgent_raft_message(self, message: object, to: tuple[str, ...]) -> bool:
         """Return whether to repair a direct Raft message fast; a small swarm repairs them all."""
         if not self.overlay.large:
             return True
         return self._waiting_learners.note_sent(message, to, self.links.voters, self.now_ns)
 
-    def _are_all(self, robots: tuple[str, ...]) -> bool:
+    def _covers_all_peers(self, robots: tuple[str, ...]) -> bool:
         """Return whether `robots` covers all peers, or all live ones if guests are allowed."""
         if not self._has_guests:
             return len(robots) == self._others
@@ -355,7 +357,7 @@ class Sender:
     def offer_raft(self, send: Send) -> None:
         """Queue a Raft message; a pure commit notice is held back for piggybacking."""
         message = send.message
-        notice = self.notice
+        notice = self.commit_notice
         voters = self.links.voters
         if self.overlay.large and isinstance(message, AppendEntries):
             if len(send.to) >= SMALL_SWARM and not any(robot in voters for robot in send.to):
@@ -368,21 +370,21 @@ class Sender:
                 self.offer(message, send.to)
                 return
             if notice is not None and notice.to != send.to:
-                self._offer_notice(notice)
-            self.notice = send
+                self._offer_commit_notice(notice)
+            self.commit_notice = send
             return
         if notice is not None and isinstance(message, AppendEntries):
             # This append already carries the notice's commit index.
             if set(notice.to).issubset(send.to):
-                self.notice = None
+                self.commit_notice = None
         self.offer(message, send.to)
 
-    def send_notice(self) -> bool:
+    def send_commit_notice(self) -> bool:
         """Send the notice and the deferred appends; return whether there were any."""
-        notice = self.notice
-        self.notice = None
+        notice = self.commit_notice
+        self.commit_notice = None
         if notice is not None:
-            self._offer_notice(notice)
+            self._offer_commit_notice(notice)
         waited = self._offer_deferred() or notice is not None
         if waited:
             self.send()
@@ -396,7 +398,7 @@ class Sender:
         self._deferred.clear()
         return True
 
-    def _offer_notice(self, notice: Send) -> None:
+    def _offer_commit_notice(self, notice: Send) -> None:
         # In the LOG class, the notice is retransmitted to voters on lossy links.
         in_class = TrafficClass.LOG if self._peers.direct else None
         self.offer(notice.message, notice.to, in_class=in_class)
@@ -423,7 +425,7 @@ class Sender:
 
     # -- back-pressure --------------------------------------------------------------------------
 
-    def waits(self, of_class: TrafficClass) -> bool:
+    def has_backlog(self, of_class: TrafficClass) -> bool:
         """Return whether messages of a class were still queued after the last send."""
         return self.budgeted and any(each.waits(of_class) for each in self._budgets)
 
@@ -435,7 +437,7 @@ class Sender:
         """Return the pressure of each traffic class, in class order."""
         return tuple(self.pressure(each) for each in TrafficClass)
 
-    def room(self, of_class: TrafficClass) -> int | None:
+    def available_bytes(self, of_class: TrafficClass) -> int | None:
         """Return how many more bytes of a class may be sent now; None if unlimited."""
         if not self.budgeted:
             return None
@@ -450,7 +452,7 @@ class Sender:
             if each <= of_class
         )
 
-    def overloaded(self, of_class: TrafficClass) -> str:
+    def overload_reason(self, of_class: TrafficClass) -> str:
         """Return why a traffic class is overloaded, or '' if it is not."""
         if not self.budgeted:
             return ''

@@ -67,7 +67,7 @@ class MessageRules:
     any_time: bool = False
 
 
-def _by(*fields: str) -> Coalescing:
+def _coalesce_by(*fields: str) -> Coalescing:
     """Return the rule that replaces a message with equal values in these fields."""
     getters = [attrgetter(field) for field in fields]
     return lambda message, _: tuple([get(message) for get in getters])
@@ -76,15 +76,15 @@ def _by(*fields: str) -> Coalescing:
 _RAFT_COALESCING: dict[type, Coalescing] = {
     # Each carries an increasing counter: a term, round, match index or number.
     **dict.fromkeys(
-        (raft.HeartbeatReply, raft.SnapshotReply, raft.ReadRequest, raft.ReadReply), _by()
+        (raft.HeartbeatReply, raft.SnapshotReply, raft.ReadRequest, raft.ReadReply), _coalesce_by()
     ),
     # A heartbeat that expects a reply is never replaced by one that does not.
     raft.Heartbeat: lambda message, _: message.round > 0,
     # Each rejection refers to a different log position.
     raft.AppendReply: lambda message, _: None if message.rejected else (),
-    raft.AppendEntries: _by('prev_index'),
-    raft.SnapshotChunk: _by('index', 'offset'),
-    raft.VoteRequest: _by('pre'),
+    raft.AppendEntries: _coalesce_by('prev_index'),
+    raft.SnapshotChunk: _coalesce_by('index', 'offset'),
+    raft.VoteRequest: _coalesce_by('pre'),
 }
 _ELECTION = TrafficClass.ELECTION
 _BELIEF = TrafficClass.BELIEF
@@ -112,7 +112,7 @@ _CORE: tuple[tuple[int, type, MessageRules], ...] = (
     (40, ProfileRequest, MessageRules(_ELECTION, format=PROFILE_FORMAT, any_time=True)),
     (41, ProfilePart, MessageRules(_BULK, format=PROFILE_FORMAT, any_time=True)),
     (42, SupportReport, MessageRules(_BELIEF, format=LIVE_FORMAT, any_time=True)),
-    (48, Presence, MessageRules(_ELECTION, coalescing=_by())),
+    (48, Presence, MessageRules(_ELECTION, coalescing=_coalesce_by())),
     (49, NameInUse, MessageRules(_ELECTION)),
     (50, HandoverRequest, MessageRules(_ELECTION, named_only=True, log_guests=True)),
     (51, HandoverReply, MessageRules(_ELECTION, named_only=True, log_guests=True)),
@@ -178,7 +178,7 @@ def _declared_rules(manifest: Manifest, kind: MessageKind) -> MessageRules:
     if isinstance(kind.coalescing, str):
         coalescing = manifest.load(kind.coalescing)
     elif kind.coalescing is not None:
-        coalescing = _by(*kind.coalescing)
+        coalescing = _coalesce_by(*kind.coalescing)
     return MessageRules(
         kind.traffic_class, kind.format, kind.named_only, kind.log_guests, coalescing, kind.any_time
     )

@@ -115,7 +115,7 @@ class RuntimeConfig(ConsensusSettings):
     @property
     def budget_burst_bytes(self) -> int:
         """Return the burst size of the byte budget."""
-        return self.burst_bytes or self._least_burst
+        return self.burst_bytes or self._burst_bytes_min
 
     @property
     def name_bytes(self) -> int:
@@ -129,13 +129,13 @@ class RuntimeConfig(ConsensusSettings):
         return min(filter(None, (self.bytes_per_second, share)), default=0)
 
     @property
-    def _least_burst(self) -> int:
+    def _burst_bytes_min(self) -> int:
         name_bytes = self.name_bytes
         frame = wire_bytes(name_bytes, name_bytes, self.frame_bytes_max, SIGNATURE_BYTES)
         return least_burst(self.bytes_per_second, frame)
 
     @property
-    def _least_rate(self) -> int:
+    def _rate_min(self) -> int:
         """Return the minimum byte budget that a leader needs."""
         period_ns = self.tick_ns * self.heartbeat_ticks
         return max(RATE_MIN, heartbeat_rate(self.name_bytes, period_ns, 2))
@@ -146,7 +146,7 @@ class RuntimeConfig(ConsensusSettings):
                 f'linger ({self.linger_ns} ns) and compress_min_bytes '
                 f'({self.compress_min_bytes}) must not be negative'
             )
-        least = self._least_rate * max(1, len(self.robots) - 1)
+        least = self._rate_min * max(1, len(self.robots) - 1)
         if self.radio_bytes_per_second and self.radio_bytes_per_second < least:
             raise ValueError(
                 f'radio_bytes_per_second is {self.radio_bytes_per_second}, must be 0 for no budget '
@@ -157,15 +157,15 @@ class RuntimeConfig(ConsensusSettings):
             if self.burst_bytes:
                 raise ValueError('burst_bytes has no effect without bytes_per_second')
             return
-        if self.bytes_per_second < self._least_rate:
+        if self.bytes_per_second < self._rate_min:
             raise ValueError(
                 f'bytes_per_second is {self.bytes_per_second}, must be 0 for no budget or at least '
-                f'{self._least_rate}, twice what the heartbeats of a leader take: raise it, or '
+                f'{self._rate_min}, twice what the heartbeats of a leader take: raise it, or '
                 'heartbeat_ticks and election_ticks'
             )
-        if self.burst_bytes and self.burst_bytes < self._least_burst:
+        if self.burst_bytes and self.burst_bytes < self._burst_bytes_min:
             raise ValueError(
-                f'burst_bytes is {self.burst_bytes}, must be 0 or at least {self._least_burst} '
+                f'burst_bytes is {self.burst_bytes}, must be 0 or at least {self._burst_bytes_min} '
                 f'with frame_bytes_max {self.frame_bytes_max} and bytes_per_second '
                 f'{self.bytes_per_second}, or the largest frame could never be sent'
             )

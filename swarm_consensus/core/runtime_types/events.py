@@ -220,7 +220,7 @@ class FlowNotification:
 
 
 @value
-class BeginAgain:
+class RestartRequired:
     """
     Final output: this robot must restart before it can take part. See past.py.
 
@@ -283,6 +283,6 @@ Output = (
     | Misbehaved
     | NameTaken
     | Outdated
-    | BeginAgain
+    | RestartRequired
     | FeatureOutput
 )

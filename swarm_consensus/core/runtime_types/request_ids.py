@@ -10,34 +10,34 @@ class RequestIds:
     Generates ids unique to this robot and boot, and tracks the pending ones.
 
     :ivar acked: lowest sequence number whose outcome this robot may still request.
-    :ivar _open: pending ids with their sequence numbers, oldest first.
+    :ivar _pending: pending ids with their sequence numbers, oldest first.
     """
 
     def __init__(self, robot: str, incarnation: int) -> None:
         self._session = f'{robot}:{incarnation}'
         self._sequence = 0
         self._others = 0
-        self._open: OrderedDict[str, int] = OrderedDict()
+        self._pending: OrderedDict[str, int] = OrderedDict()
         # Cached because every proposal reads it.
         self.acked = 1
 
     @property
-    def open(self) -> tuple[str, ...]:
+    def pending(self) -> tuple[str, ...]:
         """Return the ids of the pending proposals."""
-        return tuple(self._open)
+        return tuple(self._pending)
 
-    def new(self) -> str:
-        """Return a new proposal id; call `ended` when the proposal has finished."""
+    def new_proposal(self) -> str:
+        """Return a new proposal id; call `release` when the proposal has finished."""
         self._sequence += 1
         request_id = f'{self._session}#{self._sequence}'
-        self._open[request_id] = self._sequence
+        self._pending[request_id] = self._sequence
         return request_id
 
-    def ended(self, request_id: str) -> None:
+    def release(self, request_id: str) -> None:
         """Mark a proposal as no longer pending; unknown ids are ignored."""
-        sequence = self._open.pop(request_id, None)
+        sequence = self._pending.pop(request_id, None)
         if sequence == self.acked:
-            self.acked = next(iter(self._open.values()), self._sequence + 1)
+            self.acked = next(iter(self._pending.values()), self._sequence + 1)
 
     def new_read(self) -> str:
         """Return an id for a request that does not change state and needs no session."""

@@ -89,7 +89,7 @@ class CommitAttempts:
     ) -> Command:
         """Return the command for a verdict, after `begin` has allowed it."""
         command = Command(
-            request_id=self._request_ids.new(),
+            request_id=self._request_ids.new_proposal(),
             proposer=self._config.robot,
             subject=subject,
             expected_revision=self._state.ledger.revision(subject),

@@ -73,7 +73,7 @@ class AccessFeature(Feature):
     def __init__(self, core: Core) -> None:
         self._core = core
         self._config = config = core.config
-        records = sorted(MANIFEST.own_records(core.records), key=lambda record: record.key)
+        records = sorted(MANIFEST.own_records(core.boot.records), key=lambda record: record.key)
         kept = [CHANGES.decode(record.data) for record in records if record.data is not None]
         # Stored changes load this feature even if swarm.yaml no longer has keys.
         self._history = KeyHistory(config.swarm, core.keyring or Keyring(), kept)
@@ -194,15 +194,15 @@ class AccessFeature(Feature):
 
     # -- changes from the log and from peers -------------------------------------------------------
 
-    def booted(self) -> None:
+    def on_boot(self) -> None:
         """Take the changes of the restored snapshot."""
         self._read_log()
 
-    def installed(self, now_ns: int, outputs: list[Output]) -> None:
+    def on_snapshot_installed(self, now_ns: int, outputs: list[Output]) -> None:
         """Take the changes of a snapshot."""
         self._read_log()
 
-    def caught_up(self, changed: Sequence[Event], outputs: list[Output]) -> None:
+    def on_caught_up(self, changed: Sequence[Event], outputs: list[Output]) -> None:
         """Take newly committed changes."""
         if any(event.key.startswith(LOG_PREFIX) for event in changed):
             self._read_log()
@@ -215,7 +215,7 @@ class AccessFeature(Feature):
             try:
                 changes.append(CHANGES.decode(item.value))
             except MalformedError:
-                self._core.deciding.dropped['MALFORMED'] += 1
+                self._core.coordinator.dropped['MALFORMED'] += 1
         self._history.extend(changes)
 
     def receive(
@@ -224,13 +224,13 @@ class AccessFeature(Feature):
         """Take the changes of a peer."""
         self._gossip.receive(receipt.sender, receipt.incarnation, message)
 
-    def rejected(self, frame: FrameArrived, now_ns: int) -> None:
+    def on_frame_rejected(self, frame: FrameArrived, now_ns: int) -> None:
         """Look for the admission of an unknown sender, which may be the leader that we lack."""
         for news in self._reader.read(frame):
             if not self._core.raft.status().has_quorum:
                 self._gossip.receive_unproven(news, now_ns, partial(sent_by_robot, frame))
 
-    def station_frame(
+    def on_station_frame(
         self, header: FrameHeader, receipt: Receipt[object], now_ns: int, outputs: list[Output]
     ) -> None:
         """Note which changes a station lacks; its own changes are ignored."""
@@ -281,7 +281,7 @@ class AccessFeature(Feature):
         gone = [name for name, each in self._robots.items() if robots.get(name) != each]
         self._robots = robots
         core.members.exclude(frozenset(keyring.revoked.values()).difference(keyring.holders))
-        core.touched.update(core.deciding.remove_robots(gone))
+        core.touched.update(core.coordinator.remove_robots(gone))
 
     def _store(self) -> None:
         if new := self._history.changes[self._stored :]:

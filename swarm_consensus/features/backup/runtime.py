@@ -49,12 +49,12 @@ class BackupFeature(Feature):
             self._barriers[request_id] = _Barrier(request, now_ns + request.timeout_ns)
             core.raft.read(request_id, max(1, request.timeout_ns // core.config.tick_ns))
 
-    def read_confirmed(self, request_id: str, index: int) -> None:
+    def on_read_confirmed(self, request_id: str, index: int) -> None:
         """Record the index that must be applied."""
         if request_id in self._barriers:
             self._barriers[request_id].index = index
 
-    def read_failed(
+    def on_read_failed(
         self, request_id: str, status: Status, reason: str, outputs: list[Output]
     ) -> None:
         """Fail a request whose read could not be confirmed."""
@@ -72,7 +72,7 @@ class BackupFeature(Feature):
                 self._encode(response, encode_state_in_steps(self._core.state), outputs)
             elif barrier.deadline_ns <= now_ns:
                 reason = 'the robot has no contact with a quorum, or lags behind the leader'
-                self.read_failed(request_id, Status.NO_QUORUM, reason, outputs)
+                self.on_read_failed(request_id, Status.NO_QUORUM, reason, outputs)
 
     def idle_ticks(self, now_ns: int) -> int:
         """Return 1 while a request is pending."""

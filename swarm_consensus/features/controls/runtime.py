@@ -94,13 +94,13 @@ class ControlFeature(Feature):
             self._has_alarm = True
             self._check_due_ns = now_ns
 
-    def applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
+    def on_applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
         """Time the deliveries."""
         self.dormant = self.dormant and not is_needed(self._core)
         for record in applied.tasks:
             self._estimates.observe(record)
 
-    def installed(self, now_ns: int, outputs: list[Output]) -> None:
+    def on_snapshot_installed(self, now_ns: int, outputs: list[Output]) -> None:
         """Wake up if the snapshot uses this feature."""
         self.dormant = self.dormant and not is_needed(self._core)
 

@@ -185,12 +185,12 @@ class DispatchFeature(Feature):
     def _on_start_ended(self, outcome: object) -> None:
         self._starts_journal = False
 
-    def read_confirmed(self, request_id: str, index: int) -> None:
+    def on_read_confirmed(self, request_id: str, index: int) -> None:
         """Record the index that a request waits for."""
         if request_id in self._pending:
             self._pending[request_id].index = index
 
-    def read_failed(
+    def on_read_failed(
         self, request_id: str, status: Status, reason: str, outputs: list[Output]
     ) -> None:
         """Fail a request for which the leader has given no index."""
@@ -204,7 +204,7 @@ class DispatchFeature(Feature):
             is_current = pending.index is not None and pending.index <= self._state.index
             if now_ns >= pending.deadline_ns:
                 reason = 'this robot has not caught up with a leader in time'
-                self.read_failed(read_id, Status.NO_QUORUM, reason, outputs)
+                self.on_read_failed(read_id, Status.NO_QUORUM, reason, outputs)
             elif is_current and self._table.journal.rows:
                 del self._pending[read_id]
                 if isinstance(request, DispatchRequest):

@@ -173,7 +173,10 @@ class KeyValueRequests(Feature):
             return
         if not reason and request.timeout_ns <= 0:
             reason = TIMEOUT_NEEDED
-        if not reason and self._proposals.users(KEY_VALUE) + len(self._ranges) >= WAITING_MAX:
+        if (
+            not reason
+            and self._proposals.pending_user_commands(KEY_VALUE) + len(self._ranges) >= WAITING_MAX
+        ):
             reason = TOO_MANY_WAIT
         if reason:
             outputs.append(RangeResponse(request.key, Status.REFUSED, reason, 0))
@@ -208,12 +211,12 @@ class KeyValueRequests(Feature):
         """Return whether there are leases."""
         return len(self._state.keyvalue.leases) > 0
 
-    def read_confirmed(self, request_id: str, index: int) -> None:
+    def on_read_confirmed(self, request_id: str, index: int) -> None:
         """Record that a range read may be answered once `index` is applied."""
         if request_id in self._ranges:
             self._ranges[request_id].index = index
 
-    def read_failed(
+    def on_read_failed(
         self, request_id: str, status: Status, reason: str, outputs: list[Output]
     ) -> None:
         """Fail a range read that could not be confirmed."""
@@ -221,7 +224,7 @@ class KeyValueRequests(Feature):
         if waiting is not None:
             outputs.append(RangeResponse(waiting.request.key, status, reason, 0))
 
-    def caught_up(self, changed: Sequence[Event], outputs: list[Output]) -> None:
+    def on_caught_up(self, changed: Sequence[Event], outputs: list[Output]) -> None:
         """Answer the range reads whose index is now applied, and notify the watches."""
         if changed:
             outputs.extend(
@@ -241,7 +244,7 @@ class KeyValueRequests(Feature):
         if self._watches.news:
             self._tell(outputs)
 
-    def installed(self, now_ns: int, outputs: list[Output]) -> None:
+    def on_snapshot_installed(self, now_ns: int, outputs: list[Output]) -> None:
         """Close the watches whose events were skipped by a snapshot."""
         outputs.extend(self._watches.jumped(self._state.index))
 
@@ -252,12 +255,12 @@ class KeyValueRequests(Feature):
         late = [key for key, waiting in self._ranges.items() if waiting.deadline_ns <= now_ns]
         for request_id in late:
             if self._raft.status().has_quorum:
-                self.read_failed(
+                self.on_read_failed(
                     request_id, Status.UNKNOWN, 'no answer from the leader in time', outputs
                 )
             else:
                 reason = 'this robot is not in contact with a quorum of the voters'
-                self.read_failed(request_id, Status.NO_QUORUM, reason, outputs)
+                self.on_read_failed(request_id, Status.NO_QUORUM, reason, outputs)
 
     def _tell(self, outputs: list[Output]) -> None:
         for key, events in self._watches.take():

@@ -64,7 +64,7 @@ class RecallFeature(Feature):
         self._syncing: dict[int, int] = {}
         self.team = TeamRecall(
             # Deriving question numbers from the nonce makes them differ between boots.
-            *(config.robot, core.nonce >> 24 << 24, max(1, REPEAT_NS // config.tick_ns))
+            *(config.robot, core.boot.nonce >> 24 << 24, max(1, REPEAT_NS // config.tick_ns))
         )
 
     def handle(self, request: RecallInput, now_ns: int, outputs: list[Output]) -> None:
@@ -119,9 +119,9 @@ class RecallFeature(Feature):
         """Advance the timers by `ticks`."""
         self.team.pass_time(ticks, ticks_max)
 
-    def look_around(self) -> None:
+    def on_peer_reconnected(self) -> None:
         """Announce the current sketch to a reconnected robot."""
-        self.team.sketches.look_around()
+        self.team.sketches.on_peer_reconnected()
 
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
         """Send sketches and emit the results of expired timers."""

@@ -74,7 +74,7 @@ class OwnRunners:
         return RunnersReport(self._core.config.robot, tuple(runners))
 
     def _runner(self, status: RunnerStatus, fetched: int, is_silent: bool) -> ModelRunner:
-        policy = self._core.deciding.policy(status.subject)
+        policy = self._core.coordinator.policy(status.subject)
         return ModelRunner(
             robot=self._core.config.robot,
             node=_text(status.node, TEXT_CHARACTERS_MAX),
@@ -95,7 +95,7 @@ class OwnRunners:
         frame_bytes_max = core.config.frame_bytes_max
         if frame_bytes_max < CHUNK_BYTES + CHUNK_OVERHEAD_BYTES:
             return f'a push needs a frame_bytes_max of {CHUNK_BYTES + CHUNK_OVERHEAD_BYTES}'
-        policy = core.deciding.policy(subject)
+        policy = core.coordinator.policy(subject)
         labels = push.file.labels
         if policy is None or labels in ((), policy.labels):
             return ''

@@ -120,11 +120,11 @@ class RolloutFeature(Feature):
         self.dormant = False
         self._courier.transfer.receive(receipt.sender, message.message)
 
-    def applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
+    def on_applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
         """Wake up if the entry uses this feature."""
         self.dormant = self.dormant and not is_needed(self._core)
 
-    def installed(self, now_ns: int, outputs: list[Output]) -> None:
+    def on_snapshot_installed(self, now_ns: int, outputs: list[Output]) -> None:
         """Wake up if the snapshot uses this feature."""
         self.dormant = self.dormant and not is_needed(self._core)
 
@@ -215,7 +215,7 @@ class RolloutFeature(Feature):
         for policy in filter(takes_new_labels, self._core.config.policies):
             if labels := chosen.get(policy.name):
                 policy = replace(policy, labels=labels, labels_hash=labels_hash(labels))
-            self._core.deciding.change_labels(policy, now_ns)
+            self._core.coordinator.change_labels(policy, now_ns)
 
     # -- the log -----------------------------------------------------------------------------------
 

@@ -88,7 +88,7 @@ class RouteMonitor:
         self._unfit_since_ns: dict[str, int] = {}
         # The total time that each robot has waited, up to `_observed_ns`.
         self._waited_ns: Counter[str] = Counter()
-        self._observed_ns = core.now_ns
+        self._observed_ns = core.boot.time_ns
 
     def listing(self, key: int, view: RouteView, inactive: str, now_ns: int) -> RouteListResponse:
         """Return all routes and closed areas; `inactive` is why right of way is not in force."""

@@ -39,7 +39,7 @@ class NewDiskMark:
 
     def __init__(self, core: Core) -> None:
         self._record: OwnRecord[FloorUnchecked] = OwnRecord(core, MANIFEST, NEW_DISK_KEY)
-        has_no_history = core.disk_is_new and core.behaviour.distrusts_new_disk
+        has_no_history = core.boot.disk_is_new and core.behaviour.distrusts_new_disk
         self.is_set = has_no_history or self._record.value is not None
 
     def store(self) -> None:

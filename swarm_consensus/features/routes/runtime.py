@@ -95,7 +95,7 @@ class RouteFeature(Feature):
         self._core = core
         self._settings = core.config.of(SiteSettings)
         self._monitor = RouteMonitor(core)
-        self._freshness = LogFreshness(core.now_ns)
+        self._freshness = LogFreshness(core.boot.time_ns)
         self._obstacles = ObstacleWatch(core.config.robot)
         self._blockages = BlockageWatch(core.config.robot)
         self._floor = core.shared(FloorState)

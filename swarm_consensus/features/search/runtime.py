@@ -289,7 +289,7 @@ class SearchFeature(Feature):
     def findings(self, now_ns: int) -> Iterator[Finding]:
         """Yield the questions that wait for a person, and the searches that do not advance."""
         core = self._core
-        late = now_ns - core.now_ns >= PATIENCE_NS
+        late = now_ns - core.boot.time_ns >= PATIENCE_NS
         if self._settings.second_look and core.state.format < FORMAT and late:
             yield SECOND_LOOK_INACTIVE.finding('no robot takes a second look', OLD)
         if asking := self._questions(QuestionPhase.ASKING):

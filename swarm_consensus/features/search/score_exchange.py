@@ -39,7 +39,7 @@ class ScoreExchange:
         except MalformedError:
             page = None
         if page is None or item.topic.partition('/')[2] != str(page.number):
-            self._core.deciding.dropped['MALFORMED'] += 1
+            self._core.coordinator.dropped['MALFORMED'] += 1
             return False
         self._pages[item.origin, page.number] = page
         return True

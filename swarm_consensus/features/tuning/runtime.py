@@ -82,9 +82,9 @@ class TuningFeature(Feature):
 
     def __init__(self, core: Core) -> None:
         self._core = core
-        self._policies = core.deciding.policies
+        self._policies = core.coordinator.policies
         self._record: OwnRecord[AppliedTunings] = OwnRecord(core, MANIFEST, RECORD_KEY)
-        self._in_force = AppliedTunings(core.swarm)
+        self._in_force = AppliedTunings(core.boot.swarm)
         self._boot_revision = 0
 
     @property
@@ -109,20 +109,20 @@ class TuningFeature(Feature):
         proposal = _Proposal(request.key, operation, request.request_id, request.timeout_ns)
         self._core.proposals.request(TUNING, proposal, now_ns, outputs, refusal)
 
-    def booted(self) -> None:
+    def on_boot(self) -> None:
         """Use the tunings of this robot's record or snapshot, whichever is newer."""
-        newest = self._table.to_record(self._core.swarm)
+        newest = self._table.to_record(self._core.boot.swarm)
         stored = self._record.value
         if stored and stored.swarm == newest.swarm and stored.revision > newest.revision:
             newest = stored
         self._put_in_force(newest)
         self._boot_revision = newest.revision
 
-    def applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
+    def on_applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
         """Switch the policies if the entry has changed them."""
         self._follow_log(now_ns, outputs)
 
-    def installed(self, now_ns: int, outputs: list[Output]) -> None:
+    def on_snapshot_installed(self, now_ns: int, outputs: list[Output]) -> None:
         """Use the tunings of a peer's snapshot."""
         self._follow_log(now_ns, outputs)
 
@@ -131,8 +131,8 @@ class TuningFeature(Feature):
         # The entries that are applied again after a boot must not bring back older policies.
         is_replaying = self._core.state.index < self._in_force.revision
         if revision != self._in_force.revision and not is_replaying:
-            changed = self._put_in_force(self._table.to_record(self._core.swarm))
-            self._core.deciding.subjects.on_policies_tuned(changed, now_ns)
+            changed = self._put_in_force(self._table.to_record(self._core.boot.swarm))
+            self._core.coordinator.subjects.on_policies_tuned(changed, now_ns)
             for subject in changed:
                 keys = self._overrides(subject) or "as in this robot's swarm.yaml"
                 outputs.append(Notice(f'policy of {subject} from entry {revision}: {keys}'))
@@ -186,7 +186,7 @@ class TuningFeature(Feature):
     def _listed(self, started: Policy, now_ns: int) -> SubjectPolicy:
         subject = started.name
         is_tuned = subject in self._policies.tunings
-        tally = self._core.deciding.electorate(started.level, now_ns).count_by_policy(
+        tally = self._core.coordinator.electorate(started.level, now_ns).count_by_policy(
             subject, started
         )
         return SubjectPolicy(

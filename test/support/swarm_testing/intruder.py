@@ -210,4 +210,4 @@ class Intruder:
         try:
             yield process
         finally:
-            process.runtime.farewell()
+            process.runtime.announce_shutdown()

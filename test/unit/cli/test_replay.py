@@ -13,7 +13,7 @@ from swarm_consensus.cli.main import main
 from swarm_consensus.cli.replay import describe
 from swarm_consensus.core.decisions.types import Decision, Level, Status
 from swarm_consensus.core.recording.comparer import Divergence
-from swarm_consensus.core.recording.replay import Replayed
+from swarm_consensus.core.recording.replay import ReplayResult
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.features.objects.map.pages import MapPage, TrackReport
 from swarm_consensus.features.objects.messages import ObjectPageNotification
@@ -24,14 +24,14 @@ DECIDED = Decision(
 
 
 def test_replay_summary_shows_matching_diverging_and_corrupt_runs() -> None:
-    same = Replayed('a', 5, 10, 1.5, 3, (DECIDED,), False, None)
+    same = ReplayResult('a', 5, 10, 1.5, 3, (DECIDED,), False, None)
     assert describe(same) == [
         'a, boot 5: 10 calls in 1.5 s, cut off, 3 frames, 1 decisions',
         "  goal = 'dock', DECIDED, committed at 7",
         '  the replay is identical, to the last frame',
     ]
     other = Divergence(4, 0.25, 'tells', 'x' * 5_000, 'nothing more')
-    lines = describe(Replayed('a', 5, 10, 1.5, 3, (DECIDED,), True, other), quiet=True)
+    lines = describe(ReplayResult('a', 5, 10, 1.5, 3, (DECIDED,), True, other), quiet=True)
     assert lines[:2] == [
         'a, boot 5: 10 calls in 1.5 s, 3 frames, 1 decisions',
         '  NOT THE SAME at call 4, 0.250 s after the beginning, where it tells:',
@@ -39,10 +39,10 @@ def test_replay_summary_shows_matching_diverging_and_corrupt_runs() -> None:
     assert lines[2] == '    recorded: ' + 'x' * 1_000
     assert lines[3] == '    replayed: nothing more'
     late = Divergence(4, 0.25, 'tells', 'x' * 5_000 + 'a', 'x' * 5_000 + 'b')
-    lines = describe(Replayed('a', 5, 10, 1.5, 3, (), True, late))
+    lines = describe(ReplayResult('a', 5, 10, 1.5, 3, (), True, late))
     assert lines[2:] == [f'    {word}: ... {"x" * 100}{end}' for word, end in
                          (('recorded', 'a'), ('replayed', 'b'))]  # fmt: skip
-    damaged = Replayed('a', 5, 10, 1.5, 3, (), False, None, 'x.mcap: damaged from byte 9 on')
+    damaged = ReplayResult('a', 5, 10, 1.5, 3, (), False, None, 'x.mcap: damaged from byte 9 on')
     assert describe(damaged)[1:] == [
         '  DAMAGED 1.500 s after the beginning; the replay is identical up to there:',
         '    x.mcap: damaged from byte 9 on',
@@ -106,7 +106,7 @@ def test_replay_reconstructs_the_object_map() -> None:
         return ObjectPageNotification(robot, 7, 1, page)
 
     pages = (seen('a', 1000), seen('b', 1040), ObjectPageNotification('b', 7, 2, b'none'))
-    said = describe(Replayed('a', 5, 10, 1.5, 3, (), True, None, '', pages))
+    said = describe(ReplayResult('a', 5, 10, 1.5, 3, (), True, None, '', pages))
     assert said[1:3] == [
         '  its final object map:',
         '  object_4: crate at 1.02, 2.00, 0.00, seen by a, b',

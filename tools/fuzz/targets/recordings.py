@@ -24,7 +24,7 @@ from swarm_consensus.core.node.recording import runtime_maker, settings_of
 from swarm_consensus.core.recording.journal import JournalWriter, read_journal
 from swarm_consensus.core.recording.mending import mend
 from swarm_consensus.core.recording.recorder import RecordedRuntime
-from swarm_consensus.core.recording.replay import Begun, replay
+from swarm_consensus.core.recording.replay import RecordingHeader, replay
 from swarm_consensus.core.recording.rounded import RoundingFilter
 from swarm_consensus.core.runtime_types.events import FrameArrived
 from swarm_consensus.core.storage.memory import MemoryDisk
@@ -47,7 +47,9 @@ def _record(frames: int) -> list[Any]:
     disk.put_back(robot.scene().disk)
     opened = open_recovering(disk, robot=robot.ROBOT, now_ms=0)
     settings = settings_of(robot.settings(robot.ROBOT))
-    begun = Begun(robot.ROBOT, settings, opened.incarnation, opened.restored, (), False, 1, None)
+    begun = RecordingHeader(
+        robot.ROBOT, settings, opened.incarnation, opened.restored, (), False, 1, None
+    )
     times = iter(range(0, 10 * SECOND, SECOND // 50))
     world: Any = SimpleNamespace(now_ns=lambda: next(times), send=lambda frames: None)
     runtime = RecordedRuntime(
@@ -64,7 +66,7 @@ def _record(frames: int) -> list[Any]:
     runtime.step(robot.local_inputs(robot.ROBOT)[-2:] if frames else [])
     runtime.step([FrameArrived(*frame) for frame in robot.scene().frames[:frames]])
     runtime.sleep_ns()
-    runtime.farewell()
+    runtime.announce_shutdown()
     runtime.close()
     return list(read_journal(_FILE))
 

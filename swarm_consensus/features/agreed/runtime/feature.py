@@ -121,7 +121,7 @@ class AgreedFeature(AgreedLevel):
         kept: list[Kept] = []
         proofs: list[Accusation] = []
         ages: list[AgesKept] = []
-        for record in MANIFEST.own_records(core.records):
+        for record in MANIFEST.own_records(core.boot.records):
             if record.data is not None:
                 found = RECORDS.decode(record.data)
                 if isinstance(found, KEPT_TYPES):
@@ -144,26 +144,28 @@ class AgreedFeature(AgreedLevel):
             else None
         )
         self.agreement = Agreement(
-            agreement_config(config, core.records_lost),
+            agreement_config(config, core.boot.records_lost),
             coin,
             core.random,
             kept,
             self._is_agreed_subject,
         )
-        session = f'{config.robot}:{core.incarnation}'
+        session = f'{config.robot}:{core.boot.incarnation}'
         self._retention = Retention(core, self.agreement, ages)
         self.subjects = AgreedSubjects(
             config,
             self.agreement,
             session,
-            core.deciding,
+            core.coordinator,
             self._retention,
             format_in_force=lambda: core.state.format,
         )
-        self.accusations = Accusations(config, core.swarm, self.agreement, MESSAGES, core.verifier)
+        self.accusations = Accusations(
+            config, core.boot.swarm, self.agreement, MESSAGES, core.verifier
+        )
         for proof in proofs:
             self.accusations.restore(proof)
-        self._lost = core.records_lost and self.agreement.is_recovering
+        self._lost = core.boot.records_lost and self.agreement.is_recovering
         self._differing: dict[str, _Differing] = {}
         self._records: list[Record] = []
         self._proofs_to_send: list[tuple[Accusation, tuple[str, ...]]] = []
@@ -180,7 +182,7 @@ class AgreedFeature(AgreedLevel):
         wanted = any(policy.level is Level.AGREED for policy in config.policies)
         self.used = wanted and not config.guest
         self.dormant = not wanted and not proofs
-        self.look_around()
+        self.on_peer_reconnected()
 
     def _is_agreed_subject(self, subject: str) -> bool:
         return self.subjects.is_agreed_subject(subject)
@@ -222,7 +224,7 @@ class AgreedFeature(AgreedLevel):
         """Report that the stored subjects approach their limit."""
         return limit_findings(self.agreement)
 
-    def look_around(self) -> None:
+    def on_peer_reconnected(self) -> None:
         """Resynchronize after this robot or a peer was disconnected."""
         if self.used:
             self.agreement.on_reconnected()
@@ -246,7 +248,7 @@ class AgreedFeature(AgreedLevel):
 
         New messages are held back meanwhile, so that they can be merged with later ones.
         """
-        return self._sender.waits(TrafficClass.AGREEMENT)
+        return self._sender.has_backlog(TrafficClass.AGREEMENT)
 
     @property
     def _linger_ns(self) -> int:
@@ -343,13 +345,13 @@ class AgreedFeature(AgreedLevel):
         news = subjects.take_changed()
         looked_at: Collection[str] = subjects.open if ticked else news
         waited_for = [
-            each for each in self._requests.waited_for() if subjects.is_agreed_subject(each)
+            each for each in self._requests.awaited_subjects() if subjects.is_agreed_subject(each)
         ]
         if not looked_at and not waited_for:
             return
         alive = self._members.named_alive(now_ns)
         while looked_at:
-            room = self._sender.room(TrafficClass.AGREEMENT)
+            room = self._sender.available_bytes(TrafficClass.AGREEMENT)
             before = len(outputs)
             subjects.submit_ballots(looked_at, now_ns, alive, outputs, room)
             self._answer_waiting_requests(outputs, before)
@@ -360,7 +362,7 @@ class AgreedFeature(AgreedLevel):
         for subject in waited_for:
             if ticked or subject in self._touched:
                 view = subjects.round_view(subject, now_ns)
-                self._requests.progress(subject, view, has_quorum, outputs)
+                self._requests.report_progress(subject, view, has_quorum, outputs)
 
     def expire(self, now_ns: int, outputs: list[Output]) -> None:
         """Expire the requests whose deadline has passed."""
@@ -440,7 +442,7 @@ class AgreedFeature(AgreedLevel):
         """Respond to the requests that wait for the decisions just made."""
         for output in outputs[before:]:
             if isinstance(output, DecisionMade):
-                self._requests.decided(output.decision, outputs)
+                self._requests.on_decided(output.decision, outputs)
 
 
 def _evades_proof(message: Message, frame: Frame | None) -> bool:

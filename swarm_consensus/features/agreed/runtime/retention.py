@@ -100,7 +100,7 @@ class Retention:
             (kept.census, key, epoch): age_s for kept in restored for key, epoch, age_s in kept.ages
         }
         for subject in agreement.settled_subjects:
-            if use := self._track(subject, core.now_ns):
+            if use := self._track(subject, core.boot.time_ns):
                 epoch, _ = agreement.latest_outcome(subject)
                 use.used_ns -= ages_s.get((census_of(subject), use.key, epoch), 0) * SECOND
 
@@ -188,7 +188,7 @@ class Retention:
     def _announce_used(self, census: str, shard: _Shard, now_ns: int) -> None:
         keys = []
         for subject, use in shard.uses.items():
-            evidence_ns = self._core.deciding.last_evidence_ns(subject, now_ns)
+            evidence_ns = self._core.coordinator.last_evidence_ns(subject, now_ns)
             if evidence_ns is not None and evidence_ns != use.evidence_ns:
                 use.evidence_ns = evidence_ns
                 use.used_ns = max(use.used_ns, evidence_ns)

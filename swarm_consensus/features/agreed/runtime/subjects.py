@@ -62,7 +62,7 @@ class AgreedSubjects:
 
     :param agreement: the agreement protocol; only this class submits the ballots of subjects.
     :param session: prefix of generated request ids, unique to this robot and boot.
-    :param deciding: coordinator of the other levels, which tracks the robots that have evidence.
+    :param coordinator: coordinator of the other levels, which tracks the robots that have evidence.
     :param format_in_force: returns the format that all robots are known to have.
     :ivar dropped: count of rejected evidence, by reason.
     """
@@ -72,17 +72,17 @@ class AgreedSubjects:
         config: RuntimeConfig,
         agreement: Agreement,
         session: str,
-        deciding: DecisionCoordinator,
+        coordinator: DecisionCoordinator,
         retention: Retention,
         format_in_force: Callable[[], int],
     ) -> None:
-        self._voting = BallotCaster(config, agreement, deciding.policies, format_in_force)
+        self._voting = BallotCaster(config, agreement, coordinator.policies, format_in_force)
         self._config = config
-        self._policies = deciding.policies
+        self._policies = coordinator.policies
         self._agreement = agreement
-        self.dropped = deciding.dropped
-        self._belief_health = deciding.belief_health
-        self._deciding = deciding
+        self.dropped = coordinator.dropped
+        self._belief_health = coordinator.belief_health
+        self._coordinator = coordinator
         self._retention = retention
         self._subjects: dict[str, AgreedSubject] = {}
         self._outcomes: dict[str, EpochOutcome] = {}
@@ -106,14 +106,14 @@ class AgreedSubjects:
             _, outcome = agreement.latest_outcome(subject)
             self._outcomes[subject] = OUTCOMES.decode(outcome)
         self._tables = AgreedTables(
-            deciding=deciding,
+            coordinator=coordinator,
             agreement=agreement,
             judge=self._judge,
             beliefs=self._beliefs,
             outcome=self._outcome,
             open_subject=self._open_if_room,
         )
-        deciding.attach_agreed_level(self._tables)
+        coordinator.attach_agreed_level(self._tables)
 
     # -- inputs ------------------------------------------------------------------------------------
 
@@ -245,7 +245,7 @@ class AgreedSubjects:
         ballots = cast.ballots
         tuned = partial(tuned_policy, tuning=cast.tuning, robots=len(self._robots))
         before = self._outcome(ended.subject)
-        voters = self._deciding.electorate(Level.AGREED, now_ns)
+        voters = self._coordinator.electorate(Level.AGREED, now_ns)
         judged = partial(
             self._judge.epoch_outcome, ballots=ballots, before=before, epoch=ended.epoch
         )
@@ -269,7 +269,9 @@ class AgreedSubjects:
             self._retention.renew(ended.subject, now_ns)
         self._apply_outcome(ended.subject, OUTCOMES.decode(data), included, now_ns, outputs)
         self._note_evidence(ended.subject, policy, ballots, now_ns)
-        if (report := self._deciding.on_evidence) and outcome.decided_epoch > before.decided_epoch:
+        if (
+            report := self._coordinator.on_evidence
+        ) and outcome.decided_epoch > before.decided_epoch:
             decision = in_force(ended.subject, outcome)
             if decision and (votes := self._judge.votes(policy, ballots)):
                 report(decision, tuned(policy), votes, True)
@@ -336,9 +338,9 @@ class AgreedSubjects:
             self._beliefs.forget(subject)
             if agreed is not None:
                 agreed.belief = None
-        self._deciding.forget(subject, now_ns)
+        self._coordinator.forget(subject, now_ns)
         # The withdrawal of the old decision must precede a decision of the new life.
-        outputs += map(DecisionMade, self._deciding.support.take_changes(now_ns))
+        outputs += map(DecisionMade, self._coordinator.support.take_changes(now_ns))
 
     def _apply_outcome(
         self,
@@ -360,7 +362,7 @@ class AgreedSubjects:
             if life_of(outcome.epoch):
                 # Subscribers take a known revision without latency for a repeat.
                 latency_ns = max(1, latency_ns)
-            answer = self._deciding.on_decision(
+            answer = self._coordinator.on_decision(
                 replace(decision, latency_s=latency_ns * 1e-9), now_ns
             )
             if answer is not None:
@@ -377,7 +379,7 @@ class AgreedSubjects:
                     subject, agreed, mine.request_id, outcome, now_ns, retry_ns, outputs
                 )
             if included:
-                found = self._deciding.answer(subject, now_ns)
+                found = self._coordinator.answer(subject, now_ns)
                 self._requests.confirm_reads(agreed, mine.number, found, outputs)
         agreed.on_epoch_ended(outcome, retry_ns, was_counted=mine is not None and included)
         if agreed.is_idle:
@@ -407,7 +409,7 @@ class AgreedSubjects:
 
     def answers_at_boot(self) -> list[Decision]:
         """Return the answers at boot, when no evidence supports them yet, sorted by subject."""
-        found = (self._deciding.answer(subject, 0) for subject in sorted(self._outcomes))
+        found = (self._coordinator.answer(subject, 0) for subject in sorted(self._outcomes))
         return [decision for decision in found if decision is not None]
 
     @property

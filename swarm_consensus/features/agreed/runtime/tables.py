@@ -32,7 +32,7 @@ class AgreedTables:
     :param open_subject: opens and returns a subject; None if too many are open.
     """
 
-    deciding: DecisionCoordinator
+    coordinator: DecisionCoordinator
     agreement: Agreement
     judge: BallotJudge
     beliefs: Beliefs
@@ -84,19 +84,19 @@ class AgreedTables:
         return self.outcome(subject).revision > 0 and self._predicts_epochs(subject, now_ns)
 
     def _predicts_epochs(self, subject: str, now_ns: int) -> bool:
-        deciding = self.deciding
-        policy = deciding.policy(subject)
+        coordinator = self.coordinator
+        policy = coordinator.policy(subject)
         # A user's rule may depend on more than the beliefs.
-        if policy is None or not deciding.has_table(policy) or is_entry_point(policy.fusion):
+        if policy is None or not coordinator.has_table(policy) or is_entry_point(policy.fusion):
             return False
-        if not deciding.policies_differ:
+        if not coordinator.policies_differ:
             return True
-        voters = deciding.electorate(Level.AGREED, now_ns)
-        if voters.has_own_majority or policy.name not in deciding.policies.tunings:
+        voters = coordinator.electorate(Level.AGREED, now_ns)
+        if voters.has_own_majority or policy.name not in coordinator.policies.tunings:
             return voters.has_own_majority
         # The files may differ only in keys that the log overrides.
         tally = voters.count_by_policy(subject, policy)
-        tuned = deciding.policies.tuned
+        tuned = coordinator.policies.tuned
         return voters.is_enough_support(
             sum(n for other, n in tally if other and tuned(other) == policy)
         )
@@ -105,10 +105,10 @@ class AgreedTables:
         """Without a table, take the age of a decision's evidence to be the largest allowed."""
         policy = agreed.policy
         mine = agreed.own_ballots.get(outcome.epoch)
-        if mine is None or not policy.labels or self.deciding.has_table(policy):
+        if mine is None or not policy.labels or self.coordinator.has_table(policy):
             return
         if outcome.decided_epoch == outcome.epoch and policy.evidence_age_max_ns:
             is_firm = outcome.status is Status.DECIDED
             born_ns = mine.begun_ns - policy.evidence_age_max_ns
             support = Support(outcome.choice, is_firm, outcome.confidence, born_ns, outcome.reason)
-            self.deciding.support.record(subject, support)
+            self.coordinator.support.record(subject, support)

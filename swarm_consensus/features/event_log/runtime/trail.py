@@ -41,7 +41,7 @@ class EventLogTrail(Feature):
         self._news: list[EvidenceNotification | StepsNotification] = []
         self._positions: dict[str, _Position] = {}
 
-    def booted(self) -> None:
+    def on_boot(self) -> None:
         """Skip the closed missions, which an earlier boot has already reported."""
         self._positions = {
             row.mission: _Position(row.begun, row.run, row.history, len(row.history))
@@ -51,7 +51,7 @@ class EventLogTrail(Feature):
 
     def handle(self, request: TrailRequest, now_ns: int, outputs: list[Output]) -> None:
         """Start collecting."""
-        self._core.deciding.on_evidence = self._decided
+        self._core.coordinator.on_evidence = self._decided
         self._core.shared(MissionObserver).touched = self._touched
         self.dormant = False
 
@@ -59,7 +59,7 @@ class EventLogTrail(Feature):
         """Return 1 while notifications are pending."""
         return 1 if self._news else NEVER
 
-    def installed(self, now_ns: int, outputs: list[Output]) -> None:
+    def on_snapshot_installed(self, now_ns: int, outputs: list[Output]) -> None:
         """Drop the missions that are missing from an installed snapshot."""
         if not self.dormant:
             self._touched([name for name in self._positions if not self._state.missions.get(name)])
@@ -73,7 +73,7 @@ class EventLogTrail(Feature):
     def _decided(
         self, decision: Decision, policy: Policy, votes: Iterable[Vote], exact: bool
     ) -> None:
-        tuned = None if policy == self._core.deciding.policies.untuned[policy.name] else policy
+        tuned = None if policy == self._core.coordinator.policies.untuned[policy.name] else policy
         self._news.append(EvidenceNotification(decision, policy.labels, tuple(votes), exact, tuned))
 
     def _touched(self, names: Iterable[str]) -> None:

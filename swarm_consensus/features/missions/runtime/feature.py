@@ -259,11 +259,11 @@ class MissionFeature(Feature):
         """Return whether any mission has a pending timer."""
         return self._core.state.missions.timers.any
 
-    def applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
+    def on_applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
         """Leave the dormant state when the first mission appears."""
         self.dormant = not self._core.state.missions.used
 
-    def installed(self, now_ns: int, outputs: list[Output]) -> None:
+    def on_snapshot_installed(self, now_ns: int, outputs: list[Output]) -> None:
         """Handle the installation of a snapshot."""
         self.dormant = not self._core.state.missions.used
         self._observer.installed(outputs)

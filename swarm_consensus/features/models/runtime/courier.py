@@ -58,7 +58,7 @@ class ChunkCourier:
             self.transfer.tick(
                 ticks,
                 others,
-                may_serve=not core.sender.overloaded(TrafficClass.BULK),
+                may_serve=not core.sender.overload_reason(TrafficClass.BULK),
                 in_flight_max=self._pace.level(now_ns) // CHUNK_BYTES if self._pace else None,
             )
 

@@ -108,13 +108,13 @@ class ModelCleanup:
                 self._raft.read(self._request_id)
         return False
 
-    def read_confirmed(self, request_id: str) -> None:
+    def on_read_confirmed(self, request_id: str) -> None:
         """Record that all decisions before the read are applied locally."""
         if request_id == self._request_id:
             self._request_id = ''
             self._confirmed = True
 
-    def read_failed(self, request_id: str) -> None:
+    def on_read_failed(self, request_id: str) -> None:
         """Record that no majority was reachable; the read is retried later."""
         if request_id == self._request_id:
             self._request_id = ''
@@ -147,8 +147,8 @@ class ModelFeature(Feature):
         self._state = core.state
         self._raft = core.raft
         self._sender = core.sender
-        self._dropped = core.deciding.dropped
-        self._cleanup = ModelCleanup(core.raft, core.request_ids.new_read, core.now_ns)
+        self._dropped = core.coordinator.dropped
+        self._cleanup = ModelCleanup(core.raft, core.request_ids.new_read, core.boot.time_ns)
         self._ticks = 0
         self._report_ns = 0
         self._courier = ChunkCourier(core, chunks, core.random)
@@ -290,15 +290,15 @@ class ModelFeature(Feature):
             )
             model.tell_ns = now_ns + TELL_NS * self._sender.overlay.stretch
 
-    def read_confirmed(self, request_id: str, index: int) -> None:
+    def on_read_confirmed(self, request_id: str, index: int) -> None:
         """Resume the cleanup that requested this read, if any."""
-        self._cleanup.read_confirmed(request_id)
+        self._cleanup.on_read_confirmed(request_id)
 
-    def read_failed(
+    def on_read_failed(
         self, request_id: str, status: Status, reason: str, outputs: list[Output]
     ) -> None:
         """Postpone the cleanup that requested this read, if any."""
-        self._cleanup.read_failed(request_id)
+        self._cleanup.on_read_failed(request_id)
 
     # -- every step -------------------------------------------------------------------------------
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from swarm_consensus.core.base.problems import PerceptionError
-from swarm_consensus.core.recording.replay import Begun
+from swarm_consensus.core.recording.replay import RecordingHeader
 from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.features.objects.map.object_map import MapSettings, ObjectMap
 from swarm_consensus.features.objects.messages import ObjectPageNotification, ObjectPagesUpdate
@@ -13,7 +13,7 @@ from swarm_consensus.features.objects.runtime.labels import object_name
 from swarm_consensus.features.objects.runtime.pages import decode_page
 
 
-def pages_in(begun: Begun, values: Iterable[object]) -> Iterator[ObjectPageNotification]:
+def pages_in(begun: RecordingHeader, values: Iterable[object]) -> Iterator[ObjectPageNotification]:
     """Yield the pages among a step's inputs and outputs, including the recorded robot's own."""
     for each in values:
         if isinstance(each, ObjectPagesUpdate):

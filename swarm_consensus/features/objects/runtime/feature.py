@@ -37,7 +37,7 @@ class ObjectFeature(Feature):
         self._state = core.state
         self._carried = core.carried
         self._carried.listen(NAME, self._take)
-        self._dropped = core.deciding.dropped
+        self._dropped = core.coordinator.dropped
         # Latest page of each number, held back until all robots support its format.
         self._held: dict[int, bytes] = {}
         self._wide_waiting = False
@@ -45,7 +45,7 @@ class ObjectFeature(Feature):
         self._subject_prefix = f'{core.config.of(ObjectSettings).objects_subject}/object_'
         # None until the map has started; until then, any object may be on it.
         self._subjects: frozenset[str] | None = None
-        core.deciding.in_use = self._is_on_map
+        core.coordinator.in_use = self._is_on_map
 
     def _is_on_map(self, subject: str) -> bool:
         if self._subjects is None:

@@ -108,7 +108,7 @@ class SketchExchange:
         if given is not None and version in (0, given.notification.version):
             given.acknowledged = bool(version)
 
-    def look_around(self) -> None:
+    def on_peer_reconnected(self) -> None:
         """Resend now, because a returning robot may have missed a withdrawal or lost sketches."""
         for given in self._given.values():
             given.due, given.pause = self._now, RESEND * self._repeat_ticks

@@ -129,7 +129,7 @@ class Replica(LocalWrites):
         self._ticks += 1
         self._peers.tick(self.used)
 
-    def look_around(self) -> None:
+    def on_peer_reconnected(self) -> None:
         """Schedule a digest soon, because a peer or this robot has reconnected."""
         self._peers.changed()
 

@@ -156,10 +156,10 @@ class SharedFeature(Feature):
         self._storage = core.storage
         # Origin of the timestamps that order concurrent writes: milliseconds since 1970, if the
         # clock was correct.
-        self._origin_ms = core.incarnation - core.now_ns // MILLISECOND
-        image, self._requests = restored(core.records)
+        self._origin_ms = core.boot.incarnation - core.boot.time_ns // MILLISECOND
+        image, self._requests = restored(core.boot.records)
         self.replica = Replica(
-            replica_config(config), core.incarnation, core.random_for('shared'), image
+            replica_config(config), core.boot.incarnation, core.random_for('shared'), image
         )
         self._watches = SharedWatches()
         # Writes waiting for the replica to become ready, and applied writes that are not persisted
@@ -168,7 +168,7 @@ class SharedFeature(Feature):
         self._waiting: dict[int, tuple[int, bool]] = {}
         self._held: ReplicaEffects | None = None
         # Whether anything has happened since the effects were last taken.
-        self._stirred = True
+        self._has_work = True
         self._version = 0
         self._look_ns = self._look_period_ns = 0
         self._looked: Settlement | None = None
@@ -197,9 +197,11 @@ class SharedFeature(Feature):
 
     def handle(self, request: SharedInput, now_ns: int, outputs: list[Output]) -> None:
         """Process a request; reads are answered immediately."""
-        self._stirred = True
+        self._has_work = True
         if isinstance(request, SharedRequest):
-            self._change(request, self._sender.overloaded(TrafficClass.BELIEF), now_ns, outputs)
+            self._change(
+                request, self._sender.overload_reason(TrafficClass.BELIEF), now_ns, outputs
+            )
         elif isinstance(request, SharedReadRequest):
             outputs.append(self._read(request))
         elif isinstance(request, SharedWatchRequest):
@@ -285,11 +287,11 @@ class SharedFeature(Feature):
         self, receipt: Receipt[object], message: Message, now_ns: int, outputs: list[Output]
     ) -> None:
         """Process a shared state message from a peer."""
-        if isinstance(message, Pull) and self._sender.waits(TrafficClass.BULK):
+        if isinstance(message, Pull) and self._sender.has_backlog(TrafficClass.BULK):
             # Earlier answers are still waiting for the byte budget; the peer will pull again.
             self.replica.dropped['BUSY'] += 1
         elif self._held is None:
-            self._stirred = True
+            self._has_work = True
             self.replica.receive(receipt.sender, message, self._milliseconds(now_ns))
 
     def pass_time(self, ticks: int, ticks_max: int) -> None:
@@ -299,20 +301,20 @@ class SharedFeature(Feature):
         :param ticks_max: maximum number of ticks to catch up on after a pause.
         """
         if self._held is not None or self.replica.pass_time(min(ticks, ticks_max)) or self._early:
-            self._stirred = True
+            self._has_work = True
 
-    def look_around(self) -> None:
+    def on_peer_reconnected(self) -> None:
         """Schedule an early comparison with the peers because a robot has reconnected."""
-        self._stirred = True
-        self.replica.look_around()
+        self._has_work = True
+        self.replica.on_peer_reconnected()
 
     # -- effects -----------------------------------------------------------------------------------
 
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
         """Execute the replica's effects in the required order."""
-        if not self._stirred and self._held is None:
+        if not self._has_work and self._held is None:
             return
-        self._stirred = False
+        self._has_work = False
         while self._early and self.replica.ready and self._held is None:
             request, deadline_ns = self._early.popleft()
             self._do(request, deadline_ns, now_ns, outputs)
@@ -361,7 +363,7 @@ class SharedFeature(Feature):
         item = self._state.keyvalue.get(SETTLED_KEY)
         if item is not None and item.version != self._version:
             self._version = item.version
-            self._stirred = True
+            self._has_work = True
             try:
                 self.replica.settled(SETTLEMENTS.decode(item.value))
             except MalformedError:

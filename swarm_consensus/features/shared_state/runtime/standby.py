@@ -65,7 +65,7 @@ class SharedStandby(Standby):
         # Invalid settings fail here, at boot, and not at the first write.
         self._idle_ticks = BACKOFF_MAX * replica_config(core.config).digest_ticks
         self._look_period_ns = LOOK_DIGESTS * core.config.of(SharedStateSettings).digest_ns
-        self._look_ns = core.now_ns + self._look_period_ns
+        self._look_ns = core.boot.time_ns + self._look_period_ns
         self._ticks = 0
 
     def load(self) -> Any:

@@ -27,7 +27,7 @@ class StationsFeature(Feature):
     """Passes the frames of stations to the `Callee`, and ends the calls of revoked keys."""
 
     def __init__(self, core: Core) -> None:
-        self._callee = Callee(core.nonce, core.now_ns)
+        self._callee = Callee(core.boot.nonce, core.boot.time_ns)
         self._sender = core.sender
         self._sender.stations = self._callee.stations
         self._keyring = core.keyring
@@ -35,8 +35,10 @@ class StationsFeature(Feature):
         # The key with which each station has signed, and the keyring's version at the last check.
         self._keys: dict[str, bytes | None] = {}
         self._keys_version = -1
-        self._rejections = TokenBucket(REJECTIONS_PER_SECOND, REJECTIONS_PER_SECOND, core.now_ns)
-        self._notice_ns = core.now_ns
+        self._rejections = TokenBucket(
+            REJECTIONS_PER_SECOND, REJECTIONS_PER_SECOND, core.boot.time_ns
+        )
+        self._notice_ns = core.boot.time_ns
 
     def handle(self, request: CallItem | EndCall, now_ns: int, outputs: list[Output]) -> None:
         """Queue an item or the end of a call."""
@@ -45,7 +47,7 @@ class StationsFeature(Feature):
         else:
             self._callee.end(request)
 
-    def station_frame(
+    def on_station_frame(
         self, header: FrameHeader, receipt: Receipt[object], now_ns: int, outputs: list[Output]
     ) -> None:
         """Process the messages of a station, or report why its frame was rejected."""
@@ -79,7 +81,9 @@ class StationsFeature(Feature):
         """Return the lanes, by urgency, whose last messages still wait for the byte budget."""
         if not self._sender.budgeted:
             return []
-        return [each for each in (True, False) if self._sender.holds_calls(traffic_class(each))]
+        return [
+            each for each in (True, False) if self._sender.has_queued_calls(traffic_class(each))
+        ]
 
     def _follow_keys(self) -> None:
         """End the sessions of each station whose key was revoked or replaced."""

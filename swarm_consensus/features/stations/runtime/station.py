@@ -141,10 +141,10 @@ class StationRuntime:
     def flush(self) -> None:
         """Do nothing: a station holds no messages back."""
 
-    def stand_in(self) -> None:
+    def send_keepalive(self) -> None:
         """Do nothing: a station never waits for a disk."""
 
-    def farewell(self) -> None:
+    def announce_shutdown(self) -> None:
         """End all sessions, so that the robots stop their streams before the leases lapse."""
         self._send(self._caller.leave())
 

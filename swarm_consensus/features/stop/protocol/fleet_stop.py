@@ -381,7 +381,7 @@ class FleetStop:
         self._speak = True
         self._repeat_ticks = 1
 
-    def look_around(self) -> None:
+    def on_peer_reconnected(self) -> None:
         """Resend the active stops because a robot has reconnected."""
         self._speak = self._speak or bool(self._stops)
 

@@ -100,7 +100,7 @@ class StopFeature(Feature):
     def __init__(self, core: Core) -> None:
         config = core.config
         self._config = config
-        self._incarnation = core.incarnation
+        self._incarnation = core.boot.incarnation
         self._raft = core.raft
         self._state = core.state
         self._peers = core.members
@@ -113,7 +113,7 @@ class StopFeature(Feature):
 
         settings = StopConfig(
             robot=config.robot,
-            incarnation=core.incarnation,
+            incarnation=core.boot.incarnation,
             valid_ticks=ticks(VALID_NS),
             grace_ticks=ticks(GRACE_NS),
             ask_ticks=ticks(ASK_NS),
@@ -123,7 +123,7 @@ class StopFeature(Feature):
         )
         interlock = core.interlock
         self._interlock = interlock
-        self.fleet = FleetStop(settings, kept_stops(core.records), lambda: interlock.busy())
+        self.fleet = FleetStop(settings, kept_stops(core.boot.records), lambda: interlock.busy())
         interlock.may_start = self._step_may_start
         # Deadline and lowest accepted question number of each request; status queries use 0 and
         # accept any valid answer.
@@ -288,9 +288,9 @@ class StopFeature(Feature):
         outputs.append(Notice(text, warning=True))
         self._new_stop = self._behaviour.publishes_stop_before_write
 
-    def look_around(self) -> None:
+    def on_peer_reconnected(self) -> None:
         """Resend the active stops because a robot has reconnected."""
-        self.fleet.look_around()
+        self.fleet.on_peer_reconnected()
 
     # -- effects -----------------------------------------------------------------------------------
 

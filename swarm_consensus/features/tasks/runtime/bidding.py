@@ -34,7 +34,7 @@ class TaskBidding:
         self._searches = core.shared(RobotSearches)
         self._floor = core.shared(FloorState)
         self.bidder = Bidder(
-            settings.bidder(self._robot, core.incarnation, core.config.tick_ns),
+            settings.bidder(self._robot, core.boot.incarnation, core.config.tick_ns),
             scoring,
             core.random_for('tasks'),
             distances=distances_of(core),

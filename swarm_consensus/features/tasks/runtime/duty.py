@@ -41,7 +41,7 @@ class TaskDuty:
 
     def __init__(self, core: Core) -> None:
         self._robot = core.config.robot
-        self._incarnation = core.incarnation
+        self._incarnation = core.boot.incarnation
         self._settings = core.config.of(TaskSettings)
         self._proposals = core.proposals
         self.until_ns = 0

@@ -125,7 +125,7 @@ class TaskFeature(Feature):
         # An order may be the reason why the feature is loaded.
         self.dormant = not self._directives.has_order
 
-    def booted(self) -> None:
+    def on_boot(self) -> None:
         """Take over the tasks of the restored book."""
         self._take_over_book([])
 
@@ -179,14 +179,14 @@ class TaskFeature(Feature):
         """Return whether a robot is on duty or a task can expire."""
         return self._state.tasks.needs_time
 
-    def applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
+    def on_applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
         """Process the task changes of a log entry."""
         if isinstance(applied.outcome, ControlResult):
             self._follow_controls(outputs)
         if applied.tasks:
             self._changed(applied.tasks, outputs)
 
-    def installed(self, now_ns: int, outputs: list[Output]) -> None:
+    def on_snapshot_installed(self, now_ns: int, outputs: list[Output]) -> None:
         """Handle the installation of a snapshot."""
         self._take_over_book(outputs)
 

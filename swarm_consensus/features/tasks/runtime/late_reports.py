@@ -29,7 +29,7 @@ class LateReports:
 
     def __init__(self, core: Core) -> None:
         self._robot = core.config.robot
-        self._incarnation = core.incarnation
+        self._incarnation = core.boot.incarnation
         self._state = core.state
         self._proposals = core.proposals
         # Latest report for each task.

@@ -34,7 +34,7 @@ class LoadMemory:
         self._load: OwnRecord[KeptLoad] = OwnRecord(core, MANIFEST, LOAD_KEY)
         self._unchecked: OwnRecord[LoadUnchecked] = OwnRecord(core, MANIFEST, NEW_DISK_KEY)
         has_no_history = (
-            core.disk_is_new and self._load.value is None and core.behaviour.distrusts_new_disk
+            core.boot.disk_is_new and self._load.value is None and core.behaviour.distrusts_new_disk
         )
         self.is_new = has_no_history or self._unchecked.value is not None
 
@@ -42,17 +42,20 @@ class LoadMemory:
     def unknown_load(self) -> str:
         """The transport whose load the robot may carry although the log denies it, or ''."""
         kept = self._load.value
-        if kept is None or kept.generation == self._core.swarm or not self._state.index:
+        if kept is None or kept.generation == self._core.boot.swarm or not self._state.index:
             return ''
         return '' if self._state.tasks.loads.get(self._robot) == kept.task else kept.task
 
     def remember(self, task: str) -> bool:
         """Store that the robot has a load, or is about to; return False if the disk is full."""
         kept = self._load.value
-        is_stored = kept is not None and (kept.task, kept.generation) == (task, self._core.swarm)
+        is_stored = kept is not None and (kept.task, kept.generation) == (
+            task,
+            self._core.boot.swarm,
+        )
         if is_stored or not self._core.behaviour.stores_load:
             return True
-        return self._load.store(KeptLoad(task, self._core.swarm, self._state.index))
+        return self._load.store(KeptLoad(task, self._core.boot.swarm, self._state.index))
 
     def step(self, *, caught_up: bool) -> None:
         """Follow the log; `caught_up` says that it is applied up to where it was at this boot."""
@@ -74,7 +77,7 @@ class LoadMemory:
 
     def _is_delivered(self, kept: KeptLoad, task: str) -> bool:
         """Return whether the log has taken a load off the robot; `task` is its load in the log."""
-        knows_pickup = kept.generation == self._core.swarm and self._state.index >= kept.index
+        knows_pickup = kept.generation == self._core.boot.swarm and self._state.index >= kept.index
         return knows_pickup and task != kept.task
 
     def _awaits_person(self, task: str) -> bool:

@@ -25,7 +25,7 @@ class LoadRecovery:
 
     def __init__(self, core: Core, late: LateReports) -> None:
         self._robot = core.config.robot
-        self._incarnation = core.incarnation
+        self._incarnation = core.boot.incarnation
         self._state = core.state
         self._proposals = core.proposals
         self._late = late

@@ -68,7 +68,7 @@ class TaskWork:
         self._descriptions = descriptions
         self._interlock = core.interlock
         self._robot = core.config.robot
-        self._incarnation = core.incarnation
+        self._incarnation = core.boot.incarnation
         self._settings = core.config.of(TaskSettings)
         self._state = core.state
         self._proposals = core.proposals

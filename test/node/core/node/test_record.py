@@ -14,7 +14,7 @@ from swarm_testing.swarm_probe import SwarmProbe
 
 from swarm_consensus.client import SwarmClient
 from swarm_consensus.core.node.recording import runtime_maker
-from swarm_consensus.core.recording.replay import Replayed, replay
+from swarm_consensus.core.recording.replay import ReplayResult, replay
 
 
 def recordings(folder: Path, robot: str) -> list[Path]:
@@ -22,7 +22,7 @@ def recordings(folder: Path, robot: str) -> list[Path]:
     return sorted(folder.glob(f'{robot}-*.mcap'))
 
 
-def again(path: Path) -> Replayed:
+def again(path: Path) -> ReplayResult:
     found = replay(path, runtime_maker)
     assert found.divergence is None, (path.name, found.divergence)
     return found

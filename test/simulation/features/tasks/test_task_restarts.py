@@ -166,7 +166,7 @@ def test_checker_detects_task_state_lost_across_a_restart(monkeypatch) -> None:
     assert play(1) > 0
 
     def holds(self: TaskFeature, record: TaskRecord) -> bool:
-        this_boot = (self._config.robot, self._core.incarnation)
+        this_boot = (self._config.robot, self._core.boot.incarnation)
         return this_boot in record.robots and bool(record.holders)
 
     monkeypatch.setattr(TaskFeature, '_holds', holds)

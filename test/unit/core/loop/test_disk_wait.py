@@ -19,7 +19,7 @@ from swarm_testing.virtual_swarm import VirtualSwarm, names
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.loop.disk_wait import AttendedStorage
+from swarm_consensus.core.loop.disk_wait import WatchedStorage
 from swarm_consensus.core.loop.driver import Driver, MonotonicClock
 from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.core.raft.effects import Persist
@@ -175,7 +175,7 @@ def test_standby_thread_keeps_robot_alive_during_disk_stall(robots: list[Robot])
 
 def test_fast_writes_do_not_wake_standby_thread(tmp_path: Path) -> None:
     """Fast writes do not wake the standby thread, which would cost the runtime the GIL."""
-    disk = AttendedStorage(Mock())
+    disk = WatchedStorage(Mock())
     disk.writing = writing = Mock(wraps=disk.writing)
     runtime = Mock(disk=disk, sleep_ns=lambda: SECOND)
     inbox = Robot(names(3)[0], tmp_path, [])
@@ -211,15 +211,15 @@ class ClearedLate(threading.Event):
 
 def test_driver_stops_right_after_a_write(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The standby thread does not miss a stop request that directly follows a write."""
-    disks: list[AttendedStorage] = []
+    disks: list[WatchedStorage] = []
 
     def attended(*arguments: Any) -> None:
         create(*arguments)
         disks.append(arguments[0])
         arguments[0].writing = ClearedLate()
 
-    create = AttendedStorage.__init__
-    monkeypatch.setattr(AttendedStorage, '__init__', attended)
+    create = WatchedStorage.__init__
+    monkeypatch.setattr(WatchedStorage, '__init__', attended)
     robot = Robot(names(3)[0], tmp_path, [])
     robot.driver.start()
     robot.driver.put(KeyValueRequest(1, Put('k', b'1'), '', SECOND))

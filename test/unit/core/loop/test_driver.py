@@ -8,7 +8,7 @@ import pytest
 from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.loop.disk_wait import AttendedStorage
+from swarm_consensus.core.loop.disk_wait import WatchedStorage
 from swarm_consensus.core.loop.driver import Driver
 
 
@@ -31,7 +31,7 @@ def test_driver_flushes_pending_frames_before_publishing_output(more, expected):
         calls.put('published')
 
     runtime = Mock(
-        disk=AttendedStorage(Mock()),
+        disk=WatchedStorage(Mock()),
         sleep_ns=lambda: SECOND,
         step=step,
         flush=lambda: calls.put('flush'),

@@ -79,7 +79,7 @@ def test_followers_propose_decision_if_leader_does_not(monkeypatch) -> None:
     swarm = VirtualSwarm(3)
     leader = swarm.elect()
     runtime = swarm.world.runtime(leader)
-    monkeypatch.setattr(runtime._deciding, 'evaluate', lambda *_: ([], []))
+    monkeypatch.setattr(runtime._coordinator, 'evaluate', lambda *_: ([], []))
     for robot in swarm.robots:
         swarm.believe(robot, 0.9, 0.05, 0.05, subject='animal/1')
     config = runtime._config

@@ -17,17 +17,17 @@ from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.node.consensus_node import CORE_PARTS
 from swarm_consensus.core.node.node_part import NodePart
 from swarm_consensus.core.runtime_types.events import (
-    BeginAgain,
     NameTaken,
     Notice,
     Outdated,
     Output,
+    RestartRequired,
 )
 from swarm_consensus.core.runtime_types.feature_values import FeatureOutput
 from swarm_consensus.features.access.messages import KeyChangeAnnounced
 from swarm_consensus.features.stations.messages import CallEnded, ItemArrived, RobotHeard, RobotLost
 
-OF_THE_NODE = {BeginAgain, NameTaken, Notice, Outdated}
+OF_THE_NODE = {RestartRequired, NameTaken, Notice, Outdated}
 
 
 def parts(kind: type[NodePart] = NodePart) -> Iterator[type[NodePart]]:

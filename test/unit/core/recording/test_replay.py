@@ -47,7 +47,7 @@ from swarm_consensus.core.recording.recorder import (
     RecordedRuntime,
     file_of,
 )
-from swarm_consensus.core.recording.replay import Begun, Replayed, replay
+from swarm_consensus.core.recording.replay import RecordingHeader, ReplayResult, replay
 from swarm_consensus.core.recording.values import ValueFormError, Values
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
@@ -144,7 +144,7 @@ class Studio:
         recorded.step = stepped  # type: ignore[method-assign]
         return recorded
 
-    def replay(self, path: Path, **changes: Any) -> Replayed:
+    def replay(self, path: Path, **changes: Any) -> ReplayResult:
         return replay(path, maker(replace(self.configs[path], **changes)))
 
 
@@ -153,10 +153,10 @@ def maker(
     keys: Keys | None = None,
     missions: Registry | None = None,
     **arguments: Any,
-) -> Callable[[Begun], Make]:
+) -> Callable[[RecordingHeader], Make]:
     """Return the runtime factory for a replay."""
 
-    def begin(begun: Begun) -> Make:
+    def begin(begun: RecordingHeader) -> Make:
         def make(clock: Any, transport: Any, storage: Any, random: Random) -> RobotRuntime:
             return RobotRuntime(
                 config,
@@ -223,9 +223,9 @@ def test_flush_that_only_queues_a_commit_notice_is_replayed(tmp_path, monkeypatc
 
     def watched_flush(runtime: RobotRuntime) -> None:
         sender = runtime._sender
-        notice, sent = sender.notice, len(sender._transport._tape.sent)
+        notice, sent = sender.commit_notice, len(sender._transport._tape.sent)
         flush(runtime)
-        if notice and not sender.notice and len(sender._transport._tape.sent) == sent:
+        if notice and not sender.commit_notice and len(sender._transport._tape.sent) == sent:
             silent_flushes.append(notice)
 
     faults = Faults(loss=0.4, delay_max_ns=30 * SECOND // 1000)
@@ -547,7 +547,7 @@ def test_a_replay_ignores_the_frames_that_the_recorded_release_ignored(recorded,
     """Release 0.2, whose recordings name no format, drops the frames of format 14 unread."""
     settings = {each.name: each.default for each in CONSENSUS_PARAMETERS}
     settings |= {'swarm': 'zoo', 'robot': 'r1', 'robots': ['r1', 'r2'], **recorded}
-    make = runtime_maker(Begun('r1', settings, 1, Restored(), (), False, 0, None))
+    make = runtime_maker(RecordingHeader('r1', settings, 1, Restored(), (), False, 0, None))
     clock = SimpleNamespace(now_ns=lambda: 0)
     runtime = make(clock, SimpleNamespace(send=lambda frames: None), MemoryStorage(), Random(0))
     header = FrameHeader(VERSION, 0, swarm_hash('zoo'), 'r2', f'{FORMAT_MARK}14', 1, 1, 1)
@@ -585,9 +585,9 @@ def test_recording_with_former_request_names_is_replayed(studio: Studio) -> None
 def test_recorded_values_are_read_by_former_type_names() -> None:
     """Older recordings prefix each name with a module, which may have moved since."""
     blob = Blob(3, b'b' * HASH_BYTES)
-    plain = VALUES.plain(blob)
+    plain = VALUES.serialize(blob)
     assert plain['='] == 'Blob'
-    assert VALUES.value({**plain, '=': 'protocols.parameters.blobs:Blob'}) == blob
+    assert VALUES.deserialize({**plain, '=': 'protocols.parameters.blobs:Blob'}) == blob
 
 
 def test_every_recorded_type_name_is_still_known() -> None:
@@ -692,14 +692,14 @@ def test_recording_does_not_overwrite_existing_file(tmp_path: Path) -> None:
 def test_recording_accepts_only_declared_types() -> None:
     values = Values(Restored)
     with pytest.raises(ValueFormError, match='cannot be serialized in a recording'):
-        values.plain(Path('x'))
+        values.serialize(Path('x'))
     for data in (
         {'=': 'pathlib:Path', 'f': ['x']},
         {'=': 'protocols.raft.entry:Entry', 'f': [1]},
         {'x': 1},
     ):
         with pytest.raises(ValueFormError):
-            values.value(data)
+            values.deserialize(data)
 
 
 def test_frames_sent_during_disk_stall_are_replayed(
@@ -715,7 +715,7 @@ def test_frames_sent_during_disk_stall_are_replayed(
 
     def speak(point: DurabilityPoint, persist: Persist | None) -> bool:
         if point is DurabilityPoint.MID_WRITE:
-            recorded.stand_in()
+            recorded.send_keepalive()
             spoken.append(point)
         return pass_disk(point, persist)
 

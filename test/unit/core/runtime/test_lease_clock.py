@@ -20,12 +20,12 @@ def test_lease_clock_loses_no_time_between_commands() -> None:
         now += 130 * MILLISECOND + 333
         elapsed = clock.poll(now, 1, True, index)
         assert elapsed >= 100
-        clock.proposed('t', now, elapsed)
+        clock.on_proposed('t', now, elapsed)
         assert clock.poll(now, 1, True, index) == 0
         assert clock.due_ns is None
         now += 20 * MILLISECOND
         index += 1
-        clock.applied('t', index, 1)
+        clock.on_applied('t', index, 1)
         counted += elapsed
     assert now - 21 * MILLISECOND - MILLISECOND <= counted * MILLISECOND <= now
 
@@ -48,9 +48,9 @@ def test_new_leader_does_not_count_lease_time_twice() -> None:
     clock = LeaseClock(PERIOD)
     clock.poll(0, 2, True, 0)
     clock.poll(PERIOD, 2, True, 0)
-    clock.proposed('mine', PERIOD, 100)
+    clock.on_proposed('mine', PERIOD, 100)
     assert clock.poll(3 * PERIOD, 2, True, 7) == 0
-    clock.applied('mine', 9, 2)
+    clock.on_applied('mine', 9, 2)
     assert clock.poll(4 * PERIOD, 2, True, 7) == 100
 
 
@@ -61,15 +61,15 @@ def test_lost_time_command_is_compensated_up_to_limit() -> None:
     clock = LeaseClock(PERIOD)
     clock.poll(0, 2, True, 0)
     assert clock.poll(PERIOD, 2, True, 0) == 100
-    clock.proposed('one', PERIOD, 100)
-    clock.ended('other')
+    clock.on_proposed('one', PERIOD, 100)
+    clock.on_proposal_ended('other')
     assert clock.poll(2 * PERIOD, 2, True, 0) == 0
-    clock.ended('one')
+    clock.on_proposal_ended('one')
     assert clock.poll(2 * PERIOD, 2, True, 0) == 200
     now = 3600 * SECOND
     assert clock.poll(now, 2, True, 0) == ELAPSED_MS_MAX
-    clock.proposed('two', now, ELAPSED_MS_MAX)
-    clock.applied('two', 1, 2)
+    clock.on_proposed('two', now, ELAPSED_MS_MAX)
+    clock.on_applied('two', 1, 2)
     assert clock.poll(now + PERIOD - 1, 2, True, 1) == 0
     assert clock.poll(now + PERIOD, 2, True, 1) == 100
 
@@ -90,11 +90,11 @@ def test_lease_time_never_exceeds_real_time_across_leaders() -> None:
                 elapsed = clock.poll(now, term if n == leader else 0, True, time_index)
                 if elapsed:
                     name = f'{n} {step}'
-                    clock.proposed(name, now, elapsed)
+                    clock.on_proposed(name, now, elapsed)
                     if draw.random() < 0.8:
                         log.append((name, time_index, elapsed, term))
                     else:
-                        clock.ended(name)
+                        clock.on_proposal_ended(name)
             while log and draw.random() < 0.4:
                 name, previous, elapsed, entry_term = log.pop(0)
                 index += 1
@@ -102,7 +102,7 @@ def test_lease_time_never_exceeds_real_time_across_leaders() -> None:
                     time_index = index
                     counted += elapsed
                     for clock in clocks:
-                        clock.applied(name, index, entry_term)
-                clocks[int(name[0])].ended(name)
+                        clock.on_applied(name, index, entry_term)
+                clocks[int(name[0])].on_proposal_ended(name)
             assert counted * MILLISECOND <= now - begun, f'seed {seed}, step {step}'
         assert counted * MILLISECOND > now // 3, f'seed {seed}'

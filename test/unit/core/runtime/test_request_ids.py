@@ -20,19 +20,19 @@ def test_only_finished_requests_are_acknowledged() -> None:
     """Only finished requests are acknowledged, in whatever order they finish."""
     ids = RequestIds('r1', 4)
     assert ids.acked == 1
-    first, second, third = ids.new(), ids.new(), ids.new()
+    first, second, third = ids.new_proposal(), ids.new_proposal(), ids.new_proposal()
     assert [parse_request_id(each) for each in (first, second, third)] == [
         ('r1:4', 1),
         ('r1:4', 2),
         ('r1:4', 3),
     ]
     assert ids.acked == 1
-    ids.ended(second)
-    ids.ended('somebody else')
+    ids.release(second)
+    ids.release('somebody else')
     assert ids.acked == 1
-    ids.ended(first)
+    ids.release(first)
     assert ids.acked == 3
-    ids.ended(third)
+    ids.release(third)
     assert ids.acked == 4
     assert ids.new_read() != ids.new_read()
 
@@ -44,14 +44,14 @@ def test_acked_covers_all_ids_below_lowest_open_request() -> None:
         ids = RequestIds('r1', 4)
         opened: dict[str, int] = {}
         for number in range(1, 100):
-            opened[ids.new()] = number
+            opened[ids.new_proposal()] = number
             for request_id in random.sample(sorted(opened), random.randrange(len(opened) + 1) // 2):
                 del opened[request_id]
-                ids.ended(request_id)
-                ids.ended(request_id)
+                ids.release(request_id)
+                ids.release(request_id)
             lowest = min(opened.values(), default=number + 1)
             assert ids.acked == lowest, f'seed {seed}, after {number}'
-            assert ids.open == tuple(opened)
+            assert ids.pending == tuple(opened)
 
 
 @pytest.mark.slow

@@ -418,13 +418,13 @@ def test_snapshot_completes_included_requests_and_ends_skipped_watches() -> None
     assert outputs == [WatchBegun(3, 1), WatchBegun(4, 3)]
     restore_state(state, encode_state(far))
     outputs.clear()
-    requests.installed(0, outputs)
-    proposals.installed(0, outputs)
+    requests.on_snapshot_installed(0, outputs)
+    proposals.on_snapshot_installed(0, outputs)
     assert outputs == [
         WatchEnded(3, WatchEnd.COMPACTED, 3),
         KeyValueResponse(1, Status.DECIDED, '', Result(ResultStatus.DONE, 1, 1, 1)),
     ]
-    assert proposals.any
+    assert proposals.has_pending
     booted, _ = requests_over(state)
     outputs.clear()
     booted.handle(WatchRequest(5, '', '', 2), 0, outputs)

@@ -192,9 +192,9 @@ def test_keep_forgets_only_the_labels_of_objects_off_the_map(level: Level) -> No
     swarm = team.swarm
 
     def decided(numbers: set[int]) -> set[int]:
-        deciding = swarm.runtime('r1')._deciding
+        coordinator = swarm.runtime('r1')._coordinator
         return {
-            number for number in numbers if deciding.decision_in_force(f'animal/object_{number}')
+            number for number in numbers if coordinator.decision_in_force(f'animal/object_{number}')
         }
 
     team.run(10.0, **dict.fromkeys(NAMES, range(3)))
