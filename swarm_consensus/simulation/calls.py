@@ -107,7 +107,7 @@ class SimulatedCalls:
         """Handle the response to an attempt."""
         _, call = self._pending.pop(response.key)
         if call.on_end is not None:
-            result = call.attempts.answered(
+            result = call.attempts.on_response(
                 response, was_unknown=lambda: call.request.request_id in self._unknown_ids
             )
             if result is not None:
@@ -118,7 +118,7 @@ class SimulatedCalls:
         for key, (place, call) in tuple(self._pending.items()):
             if place == robot:
                 del self._pending[key]
-                call.attempts.lost()
+                call.attempts.on_lost()
 
     def _send(self, call: _Call, robot: str) -> None:
         world = self._world
@@ -128,7 +128,7 @@ class SimulatedCalls:
         self.overlapping += any(other is call for _, other in self._pending.values())
         self._pending[key] = (robot, call)
         call.robot = robot
-        call.attempts.sent()
+        call.attempts.on_sent()
         world.observer.noted(world.now_ns, f'client {call.client} asks {robot}: {request}')
         world.put(robot, request)
 
@@ -153,7 +153,7 @@ class SimulatedCalls:
 
     def _time_out(self, call: _Call) -> None:
         if call.on_end is not None:
-            self._end(call, call.attempts.timed_out('no response before the deadline'))
+            self._end(call, call.attempts.timeout_result('no response before the deadline'))
 
     def _end(self, call: _Call, result: WriteResponse) -> None:
         on_end = call.on_end

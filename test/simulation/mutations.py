@@ -240,18 +240,18 @@ def agreed_before_what_was_caught_up(patch: pytest.MonkeyPatch) -> None:
 
 def first_answer_of_any_attempt(patch: pytest.MonkeyPatch) -> None:
     """End a call with its first response, although another attempt may still be applied."""
-    original = Attempts.answered
+    original = Attempts.on_response
 
     def answered(attempts: Attempts, result: object, was_unknown: Callable[[], bool]) -> object:
         # Refusals of a repeated id stay correct, so that only concurrent attempts reveal this.
         return original(attempts, result, was_unknown=was_unknown) if was_unknown() else result
 
-    patch.setattr(Attempts, 'answered', answered)
+    patch.setattr(Attempts, 'on_response', answered)
 
 
 def attempt_lost_in_a_crash_has_no_effect(patch: pytest.MonkeyPatch) -> None:
     """Trust the refusal of a retry, although a crashed robot may have passed the request on."""
-    patch.setattr(Attempts, 'lost', Attempts.not_executed)
+    patch.setattr(Attempts, 'on_lost', Attempts.on_not_executed)
 
 
 def repeated_id_refused_after_unknown(patch: pytest.MonkeyPatch) -> None:

@@ -41,8 +41,8 @@ class ChannelEndpoint:
     @cached_property
     def requests(self) -> Codec[Any]:
         """The codec of the requests."""
-        found = resolve_name(f'{self._module}:{self._values.request}')
-        return Codec(dict(enumerate(get_args(found) or (found,))), _REQUEST_LIMITS)
+        kind = resolve_name(f'{self._module}:{self._values.request}')
+        return Codec(dict(enumerate(get_args(kind) or (kind,))), _REQUEST_LIMITS)
 
     @cached_property
     def responses(self) -> Codec[Any]:
@@ -80,7 +80,7 @@ class ChannelEndpoint:
 def channel_endpoints() -> dict[str, ChannelEndpoint]:
     """Return the endpoints that the core and the manifests declare, by service name."""
     owners = [('swarm_consensus.core.', CORE_SERVICES)]
-    owners += [(each.module_name(''), each.names) for each in manifests()]
+    owners += [(manifest.module_name(''), manifest.names) for manifest in manifests()]
     return {
         name.name: ChannelEndpoint(name, name.channel, package)
         for package, names in owners

@@ -129,7 +129,7 @@ class ChannelServer:
             self._count_unsent(client, client.writer.units.bytes)
             self._unflushed.add(client)
             while self._unsent_bytes > HELD_BYTES_MAX:
-                slowest = max(self._clients.values(), key=lambda each: each.unsent_bytes)
+                slowest = max(self._clients.values(), key=lambda client: client.unsent_bytes)
                 reason = f'the client has not read {slowest.unsent_bytes} bytes of responses'
                 self._disconnect(slowest, reason)
 
@@ -214,11 +214,13 @@ class ChannelServer:
         with self._lock:
             if len(self._clients) >= CLIENTS_MAX:
                 # Connections without the secret must not keep clients out.
-                stranger = next((x for x in self._clients.values() if not x.reader.trusted), None)
-                if stranger is None:
+                untrusted = next(
+                    (client for client in self._clients.values() if not client.reader.trusted), None
+                )
+                if untrusted is None:
                     connection.close()
                     return
-                self._remove(stranger)
+                self._remove(untrusted)
             connection.setblocking(False)
             self._clients[connection.fileno()] = _Client(connection, self.offer)
             self._poll.register(connection, select.EPOLLIN)
@@ -233,7 +235,9 @@ class ChannelServer:
             return
         try:
             units = client.reader.feed(data)
-            if any(kind is not UnitKind.OPEN or len(x) < OPENING.size for _, kind, x in units):
+            if any(
+                kind is not UnitKind.OPEN or len(unit) < OPENING.size for _, kind, unit in units
+            ):
                 raise MalformedError('the first message of a call is not a request')
         except MalformedError as error:
             self._remove(client, str(error))

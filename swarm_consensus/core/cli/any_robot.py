@@ -13,7 +13,7 @@ from std_msgs.msg import String
 from swarm_consensus.core.channel.wire import OFFER_TOPIC, ChannelOffer
 from swarm_consensus.core.cli.own_node import own_node
 from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
-from swarm_consensus.core.client.discovery import SETTLED_S, robots_there
+from swarm_consensus.core.client.discovery import SETTLED_S, discovered_namespaces
 from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.core.ros.qos import latched_qos
 from swarm_consensus.core.transport.errors import MalformedError
@@ -34,7 +34,7 @@ class _Candidates:
 
     def discover(self) -> None:
         """Subscribe to the robots that are new in the graph."""
-        for namespace in set(robots_there(self._node)) - self._watched:
+        for namespace in set(discovered_namespaces(self._node)) - self._watched:
             self._watched.add(namespace)
             if not self._listed or namespace in self._listed:
                 self._watch(namespace)

@@ -44,7 +44,7 @@ class MemberChanges:
     def __init__(self) -> None:
         self._known: dict[str, Member] = {}
 
-    def take(self, status: SwarmStatus) -> list[Member]:
+    def update(self, status: SwarmStatus) -> list[Member]:
         """Return the new state of each robot that has changed."""
         now = {
             peer.robot: Member(peer.robot, peer.alive, peer.incarnation, peer.guest)
@@ -87,12 +87,12 @@ class AdministrationMethods(ClientMethods):
             changes = MemberChanges()
 
             def receive(status: SwarmStatus) -> None:
-                for member in changes.take(status):
+                for member in changes.update(status):
                     push(member)
 
-            return self._connection.listen(SwarmStatus, 'swarm_status', receive, group, depth=1)
+            return self._connection.subscribe(SwarmStatus, 'swarm_status', receive, group, depth=1)
 
-        return self._connection.stream(begin)
+        return self._connection.open_stream(begin)
 
     def transfer_leadership(
         self, target: str = '', *, timeout: float = 2.0

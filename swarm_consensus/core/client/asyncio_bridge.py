@@ -20,9 +20,9 @@ from typing import Any, Generic, TypeVar
 
 from rclpy.node import Node
 
-from swarm_consensus.core.client.errors import ClientClosedError, inherited
+from swarm_consensus.core.client.errors import ClientClosedError, forked_client_error
 from swarm_consensus.core.client.polling_future import PollingFuture
-from swarm_consensus.core.client.watches import BACKLOG_MAX, WatchIterator, overrun
+from swarm_consensus.core.client.watches import BACKLOG_MAX, WatchIterator, overrun_error
 from swarm_consensus.core.ros.context import SPIN_PERIOD, make_context, make_executor
 from swarm_consensus.core.ros.ordered_tasks import OrderedTasks
 from swarm_consensus.core.ros.participant import destroy_last_node
@@ -46,9 +46,9 @@ class Bridge:
         self._thread: _ClientThread | None = None
         self._inboxes: set[_Inbox[Any]] = set()
         self._waiters: set[asyncio.Future[Any]] = set()
-        self._returns: _Returns | None = None
+        self._results: _ResultQueue | None = None
         # Services that have answered before, so their ROS entities already exist.
-        self._known: set[object] = set()
+        self._answered_services: set[object] = set()
 
     @property
     def is_open(self) -> bool:
@@ -64,10 +64,10 @@ class Bridge:
         """
         if self._thread is not None:
             raise RuntimeError('this client is already in use; create another one')
-        self._returns = _Returns(asyncio.get_running_loop())
-        self._known.clear()
+        self._results = _ResultQueue(asyncio.get_running_loop())
+        self._answered_services.clear()
         opening = asyncio.get_running_loop().run_in_executor(
-            None, _ClientThread, *self._options, self.in_loop(self._fail_all)
+            None, _ClientThread, *self._options, self.bind_to_loop(self._fail_all)
         )
         try:
             self._thread = await asyncio.shield(opening)
@@ -79,7 +79,7 @@ class Bridge:
 
     def _fail_all(self, cause: BaseException) -> None:
         for waiter in self._waiters:
-            _refuse(waiter, _thread_error(cause))
+            _fail_waiter(waiter, _thread_error(cause))
         for inbox in self._inboxes:
             inbox.end(_thread_error(cause))
 
@@ -101,12 +101,12 @@ class Bridge:
             finally:
                 # The thread may have stopped before it started these calls.
                 for waiter in self._waiters:
-                    _refuse(waiter, ClientClosedError('the client was closed'))
+                    _fail_waiter(waiter, ClientClosedError('the client was closed'))
 
-    def in_loop(self, callback: Callable[..., object]) -> Callable[..., None]:
+    def bind_to_loop(self, callback: Callable[..., object]) -> Callable[..., None]:
         """Wrap a callback so that any thread can schedule it in the event loop."""
         loop = asyncio.get_running_loop()
-        return lambda *values: _in_loop(loop, callback, *values)
+        return lambda *values: _call_in_loop(loop, callback, *values)
 
     async def ask(self, start: Callable[[Any], PollingFuture[T]], service: object = None) -> T:
         """
@@ -114,9 +114,9 @@ class Bridge:
 
         :param start: takes the client and returns the call's future.
         :param service: identifies the service if the call always uses the same one; once it has
-            answered, `client_for` lets later calls start in the event loop.
+            answered, `direct_client_for` lets later calls start in the event loop.
         """
-        waiter, cancel = self._begin(start)
+        waiter, cancel = self._start_call(start)
         try:
             answer = await waiter
         except asyncio.CancelledError:
@@ -125,20 +125,20 @@ class Bridge:
         finally:
             self._waiters.discard(waiter)
         if service is not None:
-            self._known.add(service)
+            self._answered_services.add(service)
         return answer
 
-    def client_for(self, service: object) -> Any:
+    def direct_client_for(self, service: object) -> Any:
         """Return the client if a call of this service may start in the event loop, or else None."""
-        return self._running().client if service in self._known else None
+        return self._running_thread().client if service in self._answered_services else None
 
     async def result_of(self, call: PollingFuture[T]) -> T:
         """Return the result of a call that was started in the event loop."""
         thread = self._thread
-        returns = self._returns
-        assert thread is not None and returns is not None
+        results = self._results
+        assert thread is not None and results is not None
         waiter: asyncio.Future[T] = asyncio.get_running_loop().create_future()
-        call.add_done_callback(partial(returns.put, waiter))
+        call.add_done_callback(partial(results.put, waiter))
         self._waiters.add(waiter)
         try:
             return await waiter
@@ -150,7 +150,7 @@ class Bridge:
 
     def spawn(self, start: Callable[[Any], PollingFuture[T]]) -> asyncio.Future[T]:
         """Like `ask`, but start immediately, even if the event loop blocks afterwards."""
-        waiter, cancel = self._begin(start)
+        waiter, cancel = self._start_call(start)
 
         def ended(_: object) -> None:
             self._waiters.discard(waiter)
@@ -160,32 +160,32 @@ class Bridge:
         waiter.add_done_callback(ended)
         return waiter
 
-    def _begin(
+    def _start_call(
         self, start: Callable[[Any], PollingFuture[T]]
     ) -> tuple[asyncio.Future[T], Callable[[], None]]:
         """Start a call; return the future of its result, and a function that cancels it."""
-        thread = self._running()
-        returns = self._returns
-        assert returns is not None
+        thread = self._running_thread()
+        results = self._results
+        assert results is not None
         loop = asyncio.get_running_loop()
         waiter: asyncio.Future[T] = loop.create_future()
-        begun: list[PollingFuture[T]] = []
+        started: list[PollingFuture[T]] = []
 
         def begin(client: Any) -> None:
             call = start(client)
-            begun.append(call)
-            call.add_done_callback(partial(returns.put, waiter))
+            started.append(call)
+            call.add_done_callback(partial(results.put, waiter))
 
         def failed(error: Exception) -> None:
-            _in_loop(loop, _refuse, waiter, error)
+            _call_in_loop(loop, _fail_waiter, waiter, error)
 
-        def give_up(_: Any) -> None:
-            for call in begun:
+        def cancel(_: Any) -> None:
+            for call in started:
                 call.cancel()
 
         thread.run(begin, failed)
         self._waiters.add(waiter)
-        return waiter, lambda: thread.run(give_up, lambda _: None)
+        return waiter, lambda: thread.run(cancel, lambda _: None)
 
     def iterate(self, start: Callable[[Any], WatchIterator[T]]) -> AsyncIterator[T]:
         """
@@ -193,23 +193,23 @@ class Bridge:
 
         :param start: takes the client and returns the call's future.
         """
-        thread = self._running()
+        thread = self._running_thread()
         loop = asyncio.get_running_loop()
         inbox: _Inbox[T] = _Inbox()
         self._inboxes.add(inbox)
-        begun: list[WatchIterator[T]] = []
-        failed = self.in_loop(inbox.end)
+        started: list[WatchIterator[T]] = []
+        failed = self.bind_to_loop(inbox.end)
 
         def begin(client: Any) -> None:
             stream = start(client)
-            begun.append(stream)
+            started.append(stream)
             inbox.newest_only = stream.newest_only
-            stream.forward(lambda value: _in_loop(loop, inbox.put, value), failed)
+            stream.forward(lambda value: _call_in_loop(loop, inbox.put, value), failed)
 
         thread.run(begin, failed)
 
         def end(_: Any) -> None:
-            for stream in begun:
+            for stream in started:
                 stream.close()
 
         async def values() -> AsyncIterator[T]:
@@ -223,17 +223,17 @@ class Bridge:
 
         return values()
 
-    def _running(self) -> _ClientThread:
+    def _running_thread(self) -> _ClientThread:
         if self._thread is None:
             raise ClientClosedError('the client is not open; use it inside its `async with`')
         if self._thread.pid != os.getpid():
-            raise inherited()
+            raise forked_client_error()
         if self._thread.failure is not None:
             raise _thread_error(self._thread.failure)
         return self._thread
 
 
-class _Returns:
+class _ResultQueue:
     """Delivers finished calls to the event loop, with one wake-up per batch."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
@@ -249,57 +249,57 @@ class _Returns:
         # Retrieve the exception so rclpy does not log it; the caller may be gone.
         call.exception()
         if threading.get_ident() == self._thread:
-            _settle(waiter, call)
+            _copy_result(waiter, call)
             return
         self._ended.append((waiter, call))
         if not self._woken:
             self._woken = True
-            _in_loop(self._loop, self._take)
+            _call_in_loop(self._loop, self._deliver)
 
-    def _take(self) -> None:
+    def _deliver(self) -> None:
         self._woken = False
         while self._ended:
-            _settle(*self._ended.popleft())
+            _copy_result(*self._ended.popleft())
 
 
 class _Inbox(Generic[T]):
     """Buffer of values for an async iterator; used only in the event loop."""
 
     def __init__(self) -> None:
-        self._held: deque[T] = deque()
+        self._buffer: deque[T] = deque()
         self.newest_only = False
-        self._came = asyncio.Event()
+        self._changed = asyncio.Event()
         self._ended = False
         self._error: Exception | None = None
 
     def put(self, value: T) -> None:
         if self.newest_only:
-            self._held.clear()
-        elif len(self._held) >= BACKLOG_MAX:
-            self._error = overrun()
+            self._buffer.clear()
+        elif len(self._buffer) >= BACKLOG_MAX:
+            self._error = overrun_error()
             return
-        self._held.append(value)
-        self._came.set()
+        self._buffer.append(value)
+        self._changed.set()
 
     def end(self, error: Exception | None = None) -> None:
         self._ended = True
         self._error = self._error or error
-        self._came.set()
+        self._changed.set()
 
     def __aiter__(self) -> _Inbox[T]:
         return self
 
     async def __anext__(self) -> T:
-        while not self._held:
+        while not self._buffer:
             error = self._error
             self._error = None
             if error is not None:
                 raise error
             if self._ended:
                 raise StopAsyncIteration
-            self._came.clear()
-            await self._came.wait()
-        return self._held.popleft()
+            self._changed.clear()
+            await self._changed.wait()
+        return self._buffer.popleft()
 
 
 class _ClientThread:
@@ -308,7 +308,7 @@ class _ClientThread:
 
     Create and close it outside the event loop, since both block briefly.
 
-    :param died: called in the thread with the error that terminates it.
+    :param on_failure: called in the thread with the error that terminates it.
     :ivar pid: the process in which the thread runs.
     :ivar failure: the error that terminated the thread, or None.
     """
@@ -318,9 +318,9 @@ class _ClientThread:
         node_name: str,
         ros_arguments: Sequence[str],
         make_client: Callable[[Node], Any],
-        died: Callable[[BaseException], object],
+        on_failure: Callable[[BaseException], object],
     ) -> None:
-        self._died = died
+        self._on_failure = on_failure
         self.pid = os.getpid()
         self.failure: BaseException | None = None
         self._context = make_context()
@@ -353,7 +353,7 @@ class _ClientThread:
                 self._executor.spin_once(timeout_sec=SPIN_PERIOD)
         except BaseException as error:
             self.failure = error
-            self._died(error)
+            self._on_failure(error)
             logging.getLogger(__name__).exception('the thread of the client has failed')
 
     def run(self, work: Callable[[Any], object], failed: Callable[[Exception], object]) -> None:
@@ -388,7 +388,9 @@ def _thread_error(cause: BaseException) -> ClientClosedError:
     return error
 
 
-def _in_loop(loop: asyncio.AbstractEventLoop, call: Callable[..., object], *values: Any) -> None:
+def _call_in_loop(
+    loop: asyncio.AbstractEventLoop, call: Callable[..., object], *values: Any
+) -> None:
     try:
         loop.call_soon_threadsafe(call, *values)
     except RuntimeError:
@@ -397,7 +399,7 @@ def _in_loop(loop: asyncio.AbstractEventLoop, call: Callable[..., object], *valu
             raise
 
 
-def _settle(waiter: asyncio.Future[T], call: PollingFuture[T]) -> None:
+def _copy_result(waiter: asyncio.Future[T], call: PollingFuture[T]) -> None:
     if waiter.done():
         return
     error = call.exception()
@@ -411,6 +413,6 @@ def _cancel(call: PollingFuture[Any], _client: object) -> None:
     call.cancel()
 
 
-def _refuse(waiter: asyncio.Future[T], error: Exception) -> None:
+def _fail_waiter(waiter: asyncio.Future[T], error: Exception) -> None:
     if not waiter.done():
         waiter.set_exception(error)

@@ -40,8 +40,8 @@ class Attempts(Generic[T]):
     """
     The attempts of one changing call.
 
-    Call `sent` for each attempt, and later `answered`, `not_executed` or `lost`. If the call has
-    not ended by its deadline, its result is that of `timed_out`.
+    Call `on_sent` for each attempt, and later `on_response`, `on_not_executed` or `on_lost`. If the
+    call has not ended by its deadline, its result is `timeout_result`.
 
     :param unknown: builds the result with the status UNKNOWN from a reason.
     """
@@ -56,24 +56,24 @@ class Attempts(Generic[T]):
         self._rejection = ''
 
     @property
-    def in_doubt(self) -> bool:
+    def is_in_doubt(self) -> bool:
         """Whether an attempt may have an effect that no response has reported."""
         return not self._settled and (self._lost or self._open > 0)
 
-    def sent(self) -> None:
+    def on_sent(self) -> None:
         """Count an attempt."""
         self._open += 1
 
-    def not_executed(self) -> None:
+    def on_not_executed(self) -> None:
         """End an attempt that had no effect and no response."""
         self._open -= 1
 
-    def lost(self) -> None:
+    def on_lost(self) -> None:
         """End an attempt that may have been executed, but whose response will never come."""
         self._open -= 1
         self._lost = True
 
-    def answered(
+    def on_response(
         self, result: T, invalid: Callable[[], bool] = bool, was_unknown: Callable[[], bool] = bool
     ) -> T | None:
         """
@@ -98,7 +98,7 @@ class Attempts(Generic[T]):
         if status not in _REJECTIONS or _is_outcome(answer):
             self._settled = True
             return result
-        if not self.in_doubt and (_is_expired(answer) or not was_unknown()):
+        if not self.is_in_doubt and (_is_expired(answer) or not was_unknown()):
             return result
         if invalid():
             self._settled = True
@@ -108,7 +108,7 @@ class Attempts(Generic[T]):
             return None
         return self._unknown(f'an earlier attempt may have been accepted; {self._rejection}')
 
-    def timed_out(self, why: str) -> T:
+    def timeout_result(self, why: str) -> T:
         """Return the result of a call whose deadline has passed, given why it has no response."""
         return self._unknown(f'{why}; {self._rejection}' if self._rejection else why)
 

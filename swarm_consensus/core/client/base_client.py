@@ -36,13 +36,13 @@ class BaseClient(DecisionMethods, AdministrationMethods):
         )
         super().__init__(connection)
         # Create these now, so that discovery starts before the first request.
-        connection.clients(Propose, 'propose')
-        connection.clients(Read, 'read')
+        connection.service_clients(Propose, 'propose')
+        connection.service_clients(Read, 'read')
         self.node = node
         self.namespace = connection.namespace
-        connection.robots.on_move(self._moved)
+        connection.robots.add_failover_callback(self._on_failover)
 
-    def _moved(self) -> None:
+    def _on_failover(self) -> None:
         self.namespace = self._connection.namespace
 
     def wait_until_found(self, timeout: float | None = None) -> PollingFuture[Self]:
@@ -52,7 +52,7 @@ class BaseClient(DecisionMethods, AdministrationMethods):
         :param timeout: timeout in seconds; None uses the client's discovery timeout.
         :returns: this client; `RobotNotFoundError` is raised if the robot is not found.
         """
-        return self._connection.find(self, timeout)
+        return self._connection.wait_for_robot(self, timeout)
 
     def close(self) -> None:
         """Abort pending calls and destroy the entities; idempotent."""

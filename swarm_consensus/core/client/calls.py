@@ -51,24 +51,27 @@ class Call(ABC, Generic[T]):
 
     :param timeout: time to wait for the response once the robot is found, s.
     :param discovery_timeout: time to wait for the robot to be found, s.
-    :param missing: returns the error for a robot that was not found.
+    :param not_found_error: returns the error for a robot that was not found.
     :ivar idle_until: time.monotonic() before which `advance` has nothing to do, if that is known.
     """
 
     idle_until = 0.0
 
     def __init__(
-        self, timeout: float, discovery_timeout: float, missing: Callable[[], RobotNotFoundError]
+        self,
+        timeout: float,
+        discovery_timeout: float,
+        not_found_error: Callable[[], RobotNotFoundError],
     ) -> None:
         if not timeout > 0.0:
             raise ValueError(f'timeout is {timeout} s, must be greater than 0')
         self.future: PollingFuture[T] = PollingFuture()
         self._timeout = timeout
-        self._missing = missing
+        self._not_found_error = not_found_error
         self._deadline: float | None = None
         self._discovery_deadline = time.monotonic() + discovery_timeout
         self._resend_at = 0.0
-        self._overdue = False
+        self._is_overdue = False
         # Protects the call against callers outside the executor's thread.
         self._lock = threading.RLock()
 
@@ -85,15 +88,15 @@ class Call(ABC, Generic[T]):
         """
 
     @abstractmethod
-    def unanswered(self) -> T:
+    def timeout_result(self) -> T:
         """Return the result for a request that got no response, or raise."""
 
     @abstractmethod
-    def drop(self) -> None:
+    def discard_pending(self) -> None:
         """Discard pending requests after the call has ended."""
 
     @property
-    def ended(self) -> bool:
+    def has_ended(self) -> bool:
         """Whether the future is done or was cancelled by the caller."""
         return bool(self.future.done() or self.future.cancelled())
 
@@ -104,21 +107,21 @@ class Call(ABC, Generic[T]):
         :param now: current value of time.monotonic().
         """
         with self._lock:
-            if self.ended:
+            if self.has_ended:
                 return
             if self._deadline is None:
                 if self.is_ready():
                     self._deadline = now + self._timeout + GRACE_S
                 elif now >= self._discovery_deadline:
-                    self.fail(self._missing())
+                    self.fail(self._not_found_error())
                     return
                 else:
                     return
             if now >= self._deadline:
                 # Wait one more tick: if this process stalled, the response may be queued.
-                if self._overdue:
-                    self.finish(self.unanswered)
-                self._overdue = True
+                if self._is_overdue:
+                    self.finish(self.timeout_result)
+                self._is_overdue = True
             elif now >= self._resend_at:
                 self._resend_at = now + RESEND_S
                 self.send(self._time_left(now))
@@ -131,7 +134,7 @@ class Call(ABC, Generic[T]):
     def finish(self, make: Callable[[], T]) -> None:
         """Complete the call with the result or exception of `make`, unless it has ended."""
         with self._lock:
-            if self.ended:
+            if self.has_ended:
                 return
             try:
                 result = make()
@@ -139,7 +142,7 @@ class Call(ABC, Generic[T]):
                 self.future.set_exception(error)
             else:
                 self.future.set_result(result)
-            self.drop()
+            self.discard_pending()
 
     def fail(self, error: Exception) -> None:
         """Fail the call with an error."""
@@ -149,24 +152,24 @@ class Call(ABC, Generic[T]):
 
         self.finish(make)
 
-    def attempt(self, step: Callable[..., object], *arguments: Any) -> None:
+    def run_guarded(self, step: Callable[..., object], *arguments: Any) -> None:
         """Run a step of this call. An error fails the call, and does not reach the executor."""
         try:
             step(*arguments)
         except Exception as error:
-            if self.ended:
+            if self.has_ended:
                 logging.getLogger(__name__).exception('error after the end of a call')
             else:
                 # Failing discards the pending requests, which may also raise.
-                self.attempt(self.fail, error)
+                self.run_guarded(self.fail, error)
 
-    def heard(self, again_in: float) -> None:
-        """Postpone the next resend until `again_in` seconds from now."""
+    def schedule_resend(self, delay_s: float) -> None:
+        """Postpone the next resend until `delay_s` seconds from now."""
         with self._lock:
-            self._resend_at = time.monotonic() + again_in
+            self._resend_at = time.monotonic() + delay_s
 
 
-class FoundCall(Call[T]):
+class DiscoveryCall(Call[T]):
     """
     Call that completes as soon as the robot is found, without sending a request.
 
@@ -179,9 +182,9 @@ class FoundCall(Call[T]):
         is_found: Callable[[], bool],
         result: Callable[[], T],
         discovery_timeout: float,
-        missing: Callable[[], RobotNotFoundError],
+        not_found_error: Callable[[], RobotNotFoundError],
     ) -> None:
-        super().__init__(1.0, discovery_timeout, missing)
+        super().__init__(1.0, discovery_timeout, not_found_error)
         self._is_found = is_found
         self._result = result
 
@@ -191,10 +194,10 @@ class FoundCall(Call[T]):
     def send(self, _left: float) -> None:
         self.finish(self._result)
 
-    def unanswered(self) -> T:
+    def timeout_result(self) -> T:
         return self._result()
 
-    def drop(self) -> None:
+    def discard_pending(self) -> None:
         """Do nothing; no request is pending."""
 
 
@@ -221,10 +224,10 @@ class GoalCall(Call[T]):
         feedback: Callable[[Any], None] | None,
         timeout: float,
         discovery_timeout: float,
-        missing: Callable[[], RobotNotFoundError],
+        not_found_error: Callable[[], RobotNotFoundError],
         choose: Callable[[], ActionClient] | None = None,
     ) -> None:
-        super().__init__(timeout, discovery_timeout, missing)
+        super().__init__(timeout, discovery_timeout, not_found_error)
         self._client = client
         self._choose = choose
         self._goal = goal
@@ -236,11 +239,11 @@ class GoalCall(Call[T]):
 
     def advance(self, now: float) -> None:
         client = self._client if self._choose is None else self._choose()
-        if client is not self._client and not self.ended:
+        if client is not self._client and not self.has_ended:
             # Resend the goal after a failover; the previous robot may be gone.
             self._client = client
             self._handle = None
-            self.heard(0.0)
+            self.schedule_resend(0.0)
         super().advance(now)
 
     def is_ready(self) -> bool:
@@ -248,47 +251,47 @@ class GoalCall(Call[T]):
 
     def send(self, left: float) -> None:
         # Cancel the previous goal; the robot may have restarted or never received it.
-        self._cancel()
+        self._cancel_goal()
         on_feedback = None if self._feedback is None else self._on_feedback
         sent = self._client.send_goal_async(self._goal(left), on_feedback)
-        sent.add_done_callback(lambda done: self.attempt(self._accepted, done))
+        sent.add_done_callback(lambda done: self.run_guarded(self._on_goal_response, done))
 
     def _on_feedback(self, message: Any) -> None:
-        if not self.ended and self._feedback is not None:
-            self.attempt(self._feedback, message.feedback)
+        if not self.has_ended and self._feedback is not None:
+            self.run_guarded(self._feedback, message.feedback)
 
-    def _accepted(self, sent: Future) -> None:
+    def _on_goal_response(self, sent: Future) -> None:
         handle = sent.result()
-        if self.ended:
+        if self.has_ended:
             # The call has already ended, so cancel the goal on the robot.
             if handle.accepted:
                 handle.cancel_goal_async()
         elif not handle.accepted:
             self.finish(self._rejected)
         else:
-            self.heard(RENEW_S)
+            self.schedule_resend(RENEW_S)
             self._handle = handle
             handle.get_result_async().add_done_callback(
-                lambda result: self._answered(handle, result)
+                lambda result: self._on_result(handle, result)
             )
 
-    def _answered(self, handle: ClientGoalHandle, result: Future) -> None:
+    def _on_result(self, handle: ClientGoalHandle, result: Future) -> None:
         # Ignore the result of a goal that has been replaced.
         if handle is self._handle:
             self._handle = None
             self.finish(lambda: self._convert(result.result().result))
 
-    def _cancel(self) -> None:
+    def _cancel_goal(self) -> None:
         handle = self._handle
         self._handle = None
         if handle is not None:
             handle.cancel_goal_async()
 
-    def unanswered(self) -> T:
+    def timeout_result(self) -> T:
         return self._otherwise()
 
-    def drop(self) -> None:
-        self._cancel()
+    def discard_pending(self) -> None:
+        self._cancel_goal()
 
 
 class LastingGoalCall(GoalCall[T]):
@@ -302,38 +305,38 @@ class LastingGoalCall(GoalCall[T]):
 
     def __init__(self, client: ActionClient, *, discovery_timeout: float, **more: Any) -> None:
         super().__init__(client, discovery_timeout=discovery_timeout, **more)
-        self._away_max = discovery_timeout
-        self._away_since: float | None = None
-        self._look_at = 0.0
+        self._unreachable_s_max = discovery_timeout
+        self._unreachable_since: float | None = None
+        self._check_at = 0.0
         self._renew = RENEW_S
 
     def advance(self, now: float) -> None:
         super().advance(now)
-        if self._deadline is None or self.ended or now < self._look_at:
+        if self._deadline is None or self.has_ended or now < self._check_at:
             return
-        self._look_at = now + RESEND_S
+        self._check_at = now + RESEND_S
         if not self.is_ready():
-            if self._away_since is None:
-                self._away_since = now
-            elif now - self._away_since >= self._away_max:
-                self.fail(self._missing())
-        elif self._away_since is not None:
-            self._away_since = None
-            self.heard(0.0)
+            if self._unreachable_since is None:
+                self._unreachable_since = now
+            elif now - self._unreachable_since >= self._unreachable_s_max:
+                self.fail(self._not_found_error())
+        elif self._unreachable_since is not None:
+            self._unreachable_since = None
+            self.schedule_resend(0.0)
 
     def send(self, left: float) -> None:
         handle = self._handle
         if handle is None:
             on_feedback = None if self._feedback is None else self._on_feedback
             sent = self._client.send_goal_async(self._goal(left), on_feedback)
-            sent.add_done_callback(lambda done: self.attempt(self._accepted, done))
+            sent.add_done_callback(lambda done: self.run_guarded(self._on_goal_response, done))
         else:
             self._renew = min(2 * self._renew, RENEW_LASTING_S)
             self._await_result(handle)
 
-    def _accepted(self, sent: Future) -> None:
+    def _on_goal_response(self, sent: Future) -> None:
         handle = sent.result()
-        if self.ended:
+        if self.has_ended:
             if handle.accepted and self.future.cancelled():
                 handle.cancel_goal_async()
         elif self._handle is not None:
@@ -347,19 +350,19 @@ class LastingGoalCall(GoalCall[T]):
             self._await_result(handle)
 
     def _await_result(self, handle: ClientGoalHandle) -> None:
-        self.heard(self._renew)
-        handle.get_result_async().add_done_callback(lambda result: self._answered(handle, result))
+        self.schedule_resend(self._renew)
+        handle.get_result_async().add_done_callback(lambda result: self._on_result(handle, result))
 
-    def _answered(self, handle: ClientGoalHandle, result: Future) -> None:
+    def _on_result(self, handle: ClientGoalHandle, result: Future) -> None:
         if handle is self._handle and result.result().status == GoalStatus.STATUS_UNKNOWN:
             self._handle = None
-            self.heard(0.0)
+            self.schedule_resend(0.0)
         else:
-            super()._answered(handle, result)
+            super()._on_result(handle, result)
 
-    def drop(self) -> None:
+    def discard_pending(self) -> None:
         if self.future.cancelled():
-            self._cancel()
+            self._cancel_goal()
         self._handle = None
 
 
@@ -381,9 +384,9 @@ class FirstMessageCall(Call[T]):
         otherwise: Callable[[], T],
         timeout: float,
         discovery_timeout: float,
-        missing: Callable[[], RobotNotFoundError],
+        not_found_error: Callable[[], RobotNotFoundError],
     ) -> None:
-        super().__init__(timeout, discovery_timeout, missing)
+        super().__init__(timeout, discovery_timeout, not_found_error)
         self._subscribe = subscribe
         self._convert = convert
         self._found = found
@@ -395,15 +398,15 @@ class FirstMessageCall(Call[T]):
 
     def send(self, _left: float) -> None:
         if self._unsubscribe is None:
-            self._unsubscribe = self._subscribe(self._came)
+            self._unsubscribe = self._subscribe(self._on_message)
 
-    def _came(self, message: Any) -> None:
+    def _on_message(self, message: Any) -> None:
         self.finish(lambda: self._convert(message))
 
-    def unanswered(self) -> T:
+    def timeout_result(self) -> T:
         return self._otherwise()
 
-    def drop(self) -> None:
+    def discard_pending(self) -> None:
         unsubscribe = self._unsubscribe
         self._unsubscribe = None
         if unsubscribe is not None:

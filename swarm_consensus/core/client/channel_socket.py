@@ -30,7 +30,7 @@ class ChannelSocket:
     :param watching_loop: returns the loop; called only if the robot is reachable.
     :param ready: called in the loop when there may be something to read or to write.
     :raises OSError: the robot is on another host, or is gone.
-    :ivar unanswered: the calls that the robot has not ended, including those that were cancelled.
+    :ivar open_calls: the calls that the robot has not ended, including those that were cancelled.
     """
 
     def __init__(
@@ -41,10 +41,10 @@ class ChannelSocket:
     ) -> None:
         self.offer = offer
         self.reader = UnitReader(offer.robot_secret, ITEM_BYTES_MAX)
-        self.unanswered = 0
+        self.open_calls = 0
         self._ready = ready
         self._queued = 0
-        self._awaits_room = False
+        self._is_write_blocked = False
         # Ends of calls that were not sent; `receive` returns them like those of the robot.
         self._ends: list[tuple[int, UnitKind, bytes]] = []
         self._socket = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
@@ -56,7 +56,7 @@ class ChannelSocket:
             self._socket.close()
             raise
         self._loop = watching_loop()
-        self._in_loop(self._loop.add_reader, self._socket.fileno(), ready)
+        self._call_in_loop(self._loop.add_reader, self._socket.fileno(), ready)
         self.flush()
 
     def send(self, number: int, endpoint: int, payload: bytes, *, gather: bool) -> None:
@@ -68,14 +68,14 @@ class ChannelSocket:
         if len(payload) > self.offer.request_bytes_max:
             reason = f'the robot accepts at most {self.offer.request_bytes_max} bytes'
             self._ends.append((number, UnitKind.END, end_unit(CallStatus.REFUSED, reason)))
-            self._in_loop(self._ready)
+            self._call_in_loop(self._ready)
             return
         self._writer.units.put(number, UnitKind.OPEN, OPENING.pack(endpoint, 0) + payload)
         self._queued += 1
-        self.unanswered += 1
+        self.open_calls += 1
         if self._is_overfull():
             # The robot has stopped reading. Disconnect, so the calls fall back to its services.
-            self._give_up()
+            self._abort()
         elif not gather or self._queued >= _CALLS_TOGETHER:
             self.flush()
         elif self._queued == 1:
@@ -94,16 +94,16 @@ class ChannelSocket:
         try:
             is_full = not self._writer.flush()
         except OSError:
-            self._give_up()
+            self._abort()
             return
-        if self._awaits_room != is_full:
-            self._awaits_room = is_full
-            if self._awaits_room:
-                self._in_loop(self._loop.add_writer, self._socket.fileno(), self._ready)
+        if self._is_write_blocked != is_full:
+            self._is_write_blocked = is_full
+            if self._is_write_blocked:
+                self._call_in_loop(self._loop.add_writer, self._socket.fileno(), self._ready)
             else:
-                self._in_loop(self._loop.remove_writer, self._socket.fileno())
+                self._call_in_loop(self._loop.remove_writer, self._socket.fileno())
 
-    def _give_up(self) -> None:
+    def _abort(self) -> None:
         """End the connection; `receive` then reports that."""
         self._writer.units.clear()
         self._socket.shutdown(socket.SHUT_RDWR)
@@ -126,7 +126,7 @@ class ChannelSocket:
         if not packet:
             raise ConnectionResetError('the robot has closed the local channel')
         units = self.reader.feed(packet)
-        self.unanswered -= len(units)
+        self.open_calls -= len(units)
         return units
 
     def close(self) -> None:
@@ -137,10 +137,10 @@ class ChannelSocket:
             self._loop.remove_writer(self._socket.fileno())
             self._socket.close()
 
-        if not self._in_loop(close):
+        if not self._call_in_loop(close):
             self._socket.close()
 
-    def _in_loop(self, callback: Callable[..., object], *arguments: object) -> bool:
+    def _call_in_loop(self, callback: Callable[..., object], *arguments: object) -> bool:
         """Schedule a callback; return False if the program has closed its loop."""
         try:
             self._loop.call_soon_threadsafe(callback, *arguments)

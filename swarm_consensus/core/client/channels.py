@@ -46,10 +46,10 @@ class RoutedCall(Protocol):
     def resend(self, robot: RobotChannel) -> Step | None:
         """Send it again, under the lock; return a step to run after the lock is released."""
 
-    def responded(self, robot: RobotChannel, item: bytes) -> None:
+    def on_channel_response(self, robot: RobotChannel, item: bytes) -> None:
         """Handle the response; the lock is not held."""
 
-    def failed(self, robot: RobotChannel, end: bytes) -> None:
+    def on_channel_failure(self, robot: RobotChannel, end: bytes) -> None:
         """Handle the end of a call without a response; the lock is not held."""
 
 
@@ -57,13 +57,13 @@ class RobotChannel:
     """
     The channel to one robot.
 
-    :ivar place: index of the robot in the client's list.
+    :ivar index: index of the robot in the client's list.
     :ivar calls: the open calls that were sent to the robot on either path, oldest first.
     :ivar services: the services of the offer while the channel is open, or else none.
     """
 
-    def __init__(self, place: int) -> None:
-        self.place = place
+    def __init__(self, index: int) -> None:
+        self.index = index
         self.calls: dict[int, RoutedCall] = {}
         self.services: dict[str, str] = {}
         self.offer: ChannelOffer | None = None
@@ -82,7 +82,7 @@ class Channels:
     """
 
     def __init__(self, node: Node, count: int, topics: RobotTopics, group: CallbackGroup) -> None:
-        self.robots = [RobotChannel(place) for place in range(count)]
+        self.robots = [RobotChannel(index) for index in range(count)]
         self.lock = threading.RLock()
         self.numbers = itertools.count(1)
         self.loop_thread = 0
@@ -99,13 +99,13 @@ class Channels:
         self._loop = loop
         self.loop_thread = thread
 
-    def look_for_offers(self) -> None:
+    def subscribe_to_offers(self) -> None:
         """Subscribe to the offers; idempotent."""
         with self.lock:
             if not self._subscriptions:
                 self._subscriptions = [
                     self._subscribe(
-                        robot.place, String, OFFER_TOPIC, partial(self._on_offer, robot)
+                        robot.index, String, OFFER_TOPIC, partial(self._on_offer, robot)
                     )
                     for robot in self.robots
                 ]
@@ -116,7 +116,7 @@ class Channels:
             if time.monotonic() >= robot.reconnect_s:
                 self._connect(robot)
             for _ in range(_READS_PER_TICK):
-                if not self._pump(robot, in_loop=False):
+                if not self._flush_and_receive(robot, in_loop=False):
                     break
         self._run_steps()
 
@@ -146,7 +146,7 @@ class Channels:
             robot.reconnect_s = math.inf
             if self._closed or robot.socket is not None or robot.offer is None:
                 return
-            ready = partial(self._pump, robot, in_loop=True)
+            ready = partial(self._flush_and_receive, robot, in_loop=True)
             try:
                 robot.socket = ChannelSocket(robot.offer, self._watching_loop, ready)
             except ConnectionRefusedError:
@@ -170,7 +170,7 @@ class Channels:
         robot.socket = None
         robot.services = {}
 
-    def _pump(self, robot: RobotChannel, in_loop: bool) -> bool:
+    def _flush_and_receive(self, robot: RobotChannel, in_loop: bool) -> bool:
         """Write and read once; return whether anything arrived."""
         steps: Sequence[Step] = ()
         responses = None
@@ -198,7 +198,7 @@ class Channels:
             call = robot.calls.get(number)
             if call is None:
                 continue
-            handle = call.responded if kind is UnitKind.ITEM else call.failed
+            handle = call.on_channel_response if kind is UnitKind.ITEM else call.on_channel_failure
             if in_loop and call.in_loop:
                 handle(robot, unit)
             else:

@@ -22,12 +22,16 @@ from rclpy.subscription import Subscription
 
 from swarm_consensus.core.channel.endpoint import channel_endpoints
 from swarm_consensus.core.client.attempts import Resend
-from swarm_consensus.core.client.calls import FirstMessageCall, FoundCall, GoalCall
+from swarm_consensus.core.client.calls import DiscoveryCall, FirstMessageCall, GoalCall
 from swarm_consensus.core.client.channels import Channels
-from swarm_consensus.core.client.discovery import foreign, loopback_hint, robots_there
+from swarm_consensus.core.client.discovery import (
+    discovered_namespaces,
+    loopback_hint,
+    vendor_mismatch,
+)
 from swarm_consensus.core.client.errors import RobotNotFoundError
-from swarm_consensus.core.client.failover import Robots, watch_robots
-from swarm_consensus.core.client.given import maker, namespace_of
+from swarm_consensus.core.client.failover import RobotFailover, watch_robots
+from swarm_consensus.core.client.given import message_builder, namespace_of
 from swarm_consensus.core.client.limits import Measure
 from swarm_consensus.core.client.loops import NodeLoop
 from swarm_consensus.core.client.open_calls import OpenCalls
@@ -68,7 +72,7 @@ class RobotConnection:
             raise ValueError(f'the name of a robot is empty in {list(names)}')
         found = [namespace_of(namespace or name) for name in names if namespace or name]
         self.node = node
-        self.robots = Robots(found or [node.get_namespace()])
+        self.robots = RobotFailover(found or [node.get_namespace()])
         self.group = MutuallyExclusiveCallbackGroup()
         # Names in the node's own namespace stay relative, so that they can be remapped.
         self._prefixes = [f'{each.rstrip("/")}/' for each in found] or ['']
@@ -87,7 +91,7 @@ class RobotConnection:
         # Seed once: a system call per request would release the GIL to other threads.
         self._request_ids = itertools.count(uuid.uuid4().int)
         self._closed = False
-        if self.robots.several:
+        if self.robots.can_fail_over:
             self._watch_robots()
 
     @property
@@ -119,7 +123,7 @@ class RobotConnection:
         value: Callable[[int], Any] | None = None,
         result: Callable[[Any], T] | None = None,
         measure: Callable[[Any], Iterable[Measure]] | None = None,
-        may_move: Callable[[Callable[[], None]], bool] | None = None,
+        may_fail_over: Callable[[Callable[[], None]], bool] | None = None,
         attempt_timeout: Callable[[float], float] = float,
         optional: bool = False,
     ) -> PollingFuture[T]:
@@ -137,8 +141,8 @@ class RobotConnection:
             If that is invalid, the service is used.
         :param result: builds the result from the runtime's response; by default, `convert` does.
         :param measure: returns the sizes and limits of the parts of the ROS request.
-        :param may_move: returns whether a retry may go to another robot. If it learns that only
-            later, it calls its argument.
+        :param may_fail_over: returns whether a retry may go to another robot. If it learns that
+            only later, it calls its argument.
         :param attempt_timeout: returns the timeout of each attempt, given the remaining time, s.
         :param optional: older releases lack the service; for them, `otherwise` gives the result.
         :raises ValueError: a field of the request has an invalid value.
@@ -147,26 +151,40 @@ class RobotConnection:
         self.check_open()
         call = ServiceCall(
             self._routes.get(name) or self._add_routes(kind, name, optional),
-            *(message, convert, value, result or convert, otherwise, retry, may_move),
-            *(timeout, attempt_timeout, self._discovery_timeout, self._missing),
+            message,
+            convert=convert,
+            value=value,
+            result=result or convert,
+            otherwise=otherwise,
+            retry=retry,
+            may_fail_over=may_fail_over,
+            timeout=timeout,
+            attempt_timeout=attempt_timeout,
+            discovery_timeout=self._discovery_timeout,
+            not_found_error=self._not_found_error,
         )
         if (refused := call.prepare(kind, measure)) is not None:
-            return self._completed(convert(refused))
+            return self._completed_future(convert(refused))
         return self._calls.start(call)
 
     def _add_routes(self, kind: Any, name: str, optional: bool) -> ServiceRoutes:
         endpoint = channel_endpoints().get(name)
         if endpoint is not None:
-            self.channels.look_for_offers()
+            self.channels.subscribe_to_offers()
         names = [self.node.resolve_service_name(prefix + name) for prefix in self._prefixes]
-        routes = self._routes[name] = ServiceRoutes(
-            endpoint, self.clients(kind, name), names, self.channels, self.robots, self._unanswered
+        routes = ServiceRoutes(
+            endpoint,
+            clients=self.service_clients(kind, name),
+            names=names,
+            channels=self.channels,
+            robots=self.robots,
+            timeout_reason=self._timeout_reason,
+            baseline_clients=self.service_clients(Read, 'read') if optional else (),
         )
-        if optional:
-            routes.witnesses = self.clients(Read, 'read')
+        self._routes[name] = routes
         return routes
 
-    def run(
+    def send_goal(
         self,
         kind: Any,
         name: str,
@@ -188,10 +206,9 @@ class RobotConnection:
         :param call: the `GoalCall` class to use.
         """
         self.check_open()
-        make = maker(goal, timeout)
-        clients = self._actions.get(name)
-        if clients is None:
-            clients = self._actions[name] = [
+        make = message_builder(goal, timeout)
+        if name not in self._actions:
+            self._actions[name] = [
                 ActionClient(
                     self.node,
                     kind,
@@ -202,34 +219,34 @@ class RobotConnection:
                 )
                 for prefix in self._prefixes
             ]
+        clients = self._actions[name]
         return self._calls.start(
             call(
                 clients[self.robots.current],
                 choose=lambda: clients[self.robots.current],
                 goal=make,
                 convert=convert,
-                otherwise=lambda: otherwise(self._unanswered(timeout)),
+                otherwise=lambda: otherwise(self._timeout_reason(timeout)),
                 rejected=lambda: rejected(f'consensus_node of {self.namespace} is not active'),
                 feedback=feedback,
                 timeout=timeout,
                 discovery_timeout=self._discovery_timeout,
-                missing=self._missing,
+                not_found_error=self._not_found_error,
             )
         )
 
-    def clients(self, kind: Any, name: str) -> list[Client]:
+    def service_clients(self, kind: Any, name: str) -> list[Client]:
         """Return the clients of a service, one per robot; creating them starts discovery."""
-        clients = self._clients.get(name)
-        if clients is None:
-            clients = self._clients[name] = [
+        if name not in self._clients:
+            self._clients[name] = [
                 self.node.create_client(
                     kind, prefix + name, qos_profile=REQUESTS, callback_group=self.group
                 )
                 for prefix in self._prefixes
             ]
-        return clients
+        return self._clients[name]
 
-    def find(self, found: T, timeout: float | None) -> PollingFuture[T]:
+    def wait_for_robot(self, found: T, timeout: float | None) -> PollingFuture[T]:
         """
         Wait until one of the robots is found.
 
@@ -237,39 +254,41 @@ class RobotConnection:
         :param timeout: timeout in seconds; None uses the discovery timeout.
         """
         self.check_open()
-        clients = self.clients(Read, 'read')
+        clients = self.service_clients(Read, 'read')
 
         def is_found() -> bool:
-            return bool(self.robots.choose(clients, Client.service_is_ready, 0).service_is_ready())
+            return bool(
+                self.robots.choose_endpoint(clients, Client.service_is_ready, 0).service_is_ready()
+            )
 
         def settled() -> T:
-            self.robots.settle(lambda place: clients[place].service_is_ready())
+            self.robots.switch_to_first_ready(lambda index: clients[index].service_is_ready())
             return found
 
         return self._calls.start(
-            FoundCall(
+            DiscoveryCall(
                 is_found,
                 settled,
                 self._discovery_timeout if timeout is None else timeout,
-                self._missing,
+                self._not_found_error,
             )
         )
 
     def _watch_robots(self) -> None:
         """Track the robots' status, and fail over when the current robot is gone."""
 
-        def subscribe(place: int) -> Subscription:
+        def subscribe(index: int) -> Subscription:
             return self.topics.subscribe_at(
-                place,
+                index,
                 SwarmStatus,
                 'swarm_status',
-                lambda message: self.robots.heard(place, message),
+                lambda message: self.robots.on_status(index, message),
                 self.group,
                 depth=1,
                 past=True,
             )
 
-        self.watch(watch_robots(self.node, self.group, self.robots, subscribe))
+        self.add_watch(watch_robots(self.node, self.group, self.robots, subscribe))
 
     def publish(self, name: str, message: Any) -> PollingFuture[None]:
         """
@@ -280,30 +299,29 @@ class RobotConnection:
         :raises ClientClosedError: the client was closed.
         """
         self.check_open()
-        if self.robots.several:
+        if self.robots.can_fail_over:
             names = ', '.join(self.robots.namespaces)
             raise ValueError(
                 f'this call needs a single robot, but the client is connected to {names}: create '
                 'a client for that robot'
             )
         fit(message)
-        publisher = self._publishers.get(name)
-        if publisher is None:
+        if name not in self._publishers:
             qos = QoSProfile(depth=1, reliability=ReliabilityPolicy.RELIABLE)
-            publisher = self._publishers[name] = self.node.create_publisher(
+            self._publishers[name] = self.node.create_publisher(
                 type(message), self._prefix + name, qos
             )
-        publisher.publish(message)
-        return self._completed(None)
+        self._publishers[name].publish(message)
+        return self._completed_future(None)
 
-    def _completed(self, result: T) -> PollingFuture[T]:
+    def _completed_future(self, result: T) -> PollingFuture[T]:
         future: PollingFuture[T] = PollingFuture(self.node)
         future.set_result(result)
         return future
 
     # -- watching -----------------------------------------------------------------------------
 
-    def newest(
+    def read_latched(
         self,
         kind: Any,
         name: str,
@@ -319,11 +337,11 @@ class RobotConnection:
             topic; None if all robots have the topic.
         """
         self.check_open()
-        robots = self.clients(Read, 'read')
+        robots = self.service_clients(Read, 'read')
 
         def unanswered() -> T:
             if otherwise is None:
-                raise self._missing()
+                raise self._not_found_error()
             return otherwise(self.namespace)
 
         def subscribe(callback: Callable[[Any], None]) -> Callable[[], None]:
@@ -338,11 +356,11 @@ class RobotConnection:
             otherwise=unanswered,
             timeout=timeout,
             discovery_timeout=self._discovery_timeout,
-            missing=self._missing,
+            not_found_error=self._not_found_error,
         )
         return self._calls.start(call)
 
-    def listen(
+    def subscribe(
         self,
         kind: Any,
         name: str,
@@ -356,13 +374,13 @@ class RobotConnection:
     ) -> Watch:
         """Return a watch that calls a function for each message; see `RobotTopics`."""
         self.check_open()
-        return self.watch(
+        return self.add_watch(
             self.topics.subscribe(
-                *(kind, name, callback, group), depth=depth, past=past, latched=latched, moved=moved
+                kind, name, callback, group, depth=depth, past=past, latched=latched, moved=moved
             )
         )
 
-    def watch(self, stop: Callable[[], object]) -> Watch:
+    def add_watch(self, stop: Callable[[], object]) -> Watch:
         """Return a watch that is closed with the client."""
 
         def end() -> None:
@@ -373,7 +391,7 @@ class RobotConnection:
         self._watches.add(watch)
         return watch
 
-    def stream(
+    def open_stream(
         self,
         begin: Callable[[Callable[[T], None], CallbackGroup], Watch],
         *,
@@ -395,7 +413,7 @@ class RobotConnection:
         self._watches.add(stream)
         return stream
 
-    def known(self, convert: Callable[[Any], T], what: str) -> Callable[[Any], T | None]:
+    def skip_unknown(self, convert: Callable[[Any], T], what: str) -> Callable[[Any], T | None]:
         """
         Wrap `convert` so that unknown messages are skipped with a warning.
 
@@ -447,21 +465,25 @@ class RobotConnection:
 
     # -- diagnosing missing responses --------------------------------------------------------------
 
-    def foreign(self) -> str:
+    def vendor_mismatch(self) -> str:
         """Return why requests cannot reach the robot, or '' if no cause is known."""
-        return foreign(self.node, f'{self._prefix}swarm_status')
+        return vendor_mismatch(self.node, f'{self._prefix}swarm_status')
 
-    def _unanswered(self, timeout: float) -> str:
-        why = self.foreign() or 'it may have been restarted, or is cut off'
+    def _timeout_reason(self, timeout: float) -> str:
+        why = self.vendor_mismatch() or 'it may have been restarted, or is cut off'
         return f'consensus_node of {self.namespace} gave no answer within {timeout:g} s: {why}'
 
-    def _missing(self) -> RobotNotFoundError:
-        why = self.foreign()
+    def _not_found_error(self) -> RobotNotFoundError:
+        why = self.vendor_mismatch()
         if why:
             return RobotNotFoundError(f'consensus_node of {self.namespace} gives no answer: {why}')
         domain = self.node.context.get_domain_id()
-        there = robots_there(self.node)
-        others = f'there are: {", ".join(there)}' if there else 'no other robot was found either'
+        namespaces = discovered_namespaces(self.node)
+        others = (
+            f'there are: {", ".join(namespaces)}'
+            if namespaces
+            else 'no other robot was found either'
+        )
         if hint := loopback_hint():
             others += f'; {hint}'
         return RobotNotFoundError(

@@ -14,12 +14,12 @@ from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
 from swarm_consensus.core.client.connection import RobotConnection
 from swarm_consensus.core.client.decision_watch.changes import has_support_age
-from swarm_consensus.core.client.given import as_bytes, carried, octets
-from swarm_consensus.core.client.in_force import InForce, Reader, watch_chosen
+from swarm_consensus.core.client.given import as_bytes, checked_text, octets
+from swarm_consensus.core.client.in_force import CurrentDecisionSelector, Reader, watch_decisions
 from swarm_consensus.core.client.limits import Measure, measure_request_id, measure_text
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
-from swarm_consensus.core.client.twins import Twin, asked, awaited, iterated
+from swarm_consensus.core.client.twins import Twin, awaited, iterated, service_twin
 from swarm_consensus.core.client.values import (
     Decision,
     Progress,
@@ -49,7 +49,7 @@ from swarm_consensus.srv import Propose, Read
 DECISIONS_DEPTH = 100
 
 
-class FromNow:
+class NewDecisionSelector:
     """
     Selects the decisions that were made after the watch started.
 
@@ -66,12 +66,12 @@ class FromNow:
         self._log: Future[Reading] | None = reader.read_log(count_max=1, linearizable=False)
         self._past_index = 0
         # Start time on the robot's clock, which a simulation may later reset.
-        self._begun_ns = 0
+        self._started_ns = 0
         self._timed_until = time.monotonic() + DISCOVERY_TIMEOUT_S
-        self._held: list[Decision] = []
+        self._queued: list[Decision] = []
 
     @property
-    def waiting(self) -> bool:
+    def is_waiting(self) -> bool:
         """Whether a request is pending, so `step` must be called again."""
         return self._log is not None
 
@@ -80,12 +80,12 @@ class FromNow:
         if self._log is not None:
             self._log.cancel()
 
-    def moved(self) -> None:
+    def on_failover(self) -> None:
         """Do nothing: the new robot's past messages tell what was missed."""
 
-    def take(self, decision: Decision) -> None:
+    def on_decision(self, decision: Decision) -> None:
         """Queue a decision that the robot has published."""
-        self._held.append(decision)
+        self._queued.append(decision)
 
     def step(self) -> list[Decision]:
         """Return the decisions that are ready to forward, in order."""
@@ -98,9 +98,9 @@ class FromNow:
             if reading is not None and reading.status is Status.DECIDED:
                 self._past_index = reading.applied_index
                 # Decisions in a reading are stamped with the time of the read.
-                self._begun_ns = max((each.stamp_ns for each in reading.decisions), default=0)
-        held = self._held
-        self._held = []
+                self._started_ns = max((each.stamp_ns for each in reading.decisions), default=0)
+        held = self._queued
+        self._queued = []
         return [decision for decision in held if self._is_new(decision)]
 
     def _is_new(self, decision: Decision) -> bool:
@@ -110,7 +110,7 @@ class FromNow:
         may_be_return = has_support_age(decision) and not decision.latency_s
         if is_in_log and not may_be_return:
             return False
-        return decision.stamp_ns > self._begun_ns or time.monotonic() > self._timed_until
+        return decision.stamp_ns > self._started_ns or time.monotonic() > self._timed_until
 
 
 class _ProposalFailover:
@@ -136,7 +136,7 @@ class _ProposalFailover:
         # Robots of all releases refuse an id of this length, and the refusal names the level.
         length = TEXT_CHARACTERS_MAX + 1
         probe = Propose.Request(subject=self._subject, request_id='?' * length)
-        for client in () if self._level else self._connection.clients(Propose, 'propose'):
+        for client in () if self._level else self._connection.service_clients(Propose, 'propose'):
             if client.service_is_ready():
                 client.call_async(probe).add_done_callback(learn)
         return self._level == Level.COMMITTED
@@ -181,7 +181,13 @@ class DecisionMethods(ClientMethods):
                 request_id=request_id,
             ),
             value=lambda timeout_ns: ProposeRequest(
-                0, subject, choice, as_bytes(value), expected_revision, request_id, timeout_ns
+                key=0,
+                subject=subject,
+                choice=choice,
+                value=as_bytes(value),
+                expected_revision=expected_revision,
+                request_id=request_id,
+                timeout_ns=timeout_ns,
             ),
             result=lambda stamped: with_stamp(stamped.response.decision, stamped.stamp_ns),
             measure=_measure_proposal,
@@ -189,11 +195,13 @@ class DecisionMethods(ClientMethods):
             otherwise=lambda why: _unknown(subject, f'{why}; it may yet be decided'),
             timeout=timeout,
             retry=Resend.ANY_ROBOT,
-            may_move=self._failover_rule(subject) if expected_revision == ANY_REVISION else None,
+            may_fail_over=self._failover_rule(subject)
+            if expected_revision == ANY_REVISION
+            else None,
         )
 
     def _failover_rule(self, subject: str) -> _ProposalFailover | None:
-        several = self._connection.robots.several
+        several = self._connection.robots.can_fail_over
         return _ProposalFailover(self._connection, subject) if several else None
 
     def decide(
@@ -214,12 +222,12 @@ class DecisionMethods(ClientMethods):
         """
         feedback = None
         if on_progress is not None:
-            tell = on_progress
+            report = on_progress
 
             def feedback(message: Decide.Feedback) -> None:
-                tell(from_message(Progress, message))
+                report(from_message(Progress, message))
 
-        return self._connection.run(
+        return self._connection.send_goal(
             Decide,
             'decide',
             Decide.Goal(subject=subject, revision_min=revision_min),
@@ -276,12 +284,19 @@ class DecisionMethods(ClientMethods):
                 linearizable=linearizable,
             ),
             value=lambda timeout_ns: DecisionReadRequest(
-                0, subject, from_index, count_max, linearizable, timeout_ns
+                key=0,
+                subject=subject,
+                from_index=from_index,
+                count_max=count_max,
+                linearizable=linearizable,
+                timeout_ns=timeout_ns,
             ),
             measure=lambda _: [measure_text('the subject', subject, TEXT_CHARACTERS_MAX)],
             result=lambda stamped: reading_of(subject, stamped),
             convert=lambda response: reading_from(subject, response),
-            otherwise=lambda why: Reading(subject, Status.UNKNOWN, why, 0, '', ()),
+            otherwise=lambda why: Reading(
+                subject, Status.UNKNOWN, why, applied_index=0, applied_digest='', decisions=()
+            ),
             timeout=timeout,
             retry=Resend.READ,
         )
@@ -293,7 +308,9 @@ class DecisionMethods(ClientMethods):
         :param timeout: seconds until `RobotNotFoundError` is raised.
         :returns: the `RobotStatus`.
         """
-        return self._connection.newest(SwarmStatus, 'swarm_status', status_from_message, timeout)
+        return self._connection.read_latched(
+            SwarmStatus, 'swarm_status', status_from_message, timeout
+        )
 
     # -- watching -----------------------------------------------------------------------------
 
@@ -333,7 +350,7 @@ class DecisionMethods(ClientMethods):
         :raises OverrunError: during iteration, if the program is too slow; use `read_log` to catch
             up.
         """
-        return self._connection.stream(
+        return self._connection.open_stream(
             lambda push, group: self._watch_decisions(push, group, subject, past, answered_only)
         )
 
@@ -347,22 +364,22 @@ class DecisionMethods(ClientMethods):
     ) -> Watch:
         connection = self._connection
         connection.check_open()
-        chosen = DecisionFilter(carried(subject), answered_only)
-        wants = chosen.concerns if past is None else chosen.wants
-        known = connection.known(decision_from, 'a decision')
+        decision_filter = DecisionFilter(checked_text(subject), answered_only)
+        is_wanted = decision_filter.matches if past is None else decision_filter.accept_once
+        known = connection.skip_unknown(decision_from, 'a decision')
 
         def convert(message: DecisionMessage) -> Decision | None:
             decision = known(message)
-            return decision if decision is not None and wants(decision) else None
+            return decision if decision is not None and is_wanted(decision) else None
 
         if past:
             receive = as_subscription(callback, convert)
-            return connection.listen(
+            return connection.subscribe(
                 DecisionMessage, 'decision', receive, group, depth=DECISIONS_DEPTH
             )
-        return watch_chosen(
+        return watch_decisions(
             connection,
-            InForce(self, subject) if past is None else FromNow(self),
+            CurrentDecisionSelector(self, subject) if past is None else NewDecisionSelector(self),
             callback,
             convert,
             group,
@@ -378,22 +395,22 @@ class DecisionMethods(ClientMethods):
         """
         Iterate over changes of the swarm status; a slow reader gets only the latest.
         """
-        return self._connection.stream(self._watch_status, newest_only=True)
+        return self._connection.open_stream(self._watch_status, newest_only=True)
 
     def _watch_status(
         self, callback: Callable[[RobotStatus], object], group: CallbackGroup
     ) -> Watch:
         receive = as_subscription(callback, status_from_message)
-        return self._connection.listen(SwarmStatus, 'swarm_status', receive, group, depth=1)
+        return self._connection.subscribe(SwarmStatus, 'swarm_status', receive, group, depth=1)
 
 
 class AsyncioDecisionMethods(Twin):
     """`DecisionMethods` for asyncio programs."""
 
-    propose = asked(DecisionMethods.propose)
+    propose = service_twin(DecisionMethods.propose)
     decide = awaited(DecisionMethods.decide)
-    read = asked(DecisionMethods.read)
-    read_log = asked(DecisionMethods.read_log)
+    read = service_twin(DecisionMethods.read)
+    read_log = service_twin(DecisionMethods.read_log)
     status = awaited(DecisionMethods.status)
     decisions = iterated(DecisionMethods.decisions)
     statuses = iterated(DecisionMethods.statuses)

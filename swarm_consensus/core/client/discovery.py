@@ -17,7 +17,7 @@ SERVICE_TYPE = 'swarm_consensus/srv/Propose'
 SETTLED_S = 1.0
 
 
-def robots_there(node: Node) -> list[str]:
+def discovered_namespaces(node: Node) -> list[str]:
     """Return the namespaces in which a consensus_node offers its services, sorted."""
     found = set()
     for name, namespace in node.get_node_names_and_namespaces():
@@ -43,7 +43,7 @@ def loopback_hint() -> str:
     )
 
 
-def foreign(node: Node, topic: str) -> str:
+def vendor_mismatch(node: Node, topic: str) -> str:
     """
     Describe a DDS vendor mismatch and its fix; return '' if none is detected.
 

@@ -24,7 +24,7 @@ class ClientClosedError(SwarmClientError):
     """The client was closed, or its thread has failed, before the request was answered."""
 
 
-def inherited() -> ClientClosedError:
+def forked_client_error() -> ClientClosedError:
     """Return the error for a client that is used in a forked child."""
     return ClientClosedError(
         'this client belongs to the parent process, and its threads do not survive a fork; start '

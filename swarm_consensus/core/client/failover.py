@@ -20,12 +20,12 @@ from rclpy.subscription import Subscription
 # A robot publishes the swarm status about once per second.
 SILENT_S = 3.0
 SILENT_PERIODS = 3
-LOOK_PERIOD_S = 0.25
+CHECK_PERIOD_S = 0.25
 
 EndpointT = TypeVar('EndpointT')
 
 
-class Robots:
+class RobotFailover:
     """
     The robots that a client can use.
 
@@ -36,89 +36,95 @@ class Robots:
     def __init__(self, namespaces: Sequence[str]) -> None:
         self.namespaces = tuple(namespaces)
         self.current = 0
-        self._heard_s = [-math.inf] * len(self.namespaces)
+        self._last_status_s = [-math.inf] * len(self.namespaces)
         self._period_s = [0.0] * len(self.namespaces)
-        self._quorum = [False] * len(self.namespaces)
-        self._since_s = time.monotonic()
-        self._movers: dict[object, Callable[[], object]] = {}
+        self._has_quorum = [False] * len(self.namespaces)
+        self._switched_s = time.monotonic()
+        self._callbacks: dict[object, Callable[[], object]] = {}
 
     @property
-    def several(self) -> bool:
+    def can_fail_over(self) -> bool:
         """Whether there is more than one robot."""
         return len(self.namespaces) > 1
 
-    def choose(
-        self, endpoints: Sequence[EndpointT], ready: Callable[[EndpointT], bool], sending: int
+    def choose_endpoint(
+        self, endpoints: Sequence[EndpointT], ready: Callable[[EndpointT], bool], attempts: int
     ) -> EndpointT:
         """
         Pick a ready endpoint by round robin, starting at the current robot.
 
         :param endpoints: one endpoint per robot.
-        :param sending: number of previous attempts.
+        :param attempts: number of previous attempts.
         """
         order = (*endpoints[self.current :], *endpoints[: self.current])
-        there = [each for each in order if ready(each)] or order
-        return there[sending % len(there)]
+        candidates = [endpoint for endpoint in order if ready(endpoint)] or order
+        return candidates[attempts % len(candidates)]
 
-    def on_move(self, mover: Callable[[], object]) -> Callable[[], None]:
+    def add_failover_callback(self, callback: Callable[[], object]) -> Callable[[], None]:
         """Register a failover callback; return a function that unregisters it."""
         key = object()
-        self._movers[key] = mover
+        self._callbacks[key] = callback
 
-        def forget() -> None:
-            self._movers.pop(key, None)
+        def unregister() -> None:
+            self._callbacks.pop(key, None)
 
-        return forget
+        return unregister
 
-    def settle(self, ready: Callable[[int], bool]) -> None:
+    def switch_to_first_ready(self, ready: Callable[[int], bool]) -> None:
         """Switch to the first robot that is ready."""
-        there = [place for place in range(len(self.namespaces)) if ready(place)]
-        if there:
-            self.move(there[0])
+        candidates = [index for index in range(len(self.namespaces)) if ready(index)]
+        if candidates:
+            self.switch_to(candidates[0])
 
     # -- health tracking ---------------------------------------------------------------------------
 
-    def heard(self, place: int, status: Any) -> None:
+    def on_status(self, index: int, status: Any) -> None:
         """Record a status message from a robot."""
         now_s = time.monotonic()
-        if math.isfinite(self._heard_s[place]):
-            self._period_s[place] = now_s - self._heard_s[place]
-        self._heard_s[place] = now_s
-        self._quorum[place] = status.has_quorum
+        if math.isfinite(self._last_status_s[index]):
+            self._period_s[index] = now_s - self._last_status_s[index]
+        self._last_status_s[index] = now_s
+        self._has_quorum[index] = status.has_quorum
 
-    def look(self) -> None:
+    def fail_over_if_unhealthy(self) -> None:
         """Fail over if another robot is healthier than the current one."""
         now_s = time.monotonic()
-        there = [
-            place
-            for place, heard_s in enumerate(self._heard_s)
-            if now_s - heard_s < max(SILENT_S, SILENT_PERIODS * self._period_s[place])
+        candidates = [
+            index
+            for index, last_status_s in enumerate(self._last_status_s)
+            if now_s - last_status_s < max(SILENT_S, SILENT_PERIODS * self._period_s[index])
         ]
-        good = [place for place in there if self._quorum[place]] or there
-        if not good or self.current in good or now_s - self._since_s < SILENT_S:
+        healthy = [index for index in candidates if self._has_quorum[index]] or candidates
+        if not healthy or self.current in healthy or now_s - self._switched_s < SILENT_S:
             return
-        self.move(min(good, key=lambda place: (place - self.current) % len(self.namespaces)))
+        self.switch_to(
+            min(healthy, key=lambda index: (index - self.current) % len(self.namespaces))
+        )
 
-    def move(self, place: int) -> None:
+    def switch_to(self, index: int) -> None:
         """Switch to the robot at the given index."""
-        if place != self.current:
-            self.current, self._since_s = place, time.monotonic()
-            for mover in tuple(self._movers.values()):
-                mover()
+        if index != self.current:
+            self.current = index
+            self._switched_s = time.monotonic()
+            for callback in tuple(self._callbacks.values()):
+                callback()
 
 
 def watch_robots(
-    node: Node, group: CallbackGroup, robots: Robots, subscribe: Callable[[int], Subscription]
+    node: Node,
+    group: CallbackGroup,
+    robots: RobotFailover,
+    subscribe: Callable[[int], Subscription],
 ) -> Callable[[], None]:
     """
     Monitor the robots and fail over as needed; return a function that stops monitoring.
 
-    :param subscribe: subscribes `heard` to the status of the robot at an index.
+    :param subscribe: subscribes `on_status` to the status of the robot at an index.
     """
-    statuses = [subscribe(place) for place in range(len(robots.namespaces))]
+    statuses = [subscribe(index) for index in range(len(robots.namespaces))]
     timer = node.create_timer(
-        LOOK_PERIOD_S,
-        robots.look,
+        CHECK_PERIOD_S,
+        robots.fail_over_if_unhealthy,
         callback_group=group,
         clock=Clock(clock_type=ClockType.STEADY_TIME),
     )

@@ -27,14 +27,14 @@ SETTLE_S = 3.0
 # Periodic rereading recovers messages that DDS dropped for a slow subscriber.
 READ_AGAIN_S = 60.0
 RETRY_S = 1.0
-LOOK_PERIOD_S = 0.5
+CHECK_PERIOD_S = 0.5
 
 
 # Reads the states after a given name; returns them and whether more follow, or None.
 Read = Callable[[str], Awaitable[tuple[Sequence[T], bool] | None]]
 
 
-class Follower(Generic[T]):
+class StateFollower(Generic[T]):
     """
     Forwards new states and drops duplicate or stale ones.
 
@@ -66,19 +66,19 @@ class Follower(Generic[T]):
         self._due = Deadline(0.0)
         self._incarnation = 0
 
-    def read_again(self) -> None:
+    def schedule_reread(self) -> None:
         """Schedule a read of all states now, and another shortly afterwards."""
         self._reads_left = 2
-        self._due.put_off(0.0)
+        self._due.reset(0.0)
 
-    def see_status(self, status: Any) -> None:
+    def on_status(self, status: Any) -> None:
         """Reread all states if the status shows that the robot has restarted."""
         before = self._incarnation
         self._incarnation = status.incarnation
         if before not in (0, status.incarnation):
-            self.read_again()
+            self.schedule_reread()
 
-    def take(self, state: T, quiet: bool = False) -> None:
+    def on_state(self, state: T, quiet: bool = False) -> None:
         """
         Process a state and forward it if it is new.
 
@@ -96,23 +96,23 @@ class Follower(Generic[T]):
     async def run(self, loop: Loop, read: Read[T]) -> None:
         """Reread all states whenever a change may have been missed."""
         first = True
-        self.read_again()
+        self.schedule_reread()
         while True:
-            while self._due.left:
-                await loop.sleep(min(self._due.left, LOOK_PERIOD_S))
-            self._due.put_off(READ_AGAIN_S)
+            while self._due.remaining_s:
+                await loop.sleep(min(self._due.remaining_s, CHECK_PERIOD_S))
+            self._due.reset(READ_AGAIN_S)
             try:
                 names = await self._read_all(read, first)
             except RobotNotFoundError:
                 names = None
             if names is None:
-                self._due.put_off(RETRY_S)
+                self._due.reset(RETRY_S)
                 continue
             first = False
-            self._forget(names)
+            self._drop_unlisted(names)
             self._reads_left -= 1
             if self._reads_left > 0:
-                self._due.put_off(SETTLE_S)
+                self._due.reset(SETTLE_S)
 
     async def _read_all(self, read: Read[T], first: bool) -> set[str] | None:
         names: set[str] = set()
@@ -126,11 +126,11 @@ class Follower(Generic[T]):
             for state in states:
                 last = self._name(state)
                 names.add(last)
-                self.take(state, quiet=first and self._ended(state) and not self._past)
+                self.on_state(state, quiet=first and self._ended(state) and not self._past)
             more = more and bool(states)
         return names
 
-    def _forget(self, names: set[str]) -> None:
+    def _drop_unlisted(self, names: set[str]) -> None:
         """Drop final states that the swarm no longer lists."""
         with self._lock:
             for name in [n for n, state in self._known.items() if self._ended(state)]:
@@ -138,7 +138,7 @@ class Follower(Generic[T]):
                     del self._known[name]
 
 
-def followed(
+def follow_states(
     connection: RobotConnection,
     kind: Any,
     topic: str,
@@ -154,26 +154,32 @@ def followed(
     :param convert: converts a message to a state.
     :param read: reads the current states.
     :param wanted: returns whether to forward a state.
-    :param rules: keyword arguments for `Follower`.
+    :param rules: keyword arguments for `StateFollower`.
     """
     reading: Job[None]
 
     def begin(push: Callable[[T], None], group: CallbackGroup) -> Watch:
         nonlocal reading
-        follower: Follower[T] = Follower(push, **rules)
-        known = connection.known(convert, f'a message on {topic}')
+        follower: StateFollower[T] = StateFollower(push, **rules)
+        known = connection.skip_unknown(convert, f'a message on {topic}')
 
         def receive(message: Any) -> None:
             state = known(message)
             if state is not None and wanted(state):
-                follower.take(state)
+                follower.on_state(state)
 
         ends = [
             connection.topics.subscribe(
-                kind, topic, receive, group, depth=DEPTH, latched=False, moved=follower.read_again
+                kind,
+                topic,
+                receive,
+                group,
+                depth=DEPTH,
+                latched=False,
+                moved=follower.schedule_reread,
             ),
             connection.topics.subscribe(
-                SwarmStatus, 'swarm_status', follower.see_status, group, depth=1
+                SwarmStatus, 'swarm_status', follower.on_status, group, depth=1
             ),
         ]
         reading = connection.loop.spawn(follower.run(connection.loop, read))
@@ -183,7 +189,7 @@ def followed(
             for end in ends:
                 end()
 
-        return connection.watch(stop)
+        return connection.add_watch(stop)
 
     def ended(job: Job[None]) -> None:
         error = job.exception()
@@ -191,6 +197,6 @@ def followed(
             stream.fail(error)
 
     connection.check_open()
-    stream = connection.stream(begin)
+    stream = connection.open_stream(begin)
     reading.add_done_callback(ended)
     return stream

@@ -13,7 +13,7 @@ from swarm_consensus.core.ros.message_fields import check_text, fit, utf8
 _NAMESPACE = re.compile(r'/|(/[A-Za-z_][A-Za-z0-9_]*)+')
 
 
-def carried(text: str) -> str:
+def checked_text(text: str) -> str:
     """
     Return a text for a string field.
 
@@ -60,7 +60,7 @@ def as_bytes(value: bytes | str) -> bytes:
     return value if type(value) is bytes else octets(value).tobytes()
 
 
-def maker(given: Any, timeout: float) -> Callable[[float], Any]:
+def message_builder(given: Any, timeout: float) -> Callable[[float], Any]:
     """
     Return a function that builds a valid message from the remaining time in seconds.
 

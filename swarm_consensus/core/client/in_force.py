@@ -14,11 +14,12 @@ from __future__ import annotations
 
 from collections import OrderedDict, deque
 from collections.abc import Callable
+from functools import wraps
 import inspect
 from itertools import islice
 import math
 import time
-from typing import Protocol
+from typing import Any, Protocol
 
 from rclpy.callback_groups import CallbackGroup
 from rclpy.clock import Clock, ClockType
@@ -45,7 +46,7 @@ from swarm_consensus.msg import Decision as DecisionMessage
 # A linearizable read needs a quorum; after this timeout, the robot's local state is used.
 QUORUM_TIMEOUT_S = 1.0
 # After this long without a response, the client checks whether the robot is reachable at all.
-PATIENCE_S = 3.0
+DIAGNOSE_AFTER_S = 3.0
 # Time for the past messages of the new robot to arrive after a failover.
 CATCH_UP_S = 1.0
 PENDING_READS_MAX = 100
@@ -71,7 +72,7 @@ class Reader(Protocol):
         """Read decisions in log order."""
 
 
-class InForce:
+class CurrentDecisionSelector:
     """
     Selects the decisions for one watch, dropping past ones that have been superseded.
 
@@ -85,119 +86,125 @@ class InForce:
         self._reader = reader
         self._subject = subject
         # Start time of the watch on the robot's clock; None until known.
-        self._begun_ns: int | None = None
+        self._started_ns: int | None = None
         # Decisions up to this log index count as past; None until known.
         self._past_index: int | None = None
-        self._log: Future[Reading] | None = None
+        self._log_read: Future[Reading] | None = None
         self._linearizable = False
         # Status request that shows whether the robot knows the log; None once handled.
-        self._status: Future[RobotStatus] | None = reader.status()
+        self._status_read: Future[RobotStatus] | None = reader.status()
         # Subjects to read and pending reads, each with whether the read is linearizable.
-        self._due: dict[str, bool] = {}
-        self._asked: dict[str, tuple[Future[Reading], bool]] = {}
-        self._told: OrderedDict[str, ForwardedAnswer] = OrderedDict()
-        # Highest log index among the subjects that were evicted from `_told`.
+        self._due_reads: dict[str, bool] = {}
+        self._pending_reads: dict[str, tuple[Future[Reading], bool]] = {}
+        self._forwarded: OrderedDict[str, ForwardedAnswer] = OrderedDict()
+        # Highest log index among the subjects that were evicted from `_forwarded`.
         self._evicted_index = 0
-        self._has_moved = False
+        self._has_failed_over = False
         self._caught_up_at_s: float | None = None
-        self._held: deque[Decision] = deque(maxlen=BACKLOG_MAX)
+        self._queued: deque[Decision] = deque(maxlen=BACKLOG_MAX)
         if subject:
             # A single read returns both the log index and the decision atomically.
-            self._log = reader.read(subject, linearizable=False)
+            self._log_read = reader.read(subject, linearizable=False)
         else:
-            self._ask_log(linearizable=False)
+            self._request_log_index(linearizable=False)
 
     @property
-    def waiting(self) -> bool:
+    def is_waiting(self) -> bool:
         """Whether a request is pending, so `step` must be called again."""
-        is_catching_up = self._has_moved or self._caught_up_at_s is not None
-        return self._log is not None or bool(self._asked or self._due) or is_catching_up
+        is_catching_up = self._has_failed_over or self._caught_up_at_s is not None
+        return (
+            self._log_read is not None
+            or bool(self._pending_reads or self._due_reads)
+            or is_catching_up
+        )
 
     def close(self) -> None:
         """Cancel the pending requests."""
-        reads = [request for request, _ in self._asked.values()]
-        for request in (self._log, self._status, *reads):
+        reads = [request for request, _ in self._pending_reads.values()]
+        for request in (self._log_read, self._status_read, *reads):
             if request is not None:
                 request.cancel()
 
-    def moved(self) -> None:
+    def on_failover(self) -> None:
         """Note a failover; any thread may call this."""
-        self._has_moved = True
+        self._has_failed_over = True
 
-    def take(self, decision: Decision) -> None:
+    def on_decision(self, decision: Decision) -> None:
         """Queue a decision that the robot has published."""
-        self._held.append(decision)
-        if self._past_index is None and self._log is None:
+        self._queued.append(decision)
+        if self._past_index is None and self._log_read is None:
             # The robot was unreachable at the last request but is back, so retry.
-            self._ask_log()
+            self._request_log_index()
 
     def step(self) -> list[Decision]:
         """Return the decisions that are ready to forward, in order."""
-        passed: list[Decision] = []
+        selected: list[Decision] = []
         self._follow_failover()
-        self._look_at_log(passed)
-        for subject, (request, linearizable) in list(self._asked.items()):
+        self._poll_log_index(selected)
+        for subject, (request, linearizable) in list(self._pending_reads.items()):
             if request.done():
-                self._asked.pop(subject)
-                self._look_at(subject, self._read(request), passed, linearizable=linearizable)
-        held = list(self._held)
-        self._held.clear()
+                self._pending_reads.pop(subject)
+                self._on_reading(
+                    subject, self._reading_of(request), selected, linearizable=linearizable
+                )
+        held = list(self._queued)
+        self._queued.clear()
         behind: set[str] = set()
         for decision in held:
-            passes = None if decision.subject in behind else self._passes(decision)
+            passes = None if decision.subject in behind else self._should_forward(decision)
             if passes is None:
                 behind.add(decision.subject)
-                self._held.append(decision)
+                self._queued.append(decision)
             elif passes:
-                passed.append(decision)
+                selected.append(decision)
         self._send_reads()
-        return passed
+        return selected
 
     def _follow_failover(self) -> None:
         """Read the answers that can expire again: each robot judges their support by itself."""
-        if self._has_moved:
-            self._has_moved = False
+        if self._has_failed_over:
+            self._has_failed_over = False
             self._caught_up_at_s = time.monotonic() + CATCH_UP_S
-            for told in self._told.values():
-                told.moved = True
-                told.read_ns = None
+            for forwarded in self._forwarded.values():
+                forwarded.has_failed_over = True
+                forwarded.read_ns = None
         if self._caught_up_at_s is not None and time.monotonic() >= self._caught_up_at_s:
             self._caught_up_at_s = None
-            for subject, told in self._told.items():
-                if told.moved and told.may_expire:
-                    self._ask(subject)
+            for subject, forwarded in self._forwarded.items():
+                if forwarded.has_failed_over and forwarded.may_expire:
+                    self._schedule_read(subject)
 
-    def _passes(self, decision: Decision) -> bool | None:
+    def _should_forward(self, decision: Decision) -> bool | None:
         """Return whether to forward a decision, or None if that is not known yet."""
         subject = decision.subject
-        past = self._begun_ns is None or decision.stamp_ns <= self._begun_ns
+        past = self._started_ns is None or decision.stamp_ns <= self._started_ns
         if not decision.answered and not decision.expired:
             # Statuses such as NO_QUORUM are transient, so forward only new ones.
-            if self._begun_ns is not None:
+            if self._started_ns is not None:
                 return not past
             # The pending log read will provide the start time.
-            return None if self._log and decision.level is Level.COMMITTED else True
+            return None if self._log_read and decision.level is Level.COMMITTED else True
         if decision.level is Level.COMMITTED:
             if self._past_index is None:
                 return None
             past = decision.index <= self._past_index
-        told = self._told.get(subject)
-        if told is None:
+        forwarded = self._forwarded.get(subject)
+        if forwarded is None:
             if self._is_evicted_repeat(decision):
                 return False
             if past:
-                if subject not in self._asked:
-                    self._ask(subject)
+                if subject not in self._pending_reads:
+                    self._schedule_read(subject)
                 return None
-            told = self._track(subject)
-        if not self._is_news(decision, told):
+            forwarded = self._track_subject(subject)
+        if not self._is_new(decision, forwarded):
             return False
-        self._record(decision, told)
-        if subject in self._asked:
+        self._record_forwarded(decision, forwarded)
+        if subject in self._pending_reads:
             # The response may be older than this message.
-            request, _ = self._asked.pop(subject)
+            request, _ = self._pending_reads.pop(subject)
             request.cancel()
-            self._ask(subject)
+            self._schedule_read(subject)
         return True
 
     def _is_evicted_repeat(self, decision: Decision) -> bool:
@@ -205,131 +212,136 @@ class InForce:
             return False
         return 0 < decision.index <= self._evicted_index
 
-    def _is_news(self, decision: Decision, told: ForwardedAnswer) -> bool:
+    def _is_new(self, decision: Decision, forwarded: ForwardedAnswer) -> bool:
         """Return whether a message is certainly news; read its subject if that is uncertain."""
-        if 0 < decision.index <= told.skipped_index:
-            if not told.position and has_support_age(decision):
+        if 0 < decision.index <= forwarded.skipped_index:
+            if not forwarded.position and has_support_age(decision):
                 # The robot may have held this decision back when it was read.
-                self._ask(decision.subject)
+                self._schedule_read(decision.subject)
             return False
-        is_live = told.read_ns is not None and decision.stamp_ns > told.read_ns
+        is_live = forwarded.read_ns is not None and decision.stamp_ns > forwarded.read_ns
         may_restart = _may_restart(decision)
-        is_ordered = decision.level is not Level.FUSED and (told.moved or not may_restart)
-        if is_ordered and position(decision) > told.position:
+        is_ordered = decision.level is not Level.FUSED and (
+            forwarded.has_failed_over or not may_restart
+        )
+        if is_ordered and position(decision) > forwarded.position:
             return True
-        is_change = told.is_changed_by(decision)
-        is_first_again = may_restart and told.position == 1 and is_fresh_first(decision)
+        is_change = forwarded.is_changed_by(decision)
+        is_first_again = may_restart and forwarded.position == 1 and is_fresh_first(decision)
         if is_live and (is_change or is_first_again or decision.level is Level.FUSED):
             return True
-        if is_change or (may_restart and not told.equals(decision)):
-            self._ask(decision.subject)
+        if is_change or (may_restart and not forwarded.equals(decision)):
+            self._schedule_read(decision.subject)
         return False
 
-    def _track(self, subject: str) -> ForwardedAnswer:
-        told = self._told[subject] = ForwardedAnswer(read_ns=self._begun_ns)
-        if len(self._told) > TRACKED_SUBJECTS_MAX:
-            name, evicted = self._told.popitem(last=False)
-            self._due.pop(name, None)
+    def _track_subject(self, subject: str) -> ForwardedAnswer:
+        forwarded = ForwardedAnswer(read_ns=self._started_ns)
+        self._forwarded[subject] = forwarded
+        if len(self._forwarded) > TRACKED_SUBJECTS_MAX:
+            name, evicted = self._forwarded.popitem(last=False)
+            self._due_reads.pop(name, None)
             self._evicted_index = max(self._evicted_index, evicted.index)
-        return told
+        return forwarded
 
-    def _record(self, decision: Decision, told: ForwardedAnswer) -> None:
-        told.record(decision)
-        self._told.move_to_end(decision.subject)
+    def _record_forwarded(self, decision: Decision, forwarded: ForwardedAnswer) -> None:
+        forwarded.record(decision)
+        self._forwarded.move_to_end(decision.subject)
 
     # -- responses from the robot ------------------------------------------------------------------
 
-    def _ask_log(self, *, linearizable: bool = True) -> None:
+    def _request_log_index(self, *, linearizable: bool = True) -> None:
         self._linearizable = linearizable
-        self._log = self._reader.read_log(
+        self._log_read = self._reader.read_log(
             count_max=1, linearizable=linearizable, timeout=QUORUM_TIMEOUT_S
         )
 
-    def _look_at_log(self, passed: list[Decision]) -> None:
-        if self._log is None or not self._log.done():
+    def _poll_log_index(self, selected: list[Decision]) -> None:
+        if self._log_read is None or not self._log_read.done():
             return
-        if self._status is not None and not self._status.done():
+        if self._status_read is not None and not self._status_read.done():
             return
-        request = self._log
-        self._log = None
-        status = self._status
-        self._status = None
-        behind = status is not None and not _knows_the_log(status)
-        reading = self._read(request)
+        request = self._log_read
+        self._log_read = None
+        status = self._status_read
+        self._status_read = None
+        behind = status is not None and not _has_caught_up(status)
+        reading = self._reading_of(request)
         if behind or isinstance(request.exception(), RobotNotFoundError):
             # The robot may still appear, and must then catch up with the log.
-            self._ask_log()
+            self._request_log_index()
         elif reading is None:
             return
         elif reading.status is Status.DECIDED:
             self._past_index = reading.applied_index
             if reading.subject:
-                self._look_at(reading.subject, reading, passed)
-            elif self._subject and self._subject not in self._told:
-                self._ask(self._subject)
+                self._on_reading(reading.subject, reading, selected)
+            elif self._subject and self._subject not in self._forwarded:
+                self._schedule_read(self._subject)
         elif self._linearizable:
             # A newly started robot publishes nothing from its log until there is a quorum. A robot
             # that was cut off later does.
-            cut_off = any(each.level is Level.COMMITTED for each in self._held)
-            self._ask_log(linearizable=not cut_off and reading.status is not Status.REFUSED)
+            cut_off = any(queued.level is Level.COMMITTED for queued in self._queued)
+            self._request_log_index(
+                linearizable=not cut_off and reading.status is not Status.REFUSED
+            )
 
-    def _ask(self, subject: str) -> None:
-        if subject in self._told or len(self._due) < BACKLOG_MAX:
-            self._due.setdefault(subject, False)
+    def _schedule_read(self, subject: str) -> None:
+        if subject in self._forwarded or len(self._due_reads) < BACKLOG_MAX:
+            self._due_reads.setdefault(subject, False)
 
     def _send_reads(self) -> None:
-        ready = (subject for subject in self._due if subject not in self._asked)
-        for subject in list(islice(ready, PENDING_READS_MAX - len(self._asked))):
-            linearizable = self._due.pop(subject)
+        ready = (subject for subject in self._due_reads if subject not in self._pending_reads)
+        for subject in list(islice(ready, PENDING_READS_MAX - len(self._pending_reads))):
+            linearizable = self._due_reads.pop(subject)
             request = self._reader.read(subject, linearizable=linearizable)
-            self._asked[subject] = request, linearizable
+            self._pending_reads[subject] = request, linearizable
 
-    def _read(self, request: Future[Reading]) -> Reading | None:
+    def _reading_of(self, request: Future[Reading]) -> Reading | None:
         """Return the result of a read, or None if no robot responded."""
         if request.exception() is not None:
             return None
         reading: Reading = request.result()
-        if self._begun_ns is None and reading.decisions:
+        if self._started_ns is None and reading.decisions:
             # Decisions in a reading are stamped with the time of the read.
-            self._begun_ns = reading.decisions[0].stamp_ns
+            self._started_ns = reading.decisions[0].stamp_ns
         return reading
 
-    def _look_at(
+    def _on_reading(
         self,
         subject: str,
         reading: Reading | None,
-        passed: list[Decision],
+        selected: list[Decision],
         *,
         linearizable: bool = False,
     ) -> None:
         """Record the current decision on a subject, and forward it unless the topic does."""
-        told = self._told.get(subject)
+        forwarded = self._forwarded.get(subject)
         if reading is None or reading.status is not Status.DECIDED:
             # The read of a new subject is retried as long as its decisions are queued.
-            if told is not None:
-                self._ask(subject)
+            if forwarded is not None:
+                self._schedule_read(subject)
             return
-        found = reading.decision
+        current = reading.decision
         past_index = self._past_index or 0
-        if told is None:
-            told = self._track(subject)
-            if found is None or found.index > past_index:
+        if forwarded is None:
+            forwarded = self._track_subject(subject)
+            if current is None or current.index > past_index:
                 # Past decisions are superseded or forgotten, and later ones arrive on the topic.
-                told.skipped_index = past_index
+                forwarded.skipped_index = past_index
                 return
-        told.moved = False
-        if found is None:
+        forwarded.has_failed_over = False
+        if current is None:
             return
-        told.read_ns = found.stamp_ns
-        if not found.answered and not found.expired:
+        forwarded.read_ns = current.stamp_ns
+        if not current.answered and not current.expired:
             return
-        has_restarted = _may_restart(found) and found.answered and not told.equals(found)
-        if told.is_changed_by(found) or (has_restarted and linearizable):
-            self._record(found, told)
-            passed.append(found)
+        has_restarted = _may_restart(current) and current.answered and not forwarded.equals(current)
+        if forwarded.is_changed_by(current) or (has_restarted and linearizable):
+            self._record_forwarded(current, forwarded)
+            selected.append(current)
         elif has_restarted:
             # The instance was forgotten, unless this robot only lags behind.
-            self._due[subject] = True
+            self._due_reads[subject] = True
 
 
 def _may_restart(decision: Decision) -> bool:
@@ -337,7 +349,7 @@ def _may_restart(decision: Decision) -> bool:
     return decision.level is Level.AGREED and may_be_forgotten(decision.subject)
 
 
-def _knows_the_log(request: Future[RobotStatus]) -> bool:
+def _has_caught_up(request: Future[RobotStatus]) -> bool:
     """
     Return whether a robot has caught up with the log; always true for a guest, which has none.
     """
@@ -348,16 +360,16 @@ def _knows_the_log(request: Future[RobotStatus]) -> bool:
 
 
 class DecisionSelector(Protocol):
-    """Selects the published decisions that a watch forwards; see `InForce`."""
+    """Selects the published decisions that a watch forwards; see `CurrentDecisionSelector`."""
 
     @property
-    def waiting(self) -> bool:
+    def is_waiting(self) -> bool:
         """Whether `step` must be called again."""
 
-    def moved(self) -> None:
+    def on_failover(self) -> None:
         """Note that the next decisions come from another robot."""
 
-    def take(self, decision: Decision) -> None:
+    def on_decision(self, decision: Decision) -> None:
         """Queue a decision."""
 
     def step(self) -> list[Decision]:
@@ -367,9 +379,9 @@ class DecisionSelector(Protocol):
         """Cancel the pending requests."""
 
 
-def watch_chosen(
+def watch_decisions(
     connection: RobotConnection,
-    chosen: DecisionSelector,
+    selector: DecisionSelector,
     callback: Callable[[Decision], object],
     convert: Callable[[DecisionMessage], Decision | None],
     group: CallbackGroup,
@@ -378,85 +390,77 @@ def watch_chosen(
     past: bool,
 ) -> Watch:
     """
-    Call a function with each decision that `chosen` selects.
+    Call a function with each decision that `selector` selects.
 
     :param callback: function or coroutine function; called in `group`.
     :param convert: converts a message to a decision, or returns None to skip it.
     :param depth: queue depth of the subscription, which also gets `past`.
     """
     node = connection.node
+    diagnose_at_s = time.monotonic() + DIAGNOSE_AFTER_S
 
-    def taken(message: DecisionMessage) -> list[Decision]:
+    def on_message(message: DecisionMessage) -> list[Decision]:
         decision = convert(message)
         if decision is None:
             return []
-        chosen.take(decision)
-        passed = chosen.step()
-        if chosen.waiting:
+        selector.on_decision(decision)
+        selected = selector.step()
+        if selector.is_waiting:
             timer.reset()
-        return passed
+        return selected
 
-    puzzled_at_s = time.monotonic() + PATIENCE_S
-
-    def looked() -> list[Decision]:
-        nonlocal puzzled_at_s
-        passed = chosen.step()
-        if chosen.waiting and time.monotonic() > puzzled_at_s:
-            puzzled_at_s = math.inf
-            why = connection.foreign()
-            if why:
-                node.get_logger().warning(
-                    f'{connection.namespace} cannot be queried for its current decisions: {why}'
-                )
-        if not chosen.waiting:
-            # Cancel the timer only from its own callback; see calls.py.
+    def on_timer() -> list[Decision]:
+        nonlocal diagnose_at_s
+        selected = selector.step()
+        if not selector.is_waiting:
+            # Cancel the timer only from its own callback; see open_calls.py.
             timer.cancel()
-        return passed
+        elif time.monotonic() > diagnose_at_s:
+            diagnose_at_s = math.inf
+            _warn_of_vendor_mismatch(connection)
+        return selected
 
-    receive: Callable[[DecisionMessage], object]
-    look: Callable[[], object]
-    # Both kinds of executor detect coroutines by inspecting the function.
-    if inspect.iscoroutinefunction(callback):
-
-        async def receive_async(message: DecisionMessage) -> None:
-            for decision in taken(message):
-                await callback(decision)
-
-        async def look_async() -> None:
-            for decision in looked():
-                await callback(decision)
-
-        receive = receive_async
-        look = look_async
-    else:
-
-        def receive_plain(message: DecisionMessage) -> None:
-            for decision in taken(message):
-                callback(decision)
-
-        def look_plain() -> None:
-            for decision in looked():
-                callback(decision)
-
-        receive = receive_plain
-        look = guarded(look_plain)
-
-    # Poll with a timer: responses arrive in the client's group, but `callback` runs in its own.
-    timer = node.create_timer(
-        TICK_S, look, callback_group=group, clock=Clock(clock_type=ClockType.STEADY_TIME)
-    )
-
-    def moved() -> None:
-        chosen.moved()
+    def on_failover() -> None:
+        selector.on_failover()
         timer.reset()
 
+    # Poll with a timer: responses arrive in the client's group, but `callback` runs in its own.
+    poll = guarded(_forward_each(on_timer, callback))
+    timer = node.create_timer(
+        TICK_S, poll, callback_group=group, clock=Clock(clock_type=ClockType.STEADY_TIME)
+    )
+    receive = _forward_each(on_message, callback)
     unsubscribe = connection.topics.subscribe(
-        DecisionMessage, 'decision', receive, group, depth=depth, past=past, moved=moved
+        DecisionMessage, 'decision', receive, group, depth=depth, past=past, moved=on_failover
     )
 
     def stop() -> None:
         unsubscribe()
         node.destroy_timer(timer)
-        chosen.close()
+        selector.close()
 
-    return connection.watch(stop)
+    return connection.add_watch(stop)
+
+
+def _forward_each(
+    select: Callable[..., list[Decision]], callback: Callable[[Decision], Any]
+) -> Callable[..., object]:
+    """Return a ROS callback that passes each decision that `select` returns to `callback`."""
+
+    async def forward_async(*arguments: object) -> None:
+        for decision in select(*arguments):
+            await callback(decision)
+
+    def forward(*arguments: object) -> None:
+        for decision in select(*arguments):
+            callback(decision)
+
+    # rclpy inspects the function to choose its arguments, and to detect a coroutine.
+    return wraps(select)(forward_async if inspect.iscoroutinefunction(callback) else forward)
+
+
+def _warn_of_vendor_mismatch(connection: RobotConnection) -> None:
+    if why := connection.vendor_mismatch():
+        connection.node.get_logger().warning(
+            f'{connection.namespace} cannot be queried for its current decisions: {why}'
+        )

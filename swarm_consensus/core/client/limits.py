@@ -24,19 +24,21 @@ NAME_CHARACTERS_MAX = 1024
 Measure = tuple[str, int, SizeLimit]
 
 
-def refusal(kind: Any, request: Any, measures: Iterable[Measure]) -> Any:
+def size_refusal(kind: Any, request: Any, measures: Iterable[Measure]) -> Any:
     """Return the response that refuses a request past a limit, or None if it can be sent."""
     for what, size, limit in measures:
         if size > limit.maximum:
-            return _refused(kind, request, limit.exceeded(what, size))
+            return _refusal_response(kind, request, limit.exceeded(what, size))
     return None
 
 
-def _refused(kind: Any, request: Any, reason: str) -> Any:
-    response = answer = kind.Response()
+def _refusal_response(kind: Any, request: Any, reason: str) -> Any:
+    response = kind.Response()
+    answer = response
     if kind is Propose:
         answer = response.decision
-        answer.subject, answer.level = request.subject, int(Level.COMMITTED)
+        answer.subject = request.subject
+        answer.level = int(Level.COMMITTED)
     if hasattr(answer, 'status'):
         answer.status = int(Status.REFUSED)
     answer.reason = reason

@@ -125,7 +125,7 @@ class NodeLoop:
         executor = self._node.executor
         if executor is None:
             # No executor yet; the client's timer fires as soon as there is one.
-            self.soon(lambda: job.step(0))
+            self.call_soon(lambda: job.step(0))
         else:
             executor.create_task(job.step, 0)
         return job
@@ -134,15 +134,15 @@ class NodeLoop:
         """Return an awaitable that completes after a delay."""
         return self._calls.pause(max(seconds, TICK_S))
 
-    def soon(self, callback: Callable[[], object]) -> None:
+    def call_soon(self, callback: Callable[[], object]) -> None:
         """Run a callback when the node spins, even if the client is closed in the meantime."""
 
-        def passed(pause: PollingFuture[None]) -> None:
+        def on_done(pause: PollingFuture[None]) -> None:
             # Retrieve and ignore any exception; only completion matters.
             pause.exception()
             callback()
 
-        self.sleep(0.0).add_done_callback(passed)
+        self.sleep(0.0).add_done_callback(on_done)
 
     def future(self) -> PollingFuture[Any]:
         """Return a future that coroutines of the node can await."""
@@ -169,12 +169,12 @@ class NodeJob(PollingFuture[T]):
         self._loop = loop
         self._coroutine = coroutine
         # Held during a step, since a MultiThreadedExecutor may start the next one concurrently.
-        self._stepping = threading.Lock()
+        self._step_lock = threading.Lock()
         # Guards the fields below against access from other threads.
-        self._counting = threading.Lock()
+        self._state_lock = threading.Lock()
         # Step counter. Each wake-up carries the number of the step that requested it.
         self._steps = 0
-        self._cancel_asked = False
+        self._cancel_requested = False
         self._cancelling = 0
 
     def cancelling(self) -> int:
@@ -183,7 +183,7 @@ class NodeJob(PollingFuture[T]):
 
     def uncancel(self) -> int:
         """Withdraw one cancellation request and return the number remaining."""
-        with self._counting:
+        with self._state_lock:
             self._cancelling = max(0, self._cancelling - 1)
             return self._cancelling
 
@@ -199,13 +199,13 @@ class NodeJob(PollingFuture[T]):
 
     def cancel(self) -> None:
         """Request cancellation of the coroutine."""
-        with self._counting:
+        with self._state_lock:
             steps = self._steps
             if self.done():
                 return
             if steps:
                 self._cancelling += 1
-                self._cancel_asked = True
+                self._cancel_requested = True
             else:
                 # Make another thread that is about to run the first step skip it.
                 self._steps = 1
@@ -221,13 +221,13 @@ class NodeJob(PollingFuture[T]):
 
         :param after: number of the preceding step; the call is ignored if a later step has run.
         """
-        with self._stepping:
-            with self._counting:
+        with self._step_lock:
+            with self._state_lock:
                 if after != self._steps or self.done():
                     return
                 self._steps += 1
-                cancel = self._cancel_asked
-                self._cancel_asked = False
+                cancel = self._cancel_requested
+                self._cancel_requested = False
             before = getattr(_running, 'job', None)
             _running.job = self
             try:
@@ -246,18 +246,18 @@ class NodeJob(PollingFuture[T]):
                     # not be awaited.
                     self.exception()
             else:
-                self._await(awaited)
+                self._resume_after(awaited)
             finally:
                 _running.job = before
 
-    def _await(self, awaited: object) -> None:
+    def _resume_after(self, awaited: object) -> None:
         steps = self._steps
-        if self._cancel_asked:
+        if self._cancel_requested:
             self._wake(steps)
         elif isinstance(awaited, Future):
             awaited.add_done_callback(lambda _: self._wake(steps))
         else:
-            self._loop.soon(lambda: self._wake(steps))
+            self._loop.call_soon(lambda: self._wake(steps))
 
     def _wake(self, after: int) -> None:
         executor = self.node.executor if self.node is not None else None
@@ -266,20 +266,20 @@ class NodeJob(PollingFuture[T]):
             return
         # The node is not spinning; the client's timer fires as soon as it is.
         with suppress(ClientClosedError):
-            self._loop.soon(lambda: self._wake(after))
+            self._loop.call_soon(lambda: self._wake(after))
 
 
-async def ended(loop: Loop, *jobs: Job[Any]) -> None:
+async def wait_for_all(loop: Loop, *jobs: Job[Any]) -> None:
     """Wait until all jobs are done, regardless of their outcome."""
     for job in jobs:
         if not job.done():
-            await _end_of(loop, [job])
+            await _first_done_future(loop, [job])
 
 
-async def first_ended(loop: Loop, jobs: Iterable[Job[Any]]) -> None:
+async def wait_for_first(loop: Loop, jobs: Iterable[Job[Any]]) -> None:
     """Wait until one of the jobs is done, and propagate its exception."""
     jobs = tuple(jobs)
-    await _end_of(loop, jobs)
+    await _first_done_future(loop, jobs)
     for job in jobs:
         if job.done():
             await job
@@ -310,15 +310,15 @@ async def race(loop: Loop, *coroutines: Coroutine[Any, Any, object]) -> None:
     async def stop() -> None:
         for job in jobs:
             job.cancel()
-        await ended(loop, *jobs)
+        await wait_for_all(loop, *jobs)
 
-    await finally_await(first_ended(loop, jobs), stop)
+    await finally_await(wait_for_first(loop, jobs), stop)
 
 
-def _end_of(loop: Loop, jobs: Iterable[Job[Any]]) -> Any:
+def _first_done_future(loop: Loop, jobs: Iterable[Job[Any]]) -> Any:
     """Return a future that completes as soon as any of the jobs does."""
     waiting = loop.future()
-    end = _ends(waiting)
+    end = _completing_callback(waiting)
     for job in jobs:
         job.add_done_callback(end)
         if job.done():
@@ -327,7 +327,7 @@ def _end_of(loop: Loop, jobs: Iterable[Job[Any]]) -> Any:
     return waiting
 
 
-def _ends(waiting: Any) -> Callable[[Any], None]:
+def _completing_callback(waiting: Any) -> Callable[[Any], None]:
     def end(_: Any) -> None:
         if not (waiting.done() or waiting.cancelled()):
             waiting.set_result(None)
@@ -343,18 +343,18 @@ class Deadline:
     """
 
     def __init__(self, seconds: float) -> None:
-        self.put_off(seconds)
+        self.reset(seconds)
 
-    def put_off(self, seconds: float) -> None:
+    def reset(self, seconds: float) -> None:
         """Set the deadline to `seconds` from now."""
         self._at_s = time.monotonic() + seconds
 
     @property
-    def left(self) -> float:
+    def remaining_s(self) -> float:
         """Return the remaining time in seconds, or 0 if the deadline has passed."""
         return max(0.0, self._at_s - time.monotonic())
 
-    async def passed(self, loop: Loop) -> None:
+    async def wait(self, loop: Loop) -> None:
         """Wait until the deadline has passed, including any postponements."""
-        while left := self.left:
+        while left := self.remaining_s:
             await loop.sleep(left)

@@ -23,7 +23,7 @@ class ClientMethods:
     def _loop(self) -> Loop:
         return self._connection.loop
 
-    def _play(
+    def _run_coroutine(
         self,
         coroutine: Callable[Concatenate[Any, Loop, P], Coroutine[Any, Any, T]],
         *arguments: P.args,

@@ -18,7 +18,11 @@ from rclpy.clock import Clock, ClockType
 from rclpy.node import Node
 
 from swarm_consensus.core.client.calls import TICK_S, Call
-from swarm_consensus.core.client.errors import ClientClosedError, RobotNotFoundError, inherited
+from swarm_consensus.core.client.errors import (
+    ClientClosedError,
+    RobotNotFoundError,
+    forked_client_error,
+)
 from swarm_consensus.core.client.polling_future import PollingFuture
 
 T = TypeVar('T')
@@ -37,7 +41,7 @@ class Delay(Call[None]):
 
     def advance(self, now: float) -> None:
         if now >= self._end_s:
-            self.finish(self.unanswered)
+            self.finish(self.timeout_result)
 
     def fail(self, error: Exception) -> None:
         # Wake the sleeper without an error; its next call reports the failure.
@@ -49,10 +53,10 @@ class Delay(Call[None]):
     def send(self, _left: float) -> None:
         """Do nothing; a pause sends no request."""
 
-    def unanswered(self) -> None:
+    def timeout_result(self) -> None:
         return None
 
-    def drop(self) -> None:
+    def discard_pending(self) -> None:
         """Do nothing; a pause has no pending requests."""
 
 
@@ -91,7 +95,7 @@ class OpenCalls:
     def check_open(self) -> None:
         """Raise ClientClosedError if the client is closed, or belongs to another process."""
         if self.is_inherited:
-            raise inherited()
+            raise forked_client_error()
         if self._closed:
             raise ClientClosedError('the client was closed')
 
@@ -109,8 +113,8 @@ class OpenCalls:
                 self._ticking = True
                 self._timer.reset()
         call.future.node = self._node
-        call.future.add_done_callback(self._ended)
-        call.attempt(call.advance, time.monotonic())
+        call.future.add_done_callback(self._on_call_done)
+        call.run_guarded(call.advance, time.monotonic())
         return call.future
 
     def pause(self, seconds: float) -> PollingFuture[None]:
@@ -132,14 +136,14 @@ class OpenCalls:
         now = time.monotonic()
         for call in calls:
             if now >= call.idle_until:
-                call.attempt(call.advance, now)
+                call.run_guarded(call.advance, now)
 
-    def _ended(self, future: PollingFuture[Any]) -> None:
+    def _on_call_done(self, future: PollingFuture[Any]) -> None:
         with self._lock:
             call = self._open.pop(future, None)
         # If the caller cancelled, the pending requests have not been dropped yet.
         if call is not None and future.cancelled():
-            call.drop()
+            call.discard_pending()
 
     def close(self) -> None:
         """Fail all pending calls with ClientClosedError."""

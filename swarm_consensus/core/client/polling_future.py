@@ -22,22 +22,22 @@ from rclpy.task import Future
 T = TypeVar('T')
 
 # Maximum sleep per round; it delays the executor's other work by the same amount.
-REST_MAX_S = 1e-3
+SLEEP_MAX_S = 1e-3
 # Maximum sleep as a fraction of the time that the coroutine has already waited.
-REST_SHARE = 1 / 8
+SLEEP_SHARE = 1 / 8
 # A longer gap between two waiting coroutines means the executor is busy or sleeping.
-ELSEWHERE_S = 150e-6
+BUSY_GAP_S = 150e-6
 # If the sleeping coroutine has not run for this long, another one takes over.
-GONE_S = 0.05
+TAKEOVER_S = 0.05
 
 
-def rest(stirred: threading.Event, seconds: float) -> None:
+def sleep_until_woken(wake_up: threading.Event, seconds: float) -> None:
     """Sleep until the event is set or the time has passed."""
-    stirred.wait(seconds)
-    stirred.clear()
+    wake_up.wait(seconds)
+    wake_up.clear()
 
 
-class _Turns(threading.local):
+class _SleepTurns(threading.local):
     """
     Selects which of a thread's waiting coroutines sleeps.
 
@@ -45,36 +45,37 @@ class _Turns(threading.local):
     """
 
     def __init__(self) -> None:
-        self.stirred = threading.Event()
-        self._resting: object = None
-        self._rested_s = 0.0
-        self._left_s = 0.0
-        self._elsewhere = False
+        self.wake_up = threading.Event()
+        self._sleeper: object = None
+        self._slept_s = 0.0
+        self._last_poll_s = 0.0
+        self._did_other_work = False
 
-    def turn(self, who: object, since_s: float) -> None:
+    def sleep_in_turn(self, waiter: object, since_s: float) -> None:
         """
         Sleep if it is this coroutine's turn and the thread has done no other work since.
 
         :param since_s: time.monotonic() when the coroutine started waiting.
         """
         now_s = time.monotonic()
-        if now_s - self._left_s > ELSEWHERE_S:
-            self._elsewhere = True
-        if who is self._resting or now_s - self._rested_s > GONE_S:
-            if who is self._resting and not self._elsewhere:
-                rest(self.stirred, min(REST_MAX_S, REST_SHARE * (now_s - since_s)))
-            self._resting = who
-            self._elsewhere = False
-            now_s = self._rested_s = time.monotonic()
-        self._left_s = now_s
+        if now_s - self._last_poll_s > BUSY_GAP_S:
+            self._did_other_work = True
+        if waiter is self._sleeper or now_s - self._slept_s > TAKEOVER_S:
+            if waiter is self._sleeper and not self._did_other_work:
+                sleep_until_woken(self.wake_up, min(SLEEP_MAX_S, SLEEP_SHARE * (now_s - since_s)))
+            self._sleeper = waiter
+            self._did_other_work = False
+            now_s = time.monotonic()
+            self._slept_s = now_s
+        self._last_poll_s = now_s
 
-    def leave(self, who: object) -> None:
+    def release_turn(self, waiter: object) -> None:
         """Give the turn to another coroutine."""
-        if self._resting is who:
-            self._rested_s = 0.0
+        if self._sleeper is waiter:
+            self._slept_s = 0.0
 
 
-_turns = _Turns()
+_turns = _SleepTurns()
 
 
 # Future is generic only in Kilted and later.
@@ -105,24 +106,24 @@ class PollingFuture(Future, Generic[T]):
             # An executor that parks coroutines resumes this one when the future is done.
             yield self
         if not (self.done() or self.cancelled()):
-            yield from self._polled()
+            yield from self._poll()
         return self.result()
 
-    def _polled(self) -> Generator[Any, None, None]:
-        who = object()
+    def _poll(self) -> Generator[Any, None, None]:
+        waiter = object()
         since_s = time.monotonic()
-        stirred = _turns.stirred
+        wake_up = _turns.wake_up
         # Another thread may set the result while this one sleeps.
-        self.add_done_callback(lambda _: stirred.set())
+        self.add_done_callback(lambda _: wake_up.set())
         try:
             while not (self.done() or self.cancelled()):
-                if self._hurried():
-                    _turns.turn(who, since_s)
+                if self._is_executor_busy_polling():
+                    _turns.sleep_in_turn(waiter, since_s)
                 yield self
         finally:
-            _turns.leave(who)
+            _turns.release_turn(waiter)
 
-    def _hurried(self) -> bool:
+    def _is_executor_busy_polling(self) -> bool:
         """Return whether the executor resumes waiting coroutines in a busy loop."""
         executor = None if self.node is None else self.node.executor
         # The Python executors subclass Executor; EventsExecutor only mimics its interface.

@@ -14,7 +14,7 @@ from rclpy.node import Node
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from rclpy.subscription import Subscription
 
-from swarm_consensus.core.client.failover import Robots
+from swarm_consensus.core.client.failover import RobotFailover
 from swarm_consensus.core.client.refusals import TopicRefusals
 from swarm_consensus.core.ros.qos import NO_EVENTS
 
@@ -57,7 +57,7 @@ class RobotTopics:
     """
 
     def __init__(
-        self, node: Node, robots: Robots, prefixes: Sequence[str], group: CallbackGroup
+        self, node: Node, robots: RobotFailover, prefixes: Sequence[str], group: CallbackGroup
     ) -> None:
         self.refusals = TopicRefusals(node, group)
         self._node = node
@@ -91,42 +91,44 @@ class RobotTopics:
         refused = _failed.get() or (lambda error: self._node.get_logger().error(str(error)))
 
         def begin(past: bool) -> Callable[[], None]:
-            place = self._robots.current
-            made = self.subscribe_at(place, kind, name, callback, group, depth=depth, past=past)
-            unwatch = self.refusals.watch(made.topic_name, refused)
+            index = self._robots.current
+            subscription = self.subscribe_at(
+                index, kind, name, callback, group, depth=depth, past=past
+            )
+            unwatch = self.refusals.watch(subscription.topic_name, refused)
 
             def end() -> None:
                 unwatch()
-                self._node.destroy_subscription(made)
+                self._node.destroy_subscription(subscription)
 
             return end
 
-        held = [begin(past and latched)]
-        # `moved` or another thread may unsubscribe during a move, which empties `held`.
+        unsubscribers = [begin(past and latched)]
+        # `moved` or another thread may unsubscribe during a move, which empties `unsubscribers`.
         lock = threading.RLock()
 
-        def move() -> None:
+        def resubscribe() -> None:
             with lock:
-                if not held:
+                if not unsubscribers:
                     return
-                held[0]()
+                unsubscribers[0]()
                 if moved is not None:
                     moved()
-                if held:
-                    held[0] = begin(latched)
+                if unsubscribers:
+                    unsubscribers[0] = begin(latched)
 
-        forget = self._robots.on_move(move)
+        unregister = self._robots.add_failover_callback(resubscribe)
 
         def stop() -> None:
-            forget()
+            unregister()
             with lock:
-                held.pop()()
+                unsubscribers.pop()()
 
         return stop
 
     def subscribe_at(
         self,
-        place: int,
+        index: int,
         kind: Any,
         name: str,
         callback: Callable[[Any], object],
@@ -138,13 +140,13 @@ class RobotTopics:
         """
         Subscribe to a topic of one specific robot, regardless of failover.
 
-        :param place: index of the robot in the client's list.
+        :param index: index of the robot in the client's list.
         :param past: as for `subscribe`.
         """
         durability = DurabilityPolicy.TRANSIENT_LOCAL if past else DurabilityPolicy.VOLATILE
         return self._node.create_subscription(
             kind,
-            self._prefixes[place] + name,
+            self._prefixes[index] + name,
             callback,
             QoSProfile(depth=depth, reliability=ReliabilityPolicy.RELIABLE, durability=durability),
             callback_group=group,

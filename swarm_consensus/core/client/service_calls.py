@@ -23,9 +23,9 @@ from swarm_consensus.core.client.attempts import Attempts, Resend, UnknownIds
 from swarm_consensus.core.client.calls import Call
 from swarm_consensus.core.client.channels import Channels, RobotChannel, Step
 from swarm_consensus.core.client.errors import RobotNotFoundError
-from swarm_consensus.core.client.failover import Robots
-from swarm_consensus.core.client.given import maker
-from swarm_consensus.core.client.limits import Measure, refusal
+from swarm_consensus.core.client.failover import RobotFailover
+from swarm_consensus.core.client.given import message_builder
+from swarm_consensus.core.client.limits import Measure, size_refusal
 from swarm_consensus.core.transport.errors import EncodeError, MalformedError
 
 T = TypeVar('T')
@@ -46,9 +46,10 @@ class ServiceRoutes:
     :param clients: the service's client for each robot.
     :param names: their full ROS names. A channel is used only if it offers that same name, so a
         remapping of the service applies to both paths.
-    :param unanswered: returns the reason for a call without a response, given its timeout.
+    :param timeout_reason: returns the reason for a call without a response, given its timeout.
+    :param baseline_clients: for an optional service, each robot's client of a service that all
+        releases offer.
     :ivar unknown_ids: the request ids of calls that may have an effect, but ended without it.
-    :ivar witnesses: for an optional service, each robot's client of one that all releases offer.
     """
 
     def __init__(
@@ -57,16 +58,17 @@ class ServiceRoutes:
         clients: Sequence[Client],
         names: Sequence[str],
         channels: Channels,
-        robots: Robots,
-        unanswered: Callable[[float], str],
+        robots: RobotFailover,
+        timeout_reason: Callable[[float], str],
+        baseline_clients: Sequence[Client] = (),
     ) -> None:
         self.endpoint = endpoint
         self.urgent = endpoint is not None and endpoint.urgent
         self.clients = clients
         self.channels = channels
-        self.unanswered = unanswered
+        self.timeout_reason = timeout_reason
         self.unknown_ids = UnknownIds()
-        self.witnesses: Sequence[Client] = ()
+        self._baseline_clients = baseline_clients
         self._found_at: dict[int, float] = {}
         self._names = names
         self._robots = robots
@@ -75,29 +77,29 @@ class ServiceRoutes:
         """Return whether an open channel to a robot carries the service."""
         if self.endpoint is None:
             return False
-        return robot.services.get(self.endpoint.service) == self._names[robot.place]
+        return robot.services.get(self.endpoint.service) == self._names[robot.index]
 
     def is_ready(self, robot: RobotChannel) -> bool:
         """Return whether a robot can be reached on either path."""
-        return self.has_channel(robot) or self.clients[robot.place].service_is_ready()
+        return self.has_channel(robot) or self.clients[robot.index].service_is_ready()
 
-    def lack(self, robot: RobotChannel) -> str:
+    def not_offered_reason(self, robot: RobotChannel) -> str:
         """Return why a robot that `is_ready` rejects will not answer; '' while it still may."""
-        if not self.witnesses or not self.witnesses[robot.place].service_is_ready():
-            self._found_at.pop(robot.place, None)
+        if not self._baseline_clients or not self._baseline_clients[robot.index].service_is_ready():
+            self._found_at.pop(robot.index, None)
             return ''
         now = time.monotonic()
-        if now - self._found_at.setdefault(robot.place, now) < OPTIONAL_S:
+        if now - self._found_at.setdefault(robot.index, now) < OPTIONAL_S:
             return ''
-        return f'{self._names[robot.place]} {NOT_OFFERED}'
+        return f'{self._names[robot.index]} {NOT_OFFERED}'
 
-    def choose(self, attempts: int) -> RobotChannel:
+    def choose_robot(self, attempts: int) -> RobotChannel:
         """Return the robot for a call, given the number of its attempts so far."""
         robots = self.channels.robots
         current = robots[self._robots.current]
         if len(robots) == 1 or (not attempts and self.has_channel(current)):
             return current
-        return self._robots.choose(robots, self.is_ready, attempts)
+        return self._robots.choose_endpoint(robots, self.is_ready, attempts)
 
 
 class ServiceCall(Call[T]):
@@ -116,17 +118,17 @@ class ServiceCall(Call[T]):
         result: Callable[[Any], T],
         otherwise: Callable[[str], T],
         retry: Resend,
-        may_move: Callable[[Callable[[], None]], bool] | None,
+        may_fail_over: Callable[[Callable[[], None]], bool] | None,
         timeout: float,
         attempt_timeout: Callable[[float], float],
         discovery_timeout: float,
-        missing: Callable[[], RobotNotFoundError],
+        not_found_error: Callable[[], RobotNotFoundError],
     ) -> None:
         self._message = message
         if type(timeout) not in (float, int):
             # This raises the usual error, unless the type is another kind of number.
-            maker(self._built_message(), timeout)
-        super().__init__(timeout, discovery_timeout, missing)
+            message_builder(self._build_message(), timeout)
+        super().__init__(timeout, discovery_timeout, not_found_error)
         self._routes = routes
         self._convert = convert
         # Builds the request for the channel; if None, only the ROS service is used.
@@ -135,11 +137,11 @@ class ServiceCall(Call[T]):
         self._result = result
         self._otherwise = otherwise
         self._retry = retry
-        self._may_move = may_move
+        self._may_fail_over = may_fail_over
         self._attempt_timeout = attempt_timeout
         self._number = next(routes.channels.numbers)
         self.in_loop = get_ident() == routes.channels.loop_thread
-        self._make: Callable[[float], Any] | None = None
+        self._build_request: Callable[[float], Any] | None = None
         self._first_payload: bytes | None = None
         self._measure: Callable[[Any], Iterable[Measure]] | None = None
         self._measures: list[Measure] = []
@@ -158,29 +160,29 @@ class ServiceCall(Call[T]):
         :raises ValueError: a field of the request has an invalid value.
         """
         self._measure = measure
-        if self._routes.has_channel(self._routes.choose(0)):
-            self._first_payload = self._payload(self._timeout)
+        if self._routes.has_channel(self._routes.choose_robot(0)):
+            self._first_payload = self._encode_for_channel(self._timeout)
             if self._first_payload is not None:
                 return None
-        message = self._built_message()
-        self._make = maker(message, self._timeout)
-        return refusal(kind, message, self._measured(message))
+        message = self._build_message()
+        self._build_request = message_builder(message, self._timeout)
+        return size_refusal(kind, message, self._measure_once(message))
 
-    def _measured(self, message: Any) -> list[Measure]:
+    def _measure_once(self, message: Any) -> list[Measure]:
         if self._measure is not None:
             self._measures = list(self._measure(message))
             self._measure = None
         return self._measures
 
-    def _built_message(self) -> Any:
+    def _build_message(self) -> Any:
         return self._message() if callable(self._message) else self._message
 
     def is_ready(self) -> bool:
         if self._first_payload is not None or self._routes.is_ready(
-            robot := self._routes.choose(0)
+            robot := self._routes.choose_robot(0)
         ):
             return True
-        if reason := self._routes.lack(robot):
+        if reason := self._routes.not_offered_reason(robot):
             self.finish(partial(self._otherwise, reason))
         return False
 
@@ -189,7 +191,7 @@ class ServiceCall(Call[T]):
         self.idle_until = min(self._resend_at, self._deadline)
         routes = self._routes
         with routes.channels.lock:
-            robot = None if self.ended or self._concluded else self._next_robot()
+            robot = None if self.has_ended or self._concluded else self._next_robot()
             if robot is None:
                 return
             robot.calls[self._number] = self
@@ -202,15 +204,15 @@ class ServiceCall(Call[T]):
         routes = self._routes
         robots = self._robots
         if not robots:
-            robots.append(routes.choose(0))
+            robots.append(routes.choose_robot(0))
             return robots[0]
         if self._retry is Resend.NEVER:
             return None
-        moves = self._retry is not Resend.SAME_ROBOT and len(routes.clients) > 1
-        if moves and self._may_move is not None:
-            moves = self._may_move(self._resend_now)
-        robot = routes.choose(len(robots)) if moves else robots[0]
-        if moves:
+        fails_over = self._retry is not Resend.SAME_ROBOT and len(routes.clients) > 1
+        if fails_over and self._may_fail_over is not None:
+            fails_over = self._may_fail_over(self._resend_now)
+        robot = routes.choose_robot(len(robots)) if fails_over else robots[0]
+        if fails_over:
             robots.append(robot)
         is_on_channel = self._number in robot.calls and self._value and routes.has_channel(robot)
         if is_on_channel and not routes.urgent:
@@ -219,7 +221,7 @@ class ServiceCall(Call[T]):
         return None if time.monotonic() < self._busy_until.get(robot, 0.0) else robot
 
     def _resend_now(self) -> None:
-        self.heard(0.0)
+        self.schedule_resend(0.0)
         self.idle_until = 0.0
 
     def resend(self, robot: RobotChannel) -> Step | None:
@@ -227,13 +229,13 @@ class ServiceCall(Call[T]):
         if self._concluded:
             return None
         for _ in range(self._on_channel.pop(robot, 0)):
-            self._attempts.lost()
+            self._attempts.on_lost()
         endpoint = self._routes.endpoint
         if self._pending and not (self._value and endpoint and endpoint.idempotent):
             # The request is pending at the ROS service; do not send a duplicate.
             self._value = None
             return None
-        if self._retry is Resend.NEVER and self._attempts.in_doubt:
+        if self._retry is Resend.NEVER and self._attempts.is_in_doubt:
             return partial(self.finish, partial(self._otherwise, INTERRUPTED))
         try:
             return self._send_to(robot, self._time_left(time.monotonic()))
@@ -251,32 +253,32 @@ class ServiceCall(Call[T]):
         assert robot.socket is not None
         if (
             routes.urgent
-            and robot.socket.unanswered
-            and routes.clients[robot.place].service_is_ready()
+            and robot.socket.open_calls
+            and routes.clients[robot.index].service_is_ready()
         ):
             # The robot may have paused reading the channel, and a stop must not wait for that.
             self._value = None
-        elif payload := payload or self._payload(left):
+        elif payload := payload or self._encode_for_channel(left):
             gather = len(robot.calls) > 1 and get_ident() == routes.channels.loop_thread
             robot.socket.send(self._number, endpoint.number, payload, gather=gather)
-            self._attempts.sent()
+            self._attempts.on_sent()
             self._on_channel[robot] = self._on_channel.get(robot, 0) + 1
             return None
         return self._send_to_service(robot, left)
 
     def _send_to_service(self, robot: RobotChannel, left: float) -> Step | None:
-        if self._make is None:
-            self._make = maker(self._built_message(), self._timeout)
-        client = self._routes.clients[robot.place]
-        request = self._make(self._attempt_timeout(left))
+        if self._build_request is None:
+            self._build_request = message_builder(self._build_message(), self._timeout)
+        client = self._routes.clients[robot.index]
+        request = self._build_request(self._attempt_timeout(left))
         pending = client.call_async(request)
-        self._attempts.sent()
-        size = max([size for _, size, _ in self._measured(request)], default=0)
+        self._attempts.on_sent()
+        size = max([size for _, size, _ in self._measure_once(request)], default=0)
         self._busy_until[robot] = time.monotonic() + size // PROCESSED_BYTES_PER_S
         self._pending.append((client, pending))
-        return partial(pending.add_done_callback, self._answered)
+        return partial(pending.add_done_callback, self._on_service_response)
 
-    def _payload(self, left: float) -> bytes | None:
+    def _encode_for_channel(self, left: float) -> bytes | None:
         endpoint = self._routes.endpoint
         if self._value is None or endpoint is None:
             return None
@@ -287,43 +289,45 @@ class ServiceCall(Call[T]):
             self._value = None
             return None
 
-    def responded(self, robot: RobotChannel, item: bytes) -> None:
+    def on_channel_response(self, robot: RobotChannel, item: bytes) -> None:
         """Handle a response of the channel."""
         assert self._routes.endpoint is not None
         try:
             response = self._routes.endpoint.responses.decode(item)
         except MalformedError:
             # The robot is of a release with other values.
-            self._use_service(robot, self._attempts.lost)
+            self._fall_back_to_service(robot, self._attempts.on_lost)
         else:
-            self.attempt(self._conclude, self._result, response, robot)
+            self.run_guarded(self._finish_with_response, self._result, response, robot)
 
-    def failed(self, robot: RobotChannel, end: bytes) -> None:
+    def on_channel_failure(self, robot: RobotChannel, end: bytes) -> None:
         """Turn to the service, after the channel has ended the call without a response."""
         executed = end[:1] not in _NOT_EXECUTED
-        self._use_service(robot, self._attempts.lost if executed else self._attempts.not_executed)
+        self._fall_back_to_service(
+            robot, self._attempts.on_lost if executed else self._attempts.on_not_executed
+        )
 
-    def _use_service(self, robot: RobotChannel, end_attempt: Callable[[], None]) -> None:
+    def _fall_back_to_service(self, robot: RobotChannel, end_attempt: Callable[[], None]) -> None:
         with self._routes.channels.lock:
-            self._left_channel(robot)
+            self._end_channel_attempt(robot)
             end_attempt()
             self._value = None
             step = self.resend(robot) if self._number in robot.calls else None
         if step is not None:
             step()
 
-    def _left_channel(self, robot: RobotChannel) -> None:
+    def _end_channel_attempt(self, robot: RobotChannel) -> None:
         if self._on_channel.get(robot):
             self._on_channel[robot] -= 1
         else:
             # The channel broke while this response was queued, which has ended the attempt.
-            self._attempts.sent()
+            self._attempts.on_sent()
 
-    def _answered(self, pending: Future) -> None:
-        if not self.ended:
-            self.attempt(self._conclude, self._convert, pending.result(), None)
+    def _on_service_response(self, pending: Future) -> None:
+        if not self.has_ended:
+            self.run_guarded(self._finish_with_response, self._convert, pending.result(), None)
 
-    def _conclude(
+    def _finish_with_response(
         self, convert: Callable[[Any], T], response: Any, channel: RobotChannel | None
     ) -> None:
         """End the call with a response, unless it has to wait for other attempts."""
@@ -333,8 +337,8 @@ class ServiceCall(Call[T]):
                 if self._concluded:
                     return
                 if channel is not None:
-                    self._left_channel(channel)
-                final = self._attempts.answered(result, self._is_invalid, self._was_unknown)
+                    self._end_channel_attempt(channel)
+                final = self._attempts.on_response(result, self._is_invalid, self._was_unknown)
                 if final is None:
                     return
                 # No further attempt may start between here and the end of the call.
@@ -355,15 +359,15 @@ class ServiceCall(Call[T]):
         return bool(unknown_ids) and self._request_id() in unknown_ids
 
     def _request_id(self) -> str:
-        return str(getattr(self._built_message(), 'request_id', ''))
+        return str(getattr(self._build_message(), 'request_id', ''))
 
-    def unanswered(self) -> T:
-        return self._attempts.timed_out(self._routes.unanswered(self._timeout))
+    def timeout_result(self) -> T:
+        return self._attempts.timeout_result(self._routes.timeout_reason(self._timeout))
 
-    def drop(self) -> None:
+    def discard_pending(self) -> None:
         with self._routes.channels.lock:
             self._concluded = True
-            if self._retry is not Resend.READ and self._attempts.in_doubt:
+            if self._retry is not Resend.READ and self._attempts.is_in_doubt:
                 self._routes.unknown_ids.add(self._request_id())
             while self._robots:
                 self._robots.pop().calls.pop(self._number, None)

@@ -3,7 +3,7 @@ The asyncio twins of methods: derived from the method that is written for rclpy,
 
     class AsyncioTasks(Twin):
         cancel = awaited(Tasks.cancel)
-        serve = played(Tasks.serve)
+        serve = coroutine_twin(Tasks.serve)
 
 `AsyncioTasks.cancel` is a coroutine function with the parameters, types and docstring of
 `Tasks.cancel`, as seen by type checkers, editors and `inspect.signature`.
@@ -38,13 +38,13 @@ class Twin:
         self._origin = origin
         self._loop: Loop = AsyncioLoop()
 
-    def _play(
+    def _run_coroutine(
         self,
         coroutine: Callable[Concatenate[Any, Loop, P], Coroutine[Any, Any, T]],
         *arguments: P.args,
         **options: P.kwargs,
     ) -> Coroutine[Any, Any, T]:
-        """Return a coroutine that uses methods of this client; see `ClientMethods._play`."""
+        """Return a coroutine that uses this client; see `ClientMethods._run_coroutine`."""
         return coroutine(self, self._loop, *arguments, **options)
 
     def __init_subclass__(cls) -> None:
@@ -66,16 +66,16 @@ def awaited(
     async def twin(self: Twin, /, *arguments: P.args, **options: P.kwargs) -> T:
         for name, value in options.items():
             if name.startswith('on_') and callable(value):
-                options[name] = self._bridge.in_loop(value)
+                options[name] = self._bridge.bind_to_loop(value)
         return await self._bridge.ask(
             lambda client: method(self._origin(client), *arguments, **options)
         )
 
-    _describe(twin, method, lambda value: value)
+    _copy_signature(twin, method, lambda value: value)
     return twin
 
 
-def asked(
+def service_twin(
     method: Callable[Concatenate[OriginT, P], PollingFuture[T]],
 ) -> Callable[Concatenate[Twin, P], Coroutine[Any, Any, T]]:
     """Return the twin of a method that always calls the same service; see `awaited`."""
@@ -85,20 +85,20 @@ def asked(
 
     async def twin(self: Twin, /, *arguments: P.args, **options: P.kwargs) -> T:
         bridge = self._bridge
-        client = bridge.client_for(method)
+        client = bridge.direct_client_for(method)
         if client is None:
             return await bridge.ask(partial(start, self, arguments, options), method)
         return await bridge.result_of(method(self._origin(client), *arguments, **options))
 
-    _describe(twin, method, lambda value: value)
+    _copy_signature(twin, method, lambda value: value)
     return twin
 
 
-def played(
+def coroutine_twin(
     method: Callable[Concatenate[OriginT, P], PollingFuture[T]],
 ) -> Callable[Concatenate[Twin, P], Coroutine[Any, Any, T]]:
     """
-    Return the twin of a method that uses `_play`; its coroutine runs in the event loop.
+    Return the twin of a method that uses `_run_coroutine`; its coroutine runs in the event loop.
 
     User coroutines and functions passed to it also run there.
     """
@@ -108,7 +108,7 @@ def played(
         result: T = await origin(self, *arguments, **options)
         return result
 
-    _describe(twin, method, lambda value: value)
+    _copy_signature(twin, method, lambda value: value)
     return twin
 
 
@@ -139,11 +139,11 @@ def iterated(
             lambda client: method(self._origin(client), *arguments, **options)
         )
 
-    _describe(twin, method, lambda value: AsyncIterator[value])  # type: ignore[valid-type]
+    _copy_signature(twin, method, lambda value: AsyncIterator[value])  # type: ignore[valid-type]
     return twin
 
 
-def _describe(twin: Any, method: Callable[..., Any], returned: Callable[[Any], Any]) -> None:
+def _copy_signature(twin: Any, method: Callable[..., Any], returned: Callable[[Any], Any]) -> None:
     """Copy a method's name, docstring and signature to its twin, adapting the return type."""
     update_wrapper(twin, method)
     signature = inspect.signature(method, eval_str=True)

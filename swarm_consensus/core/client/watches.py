@@ -22,7 +22,7 @@ T = TypeVar('T')
 BACKLOG_MAX = 10_000
 
 
-def concerns(decision: Decision, subject: str) -> bool:
+def matches(decision: Decision, subject: str) -> bool:
     """
     Return whether a decision is about a subject or an instance of it.
 
@@ -31,7 +31,7 @@ def concerns(decision: Decision, subject: str) -> bool:
     return not subject or decision.subject == subject or decision.subject.startswith(f'{subject}/')
 
 
-def overrun() -> OverrunError:
+def overrun_error() -> OverrunError:
     """Return the error for a consumer that is too slow."""
     return OverrunError(
         f'more than {BACKLOG_MAX} values were queued and not consumed; read the log or the keys '
@@ -54,14 +54,14 @@ class DecisionFilter:
         self._answered_only = answered_only
         self._changes = DecisionChanges()
 
-    def concerns(self, decision: Decision) -> bool:
+    def matches(self, decision: Decision) -> bool:
         """Return whether a decision matches the watch."""
         is_wanted = decision.answered or decision.expired or not self._answered_only
-        return is_wanted and concerns(decision, self._subject)
+        return is_wanted and matches(decision, self._subject)
 
-    def wants(self, decision: Decision) -> bool:
+    def accept_once(self, decision: Decision) -> bool:
         """Return whether to forward a decision, and record it as seen."""
-        if not self.concerns(decision):
+        if not self.matches(decision):
             return False
         return self._changes.add(decision) is not DecisionChange.REPEATED
 
@@ -106,7 +106,7 @@ class WatchIterator(Watch, AsyncIterator[T], Generic[T]):
     ) -> None:
         super().__init__(stop)
         self._node = node
-        self._held: deque[T] = deque()
+        self._buffer: deque[T] = deque()
         self._receive: Callable[[T], object] | None = None
         self.newest_only = newest_only
         self._overrun = False
@@ -122,11 +122,11 @@ class WatchIterator(Watch, AsyncIterator[T], Generic[T]):
             self._receive(value)
             return
         if self.newest_only:
-            self._held.clear()
-        elif len(self._held) >= BACKLOG_MAX:
+            self._buffer.clear()
+        elif len(self._buffer) >= BACKLOG_MAX:
             self._overrun = True
             return
-        self._held.append(value)
+        self._buffer.append(value)
         self._wake()
 
     def fail(self, error: Exception) -> None:
@@ -143,8 +143,8 @@ class WatchIterator(Watch, AsyncIterator[T], Generic[T]):
         """Redirect all values and any later error to callbacks; call in the executor's thread."""
         self._receive = receive
         self._failed = failed
-        while self._held:
-            receive(self._held.popleft())
+        while self._buffer:
+            receive(self._buffer.popleft())
 
     def _wake(self) -> None:
         waiting = self._waiting
@@ -162,10 +162,10 @@ class WatchIterator(Watch, AsyncIterator[T], Generic[T]):
         self.close()
 
     async def __anext__(self) -> T:
-        while not self._held:
+        while not self._buffer:
             if self._overrun:
                 self._overrun = False
-                raise overrun()
+                raise overrun_error()
             if self.closed:
                 raise StopAsyncIteration
             if self._error is not None:
@@ -177,7 +177,7 @@ class WatchIterator(Watch, AsyncIterator[T], Generic[T]):
                 self._waiting = PollingFuture(self._node)
             else:
                 await waiting
-        return self._held.popleft()
+        return self._buffer.popleft()
 
 
 def as_subscription(

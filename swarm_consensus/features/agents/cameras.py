@@ -15,7 +15,7 @@ from sensor_msgs.msg import CompressedImage, Image
 from swarm_consensus.core.base.problems import Problems
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.client.asyncio_base_client import AsyncioBaseClient
-from swarm_consensus.core.client.discovery import robots_there
+from swarm_consensus.core.client.discovery import discovered_namespaces
 from swarm_consensus.core.client.loops import Loop
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
@@ -105,7 +105,7 @@ class Cameras(ClientMethods):
         :param timeout: time to wait for the image, s.
         :raises CameraError: when awaited.
         """
-        return self._play(_look, robot, camera, timeout)
+        return self._run_coroutine(_look, robot, camera, timeout)
 
 
 class AsyncioCameras(Twin):
@@ -214,7 +214,7 @@ def _published(node: Node) -> list[tuple[str, str]]:
 
 
 def _missing(node: Node, namespace: str, camera: str, found: Iterable[str]) -> str:
-    robots = robots_there(node)
+    robots = discovered_namespaces(node)
     robot = namespace.strip('/')
     if namespace not in robots and not found:
         there = ', '.join(each.strip('/') for each in robots)

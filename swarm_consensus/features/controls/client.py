@@ -10,7 +10,7 @@ from typing import Any
 from swarm_consensus import msg
 from swarm_consensus.core.client.answers import Outcome
 from swarm_consensus.core.client.attempts import Resend
-from swarm_consensus.core.client.given import carried
+from swarm_consensus.core.client.given import checked_text
 from swarm_consensus.core.client.limits import Measure, measure_request_id, measure_text
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
@@ -70,7 +70,7 @@ class ControlMethods(ClientMethods):
             timeout,
             request_id,
             hand_back=bool(hand_back),
-            why=carried(why),
+            why=checked_text(why),
         )
 
     def in_service(
@@ -102,7 +102,9 @@ class ControlMethods(ClientMethods):
         """
         if not len(at):
             raise ValueError('give a location, or x and y in m')
-        place = msg.TaskPlace(location=carried(at)) if isinstance(at, str) else _place(at, None)
+        place = (
+            msg.TaskPlace(location=checked_text(at)) if isinstance(at, str) else _place(at, None)
+        )
         return self._change(
             _Request.GO_TO,
             robot,
@@ -110,14 +112,14 @@ class ControlMethods(ClientMethods):
             request_id,
             place=place,
             hand_back=bool(hand_back),
-            why=carried(why),
+            why=checked_text(why),
         )
 
     def park_all(
         self, why: str = '', *, timeout: float = 2.0, request_id: str = ''
     ) -> PollingFuture[ControlOutcome]:
         """Send every robot to the nearest parking spot, with its load, until `release`."""
-        return self._change(_Request.PARK_ALL, '', timeout, request_id, why=carried(why))
+        return self._change(_Request.PARK_ALL, '', timeout, request_id, why=checked_text(why))
 
     def release(
         self, *, timeout: float = 2.0, request_id: str = ''
@@ -181,7 +183,9 @@ class ControlMethods(ClientMethods):
         self, operation: int, name: str, timeout: float, request_id: str, **fields: Any
     ) -> PollingFuture[ControlOutcome]:
         request_id = self._connection.request_id(request_id)
-        request = _Request(operation=operation, name=carried(name), request_id=request_id, **fields)
+        request = _Request(
+            operation=operation, name=checked_text(name), request_id=request_id, **fields
+        )
         return self._connection.ask(
             ControlFleet,
             'control_fleet',

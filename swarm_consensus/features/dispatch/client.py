@@ -9,11 +9,11 @@ from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.client.answers import Answer, Outcome
 from swarm_consensus.core.client.attempts import Resend
-from swarm_consensus.core.client.given import carried, json_of
+from swarm_consensus.core.client.given import checked_text, json_of
 from swarm_consensus.core.client.limits import Measure, measure_text
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
-from swarm_consensus.core.client.twins import Twin, asked
+from swarm_consensus.core.client.twins import Twin, service_twin
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.ros.same_fields import from_message
 from swarm_consensus.core.settings.size_limits import VALUE
@@ -106,9 +106,9 @@ class DispatchMethods(ClientMethods):
         """
         request = ReadWork.Request(
             kind=int(kind),
-            name=carried(name),
-            prefix=carried(prefix),
-            after=carried(after),
+            name=checked_text(name),
+            prefix=checked_text(prefix),
+            after=checked_text(after),
             ended=ended,
             count_max=count_max,
             linearizable=linearizable,
@@ -128,8 +128,8 @@ class DispatchMethods(ClientMethods):
 class AsyncioDispatchMethods(Twin):
     """`DispatchMethods` for asyncio programs."""
 
-    add = asked(DispatchMethods.add)
-    read = asked(DispatchMethods.read)
+    add = service_twin(DispatchMethods.add)
+    read = service_twin(DispatchMethods.read)
 
 
 def _measure(request: DispatchWork.Request) -> Iterator[Measure]:

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from swarm_consensus.core.client.answers import Outcome
 from swarm_consensus.core.client.attempts import Resend
-from swarm_consensus.core.client.given import carried
+from swarm_consensus.core.client.given import checked_text
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited
@@ -41,7 +41,7 @@ class FindingMethods(ClientMethods):
         return self._connection.ask(
             AcknowledgeFinding,
             'acknowledge_finding',
-            AcknowledgeFinding.Request(code=carried(code), event=event, request_id=request_id),
+            AcknowledgeFinding.Request(code=checked_text(code), event=event, request_id=request_id),
             convert=lambda response: FindingOutcome(Status(response.status), response.reason),
             otherwise=lambda why: FindingOutcome(Status.UNKNOWN, f'{why}; it may yet be done'),
             timeout=timeout,

@@ -11,7 +11,7 @@ from numpy.typing import ArrayLike, NDArray
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.client.attempts import Resend
-from swarm_consensus.core.client.given import carried
+from swarm_consensus.core.client.given import checked_text
 from swarm_consensus.core.client.limits import NAME_CHARACTERS_MAX, Measure, measure_text
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
@@ -134,7 +134,7 @@ class ModelMethods(ClientMethods):
         """
         for name in arrays:
             # The archive would cut a name at a NUL.
-            carried(name)
+            checked_text(name)
         request = ContributeModel.Request(
             model=model, arrays=array('B', arrays_to_bytes(arrays)), base=base, weight=weight
         )

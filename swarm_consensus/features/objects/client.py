@@ -170,7 +170,7 @@ class Objects(ClientMethods):
             data.
         :returns: the `ObjectList`; REFUSED if the robot has no map.
         """
-        return self._connection.newest(
+        return self._connection.read_latched(
             ObjectMap,
             'object_map',
             map_from_message,
@@ -208,12 +208,12 @@ class Objects(ClientMethods):
 
             return self._watch(receive, group)
 
-        return self._connection.stream(begin)
+        return self._connection.open_stream(begin)
 
     def _watch(self, callback: Callable[[ObjectList], object], group: CallbackGroup) -> Watch:
-        known = self._connection.known(map_from_message, 'a map of objects')
+        known = self._connection.skip_unknown(map_from_message, 'a map of objects')
         receive = as_subscription(callback, known)
-        return self._connection.listen(ObjectMap, 'object_map', receive, group, depth=1)
+        return self._connection.subscribe(ObjectMap, 'object_map', receive, group, depth=1)
 
 
 class AsyncioObjects(Twin):

@@ -12,7 +12,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.client.answers import Answer, Outcome
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.calls import poll_timeout
-from swarm_consensus.core.client.given import carried, octets
+from swarm_consensus.core.client.given import checked_text, octets
 from swarm_consensus.core.client.limits import Measure, measure_text
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
@@ -159,15 +159,15 @@ class Memories(ClientMethods):
         if any(isinstance(each, str) or len(each) != 2 for each in relations):
             raise ValueError(f"relations is {relations!r}, give pairs: [('on', 'shelf_2')]")
         request = Remember.Request(
-            text=carried(text),
-            kind=carried(kind),
+            text=checked_text(text),
+            kind=checked_text(kind),
             place=[] if place is None or isinstance(place, str) else list(map(float, place)),
-            about=carried(about),
+            about=checked_text(about),
             # Robots store an event once, so a unique name makes retries idempotent.
-            event=carried(event) or f'request/{uuid.uuid4().hex}',
+            event=checked_text(event) or f'request/{uuid.uuid4().hex}',
             confidence=float(confidence),
             relations=[
-                MemoryRelation(name=carried(name), target=carried(target))
+                MemoryRelation(name=checked_text(name), target=checked_text(target))
                 for name, target in relations
             ],
             picture=octets(picture),
@@ -240,10 +240,10 @@ class Memories(ClientMethods):
         if not 0 <= count < 2**32:
             raise ValueError(f'count is {count}, give 1 to 100')
         fields: dict[str, Any] = {
-            'text': carried(text),
+            'text': checked_text(text),
             'kinds': _texts(kinds),
-            'about': carried(about),
-            'near': carried(near) if isinstance(near, str) else '',
+            'about': checked_text(about),
+            'near': checked_text(near) if isinstance(near, str) else '',
             'place': [] if isinstance(near, str) else list(map(float, near)),
             'within': float(within),
             'robots': _texts(robots),
@@ -282,7 +282,7 @@ class AsyncioMemories(Twin):
 
 def _texts(given: Sequence[str]) -> list[str]:
     """Return a list of strings, wrapping a single string if necessary."""
-    return [carried(each) for each in ([given] if given and isinstance(given, str) else given)]
+    return [checked_text(each) for each in ([given] if given and isinstance(given, str) else given)]
 
 
 def _time_ns(seconds: float) -> int:

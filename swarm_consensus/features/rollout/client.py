@@ -14,12 +14,12 @@ from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.client.answers import Outcome
 from swarm_consensus.core.client.attempts import Resend
-from swarm_consensus.core.client.given import carried, octets
+from swarm_consensus.core.client.given import checked_text, octets
 from swarm_consensus.core.client.limits import Measure, measure_request_id, measure_text
 from swarm_consensus.core.client.loops import Deadline, Loop
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
-from swarm_consensus.core.client.twins import Twin, awaited, played
+from swarm_consensus.core.client.twins import Twin, awaited, coroutine_twin
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.ros.same_fields import from_message
 from swarm_consensus.core.settings.size_limits import VALUE
@@ -54,7 +54,7 @@ class RolloutMethods(ClientMethods):
 
     def list(self, *, timeout: float = 5.0) -> PollingFuture[ModelListing]:
         """Read which file each node runs. The first call waits up to 10 s for the reports."""
-        return self._play(_reported, timeout)
+        return self._run_coroutine(_reported, timeout)
 
     def push(
         self,
@@ -81,16 +81,16 @@ class RolloutMethods(ClientMethods):
         :raises ValueError: when awaited, if the file or a setting is invalid.
         """
         push = _Push(
-            model=carried(model),
+            model=checked_text(model),
             path=Path(file),
-            labels=[carried(each) for each in labels],
+            labels=[checked_text(each) for each in labels],
             settings=settings or {},
             time_max_s=float(time_max),
             deadline_s=float(deadline),
             timeout_s=timeout,
             on_progress=on_progress or (lambda progress: None),
         )
-        return self._play(push.run)
+        return self._run_coroutine(push.run)
 
     def cancel(self, model: str, *, timeout: float = 5.0) -> PollingFuture[RolloutOutcome]:
         """End the trial of a pushed file without adopting it."""
@@ -122,7 +122,9 @@ class RolloutMethods(ClientMethods):
         return self._connection.ask(
             ChangeModel,
             'change_model',
-            _Request(operation=operation, model=carried(model), request_id=request_id, **fields),
+            _Request(
+                operation=operation, model=checked_text(model), request_id=request_id, **fields
+            ),
             measure=_measure,
             convert=partial(from_message, RolloutOutcome),
             otherwise=lambda why: RolloutOutcome(Status.UNKNOWN, f'{why}; it may yet be done'),
@@ -136,8 +138,8 @@ class RolloutMethods(ClientMethods):
 class AsyncioRolloutMethods(Twin):
     """`RolloutMethods` for asyncio programs."""
 
-    list = played(RolloutMethods.list)
-    push = played(RolloutMethods.push)
+    list = coroutine_twin(RolloutMethods.list)
+    push = coroutine_twin(RolloutMethods.push)
     cancel = awaited(RolloutMethods.cancel)
     roll_back = awaited(RolloutMethods.roll_back)
     _list = awaited(RolloutMethods._list)
@@ -150,7 +152,7 @@ async def _reported(calls: Any, loop: Loop, timeout_s: float) -> ModelListing:
         found: ModelListing = await calls._list(timeout_s)
         silent = {each.robot for each in found.runners if not each.sha256}
         awaited_robots = silent.union(found.unreported).difference(found.away)
-        if not (awaited_robots and found.status.answered and deadline.left):
+        if not (awaited_robots and found.status.answered and deadline.remaining_s):
             return found
         await loop.sleep(POLL_S)
 
@@ -203,7 +205,7 @@ class _Push:
 
     async def _decision(self, calls: Any, loop: Loop, revision: int) -> RolloutOutcome:
         deadline = Deadline(self.deadline_s + self.timeout_s)
-        while deadline.left:
+        while deadline.remaining_s:
             found = await calls._list(self.timeout_s)
             self.on_progress(PushProgress(1.0, found))
             choice = found.choice(self.model)

@@ -15,7 +15,7 @@ from swarm_consensus import msg
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.client.answers import Answer, Outcome
 from swarm_consensus.core.client.attempts import Resend
-from swarm_consensus.core.client.given import carried
+from swarm_consensus.core.client.given import checked_text
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited, iterated
@@ -90,9 +90,11 @@ class RouteMethods(ClientMethods):
         :param radius: from the location to each side of the square, m.
         :raises ValueError: `place` is neither a name nor four finite numbers.
         """
-        request = CloseArea.Request(area=carried(area), radius=float(radius), why=carried(why))
+        request = CloseArea.Request(
+            area=checked_text(area), radius=float(radius), why=checked_text(why)
+        )
         if isinstance(place, str) and place:
-            request.location = carried(place)
+            request.location = checked_text(place)
         elif len(place) == 4 and all(math.isfinite(float(each)) for each in place):
             request.corners = [float(each) for each in place]
         else:
@@ -103,7 +105,7 @@ class RouteMethods(ClientMethods):
         self, area: str, *, timeout: float = 2.0, request_id: str = ''
     ) -> PollingFuture[FloorOutcome]:
         """Reopen a closed area."""
-        request = CloseArea.Request(area=carried(area), reopen=True)
+        request = CloseArea.Request(area=checked_text(area), reopen=True)
         return self._change(CloseArea, 'close_area', request, timeout, request_id)
 
     def clear(
@@ -114,14 +116,14 @@ class RouteMethods(ClientMethods):
 
         Other robots will drive there, so a person must first confirm that the robot is gone.
         """
-        request = ClearRobot.Request(robot=carried(robot))
+        request = ClearRobot.Request(robot=checked_text(robot))
         return self._change(ClearRobot, 'clear_robot', request, timeout, request_id)
 
     def set_manual(
         self, robot: str, manual: bool = True, *, timeout: float = 2.0, request_id: str = ''
     ) -> PollingFuture[FloorOutcome]:
         """Take a robot out of right of way so that a person can drive it, or put it back."""
-        request = SetManual.Request(robot=carried(robot), manual=bool(manual))
+        request = SetManual.Request(robot=checked_text(robot), manual=bool(manual))
         return self._change(SetManual, 'set_manual', request, timeout, request_id)
 
     def report_pose(
@@ -177,14 +179,14 @@ class RouteMethods(ClientMethods):
 
         :raises ValueError: the client has several robots.
         """
-        if self._connection.robots.several:
+        if self._connection.robots.can_fail_over:
             raise ValueError('held paths need a client for a single robot')
-        return self._connection.stream(self._watch_paths, newest_only=True)
+        return self._connection.open_stream(self._watch_paths, newest_only=True)
 
     def _watch_paths(self, push: Callable[[HeldPath], None], group: CallbackGroup) -> Watch:
         connection = self._connection
         node = connection.node
-        convert = connection.known(wire.path_of, 'a held path')
+        convert = connection.skip_unknown(wire.path_of, 'a held path')
 
         def on_path(message: msg.HeldPath) -> None:
             if (held := convert(message)) is None:
@@ -202,8 +204,10 @@ class RouteMethods(ClientMethods):
 
         steady = Clock(clock_type=ClockType.STEADY_TIME)
         timer = node.create_timer(PATH_TIMEOUT_NS / SECOND, lambda: push(_SILENT), group, steady)
-        watch = connection.listen(msg.HeldPath, 'held_path', on_path, group, depth=1, latched=False)
-        return connection.watch(stop)
+        watch = connection.subscribe(
+            msg.HeldPath, 'held_path', on_path, group, depth=1, latched=False
+        )
+        return connection.add_watch(stop)
 
     def _change(
         self, kind: Any, name: str, request: Any, timeout: float, request_id: str

@@ -8,7 +8,7 @@ import json
 
 from swarm_consensus.core.client.answers import Answer, Outcome
 from swarm_consensus.core.client.attempts import Resend
-from swarm_consensus.core.client.given import carried
+from swarm_consensus.core.client.given import checked_text
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited
@@ -95,7 +95,7 @@ class ScheduleMethods(ClientMethods):
     def _change(
         self, operation: str, name: str, timeout: float, request_id: str, definition: str = ''
     ) -> PollingFuture[ScheduleChange]:
-        request = ChangeSchedule.Request(name=carried(name), definition=definition)
+        request = ChangeSchedule.Request(name=checked_text(name), definition=definition)
         request.operation = getattr(request, operation)
         request.request_id = self._connection.request_id(request_id)
         return self._connection.ask(

@@ -12,11 +12,11 @@ from typing import Any
 from swarm_consensus.core.client.answers import Answer, Outcome
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.errors import RobotNotFoundError
-from swarm_consensus.core.client.given import carried
+from swarm_consensus.core.client.given import checked_text
 from swarm_consensus.core.client.loops import Deadline, Loop
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
-from swarm_consensus.core.client.twins import Twin, awaited, played
+from swarm_consensus.core.client.twins import Twin, awaited, coroutine_twin
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.ros.same_fields import from_message
 from swarm_consensus.features.search.listing import QuestionState, SearchState
@@ -87,7 +87,9 @@ class SearchMethods(ClientMethods):
         :param name: '' lets the swarm choose one.
         :param limit: seconds after which the search times out.
         """
-        request = ChangeSearch.Request(name=carried(name), label=carried(label), limit=float(limit))
+        request = ChangeSearch.Request(
+            name=checked_text(name), label=checked_text(label), limit=float(limit)
+        )
 
         def send(locations: Sequence[Location]) -> PollingFuture[SearchChange]:
             for each in area:
@@ -111,7 +113,7 @@ class SearchMethods(ClientMethods):
         return self._connection.ask(
             ListSearches,
             'list_searches',
-            ListSearches.Request(name=carried(name), images=images),
+            ListSearches.Request(name=checked_text(name), images=images),
             convert=_listed,
             otherwise=lambda why: SearchList(Status.UNKNOWN, why),
             timeout=timeout,
@@ -127,13 +129,13 @@ class SearchMethods(ClientMethods):
         """
         if not name or not timeout >= 0:
             raise ValueError('give the name of a search, and a timeout of at least 0 s')
-        return self._play(_wait, carried(name), timeout)
+        return self._run_coroutine(_wait, checked_text(name), timeout)
 
     def cancel(
         self, name: str, *, timeout: float = 2.0, request_id: str = ''
     ) -> PollingFuture[SearchChange]:
         """Cancel a search; it keeps its result so far."""
-        request = ChangeSearch.Request(name=carried(name))
+        request = ChangeSearch.Request(name=checked_text(name))
         return self._change(request.CANCEL, request, timeout, request_id)
 
     def answer(
@@ -151,8 +153,8 @@ class SearchMethods(ClientMethods):
         :param label: '' if nothing is there.
         :param operator: by default the login name. The name of a station's key replaces it.
         """
-        request = ChangeSearch.Request(name=carried(question), label=carried(label))
-        request.operator_name = carried(operator or _login_name())
+        request = ChangeSearch.Request(name=checked_text(question), label=checked_text(label))
+        request.operator_name = checked_text(operator or _login_name())
         return self._change(request.ANSWER, request, timeout, request_id)
 
     def _change(
@@ -176,7 +178,7 @@ class AsyncioSearchMethods(Twin):
 
     start = awaited(SearchMethods.start)
     list = awaited(SearchMethods.list)
-    wait = played(SearchMethods.wait)
+    wait = coroutine_twin(SearchMethods.wait)
     cancel = awaited(SearchMethods.cancel)
     answer = awaited(SearchMethods.answer)
 
@@ -216,10 +218,10 @@ async def _wait(calls: Any, loop: Loop, name: str, timeout: float) -> SearchRun:
         denied = not page.searches and (refused or page.status is Status.DECIDED)
         if not denied:
             lag = Deadline(LAG_S)
-        elif not lag.left:
+        elif not lag.remaining_s:
             return SearchRun(Status.REFUSED, page.reason or f"there is no search '{name}'", search)
-        if not deadline.left:
+        if not deadline.remaining_s:
             status = page.status if page.status is Status.NO_QUORUM else Status.UNKNOWN
             state = 'is still running' if page.searches else 'is unknown to this robot'
             return SearchRun(status, page.reason or f"search '{name}' {state}", search)
-        await loop.sleep(min(POLL_S, deadline.left))
+        await loop.sleep(min(POLL_S, deadline.remaining_s))

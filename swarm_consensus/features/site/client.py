@@ -9,7 +9,7 @@ from typing import TypeVar
 from swarm_consensus.core.client.answers import Outcome
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.connection import RobotConnection
-from swarm_consensus.core.client.given import carried
+from swarm_consensus.core.client.given import checked_text
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited
@@ -55,7 +55,7 @@ class SiteMethods(ClientMethods):
         return self._connection.ask(
             ListLocations,
             'list_locations',
-            ListLocations.Request(name=carried(name)),
+            ListLocations.Request(name=checked_text(name)),
             convert=_from_response,
             otherwise=lambda why: SiteLocations(Status.UNKNOWN, why),
             timeout=timeout,
@@ -97,7 +97,7 @@ def with_locations(
 
     :param failed: builds the result if the locations cannot be read, or a name is unknown.
     """
-    names = [carried(each) for each in places if isinstance(each, str)]
+    names = [checked_text(each) for each in places if isinstance(each, str)]
     if not names:
         return send(())
     lookup = SiteMethods(connection).locations(timeout=timeout)

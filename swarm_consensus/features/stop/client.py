@@ -10,7 +10,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.client.answers import Outcome
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.calls import poll_timeout
-from swarm_consensus.core.client.given import carried
+from swarm_consensus.core.client.given import checked_text
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited
@@ -108,7 +108,7 @@ class Fleet(ClientMethods):
         """
         from swarm_consensus.features.stop.messages import ReleaseRequest
 
-        names = [carried(name) for name in stops]
+        names = [checked_text(name) for name in stops]
         request_id = self._connection.request_id()
         return self._connection.ask(
             ReleaseStop,

@@ -80,12 +80,12 @@ class _Robots:
                 namespace=self._namespaces.get(robot, f'/{robot}'),
                 discovery_timeout=self._discovery_s,
             )
-            self._connections[robot].clients(Backup, 'backup')
+            self._connections[robot].service_clients(Backup, 'backup')
         return self._connections[robot]
 
     def is_found(self, robot: str) -> bool:
         """Return whether a robot's service has been discovered."""
-        return bool(self.connect(robot).clients(Backup, 'backup')[0].service_is_ready())
+        return bool(self.connect(robot).service_clients(Backup, 'backup')[0].service_is_ready())
 
     def as_found(self, robots: Sequence[str]) -> Iterator[str]:
         """Yield each of the robots that is discovered in time."""

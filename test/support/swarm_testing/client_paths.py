@@ -61,10 +61,10 @@ def only_path(path: str) -> Iterator[set[str]]:
     """
     answered: dict[str, set[str]] = {CHANNEL: set(), SERVICES: set()}
     send_to_service = ServiceCall._send_to_service
-    responded, service_answered = ServiceCall.responded, ServiceCall._answered
+    responded, service_answered = ServiceCall.on_channel_response, ServiceCall._on_service_response
 
     def wait_for_channel(call: ServiceCall[Any], *arguments: Any) -> Any:
-        return send_to_service(call, *arguments) if call._payload(1.0) is None else None
+        return send_to_service(call, *arguments) if call._encode_for_channel(1.0) is None else None
 
     def note_channel(call: ServiceCall[Any], robot: Any, item: bytes) -> None:
         answered[CHANNEL].add(call._routes.endpoint.service)
@@ -78,12 +78,12 @@ def only_path(path: str) -> Iterator[set[str]]:
         service_answered(call, pending)
 
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(ServiceCall, 'responded', note_channel)
-        patch.setattr(ServiceCall, '_answered', note_service)
+        patch.setattr(ServiceCall, 'on_channel_response', note_channel)
+        patch.setattr(ServiceCall, '_on_service_response', note_service)
         if path == CHANNEL:
             patch.setattr(ServiceCall, '_send_to_service', wait_for_channel)
         else:
-            patch.setattr(Channels, 'look_for_offers', lambda _: None)
+            patch.setattr(Channels, 'subscribe_to_offers', lambda _: None)
         yield answered[path]
     other = SERVICES if path == CHANNEL else CHANNEL
     assert not answered[other], f'{sorted(answered[other])} took the {other}, not the {path}'

@@ -16,7 +16,7 @@ class ForwardedAnswer:
     :param read_ns: messages up to this stamp may be outdated; None if all may be.
     :param position: answers up to this `position` are not new.
     :param skipped_index: committed decisions up to this index predate the watch.
-    :param moved: whether the subject has not been read since a failover.
+    :param has_failed_over: whether the subject has not been read since a failover.
     """
 
     read_ns: int | None
@@ -26,7 +26,7 @@ class ForwardedAnswer:
     choice: str = ''
     expired: bool = False
     may_expire: bool = False
-    moved: bool = False
+    has_failed_over: bool = False
 
     def equals(self, decision: Decision) -> bool:
         """Return whether the subscriber has this very answer."""

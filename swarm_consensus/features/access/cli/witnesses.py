@@ -65,7 +65,7 @@ def _ask_attestation(
     connection = RobotConnection(
         client.node, robot='', namespace=namespace, discovery_timeout=timeout
     )
-    client._connection.watch(connection.close)
+    client._connection.add_watch(connection.close)
     return connection.ask(
         Range,
         'list_keys',
@@ -102,7 +102,7 @@ async def watch_announcements(
             DiagnosticArray, '/diagnostics', received, 100, callback_group=connection.group
         )
         future: PollingFuture[Watch] = PollingFuture(node)
-        future.set_result(connection.watch(partial(node.destroy_subscription, made)))
+        future.set_result(connection.add_watch(partial(node.destroy_subscription, made)))
         return future
 
     await client._bridge.ask(subscribe)

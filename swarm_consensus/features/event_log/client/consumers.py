@@ -18,7 +18,7 @@ import uuid
 
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.client.errors import LockLostError, RobotNotFoundError
-from swarm_consensus.core.client.loops import Job, Loop, ended
+from swarm_consensus.core.client.loops import Job, Loop, wait_for_all
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.event_log.client.values import LogPage, LogRecord, RecordsGoneError
 from swarm_consensus.features.event_log.protocol.records import Reason
@@ -212,7 +212,7 @@ class Consumer(AsyncIterator[LogRecord]):
         for job in self._jobs:
             job.cancel()
         if kind is not GeneratorExit:
-            await ended(self._loop, *self._jobs)
+            await wait_for_all(self._loop, *self._jobs)
         await self._member.__aexit__(kind, error, trace)
 
     async def __anext__(self) -> LogRecord:

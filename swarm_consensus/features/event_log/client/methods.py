@@ -12,11 +12,11 @@ from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
 from swarm_consensus.core.client.connection import RobotConnection
 from swarm_consensus.core.client.errors import NoAnswerError
-from swarm_consensus.core.client.given import carried
+from swarm_consensus.core.client.given import checked_text
 from swarm_consensus.core.client.limits import NAME_CHARACTERS_MAX, Measure, measure_text
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
-from swarm_consensus.core.client.twins import Twin, asked, awaited, unchanged
+from swarm_consensus.core.client.twins import Twin, awaited, service_twin, unchanged
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.ros.convert import seconds_to_ns
 from swarm_consensus.core.ros.definitions import type_name
@@ -126,7 +126,14 @@ class EventLog(ClientMethods):
         :raises LockLostError: inside the block or from `done()`, if another program has taken over.
         """
         return Consumer(
-            self, self._keys, self._loop, carried(stream), carried(name), robots, ttl, hang_timeout
+            self,
+            self._keys,
+            self._loop,
+            checked_text(stream),
+            checked_text(name),
+            robots,
+            ttl,
+            hang_timeout,
         )
 
     def shared(self, robots: Sequence[str]) -> SharedLog:
@@ -145,7 +152,7 @@ class EventLog(ClientMethods):
         :param robot: robot name, also used as its namespace; '' selects the client's current robot.
         """
         if not robot:
-            if not self._connection.robots.several:
+            if not self._connection.robots.can_fail_over:
                 return self
             robot = self._connection.namespace
         robot = robot.strip('/')
@@ -157,7 +164,7 @@ class EventLog(ClientMethods):
                 namespace='',
                 discovery_timeout=DISCOVERY_TIMEOUT_S,
             )
-            self._connection.watch(connection.close)
+            self._connection.add_watch(connection.close)
             log = self._others[robot] = EventLog(connection)
         return log
 
@@ -197,7 +204,7 @@ class EventLog(ClientMethods):
             raise ValueError('the records are of several kinds; write each kind by itself')
         encoding, kind = kinds.pop() if kinds else ('', '')
         for text in (stream, *keys, producer):
-            carried(text)
+            checked_text(text)
         self._require_one_robot()
         lane = None
         if not producer:
@@ -298,7 +305,7 @@ class EventLog(ClientMethods):
         )
 
     def _require_one_robot(self) -> None:
-        if self._connection.robots.several:
+        if self._connection.robots.can_fail_over:
             raise ValueError(
                 'streams belong to one robot, but this client uses several: create a client for '
                 'the robot that owns the stream'
@@ -311,7 +318,7 @@ class AsyncioEventLog(Twin):
     __call__ = unchanged(EventLog.__call__)
     consume = unchanged(EventLog.consume)
     shared = unchanged(EventLog.shared)
-    append = asked(EventLog.append)
+    append = service_twin(EventLog.append)
     read = awaited(EventLog.read)
     _raw = awaited(EventLog._raw)
     list = awaited(EventLog.list)
@@ -355,7 +362,7 @@ def _read_request(
     elif since is not None:
         begin, time_ns = ReadStart.TIME, seconds_to_ns(since)
     offset = 0 if offset is None else offset
-    return ReadRecordsRequest(carried(stream), begin, offset, time_ns, count_max, wait)
+    return ReadRecordsRequest(checked_text(stream), begin, offset, time_ns, count_max, wait)
 
 
 def _page_from(response: AnyReadResponse) -> LogPage:

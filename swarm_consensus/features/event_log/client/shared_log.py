@@ -8,7 +8,7 @@ import re
 from typing import Any
 
 from swarm_consensus.core.client.errors import NoAnswerError, RobotNotFoundError
-from swarm_consensus.core.client.given import carried
+from swarm_consensus.core.client.given import checked_text
 from swarm_consensus.core.client.loops import Deadline, Loop
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.event_log.client.consumers import Consumer
@@ -69,7 +69,7 @@ class SharedLog:
 
         Among the programs that use the same name, one reads and the others are on standby.
         """
-        stream, name = carried(stream), carried(name)
+        stream, name = checked_text(stream), checked_text(name)
         return Consumer(
             _OneSource(self), self._keys, self._loop, stream, name, [SHARED], ttl, hang_timeout
         )
@@ -128,10 +128,10 @@ class SharedLog:
             try:
                 page = await self._page(self._stream(stream), offset, since, new, count_max)
             except (NoAnswerError, RobotNotFoundError) as error:
-                if not deadline.left:
+                if not deadline.remaining_s:
                     return LogPage(Status.UNKNOWN, str(error))
             else:
-                if page.records or page.missing or page.reason or not waiting.left:
+                if page.records or page.missing or page.reason or not waiting.remaining_s:
                     return page
                 offset = page.next
             await self._loop.sleep(POLL_S)
@@ -176,7 +176,7 @@ class SharedLog:
 
     def _stream(self, name: str) -> SharedStream:
         if name not in self._streams:
-            epochs = Epochs(self._keys, carried(name))
+            epochs = Epochs(self._keys, checked_text(name))
             self._streams[name] = SharedStream(self._log, epochs, name, self._robots)
         return self._streams[name]
 

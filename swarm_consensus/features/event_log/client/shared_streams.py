@@ -187,7 +187,7 @@ class SharedAppend:
                 await loop.sleep(PAUSE_S)
             if answer is not None:
                 return answer
-            if attempts_min <= 0 and not deadline.left:
+            if attempts_min <= 0 and not deadline.remaining_s:
                 reason = (
                     '; '.join(self._reasons.values())
                     or 'every attempt conflicted with another writer'

@@ -28,9 +28,9 @@ from swarm_consensus.core.client.loops import (
     Interruption,
     Job,
     Loop,
-    ended,
-    first_ended,
     race,
+    wait_for_all,
+    wait_for_first,
 )
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.keyvalue.client.values import KeyChange, KeyEventKind, KeyRange
@@ -107,7 +107,7 @@ class Lock:
     @property
     def held(self) -> bool:
         """Whether the lock is guaranteed to be held."""
-        return bool(self._jobs) and not self._lost and self._sure.left > 0
+        return bool(self._jobs) and not self._lost and self._sure.remaining_s > 0
 
     async def __aenter__(self) -> Self:
         if self.index:
@@ -122,11 +122,11 @@ class Lock:
             await self._give_back()
             raise
         self._interruption = self._loop.interruption()
-        self._responsive.put_off(self._hang_timeout)
+        self._responsive.reset(self._hang_timeout)
         parts = [
             self._calls._spawn_on_node(self._renew),
             self._loop.spawn(self._heartbeat()),
-            self._loop.spawn(self._sure.passed(self._loop)),
+            self._loop.spawn(self._sure.wait(self._loop)),
         ]
         self._jobs = [self._loop.spawn(self._interrupt_on_loss(parts)), *parts]
         return self
@@ -141,7 +141,7 @@ class Lock:
         assert self._interruption is not None
         for job in jobs:
             job.cancel()
-        if not self._sure.left:
+        if not self._sure.remaining_s:
             # The block may end without an await, before any job has noticed the expiry.
             self._lost = self._lost or self._expiry_reason
         cancelled = self._interruption.end(error)
@@ -150,14 +150,14 @@ class Lock:
                 raise LockLostError(self.key, self._lost) from error
             return
         if kind is not GeneratorExit:
-            await ended(self._loop, *jobs)
+            await wait_for_all(self._loop, *jobs)
             await self._give_back()
 
     # -- acquiring ---------------------------------------------------------------------------------
 
     async def _try(self) -> bool:
         """Acquire the lock if it is free; otherwise wait until it may be."""
-        if not self._sure.left and not await self._renew_lease():
+        if not self._sure.remaining_s and not await self._renew_lease():
             return False
         if self.index:
             return True
@@ -173,7 +173,7 @@ class Lock:
         if claim.done:
             self.index = claim.index
             # Renew the lease if the put took too long.
-            return bool(self._sure.left) or await self._renew_lease()
+            return bool(self._sure.remaining_s) or await self._renew_lease()
         if claim.result is ResultStatus.LEASE_NOT_FOUND:
             self._lease_ended()
             return False
@@ -191,7 +191,7 @@ class Lock:
             answer = await self._calls.grant(self._ttl)
         if answer.done:
             self._lease = answer.lease
-            self._sure.put_off(asked_s + SURE_SHARE * self._ttl - time.monotonic())
+            self._sure.reset(asked_s + SURE_SHARE * self._ttl - time.monotonic())
             return True
         if answer.result is ResultStatus.LEASE_NOT_FOUND:
             self._lease_ended()
@@ -204,7 +204,7 @@ class Lock:
     def _lease_ended(self) -> None:
         """Force a new lease before the next attempt; without one the lock would never expire."""
         self._lease = self.index = 0
-        self._sure.put_off(0.0)
+        self._sure.reset(0.0)
 
     async def _freed(self, index: int) -> None:
         """Wait until the key is deleted after a log index, or until the retry timeout."""
@@ -221,8 +221,8 @@ class Lock:
         async def keep_lease() -> None:
             # Keep the lease alive, so that the lock can be acquired immediately.
             until = Deadline(RETRY_S)
-            while until.left:
-                await self._loop.sleep(min(until.left, self._ttl / RENEWALS))
+            while until.remaining_s:
+                await self._loop.sleep(min(until.remaining_s, self._ttl / RENEWALS))
                 await self._renew_lease()
 
         await race(self._loop, taken_away(), keep_lease())
@@ -232,7 +232,7 @@ class Lock:
     async def _interrupt_on_loss(self, parts: list[Job[None]]) -> None:
         """Cancel the block as soon as any job that maintains the lock ends."""
         try:
-            await first_ended(self._loop, parts)
+            await wait_for_first(self._loop, parts)
             self._lost = self._lost or self._expiry_reason
         except SwarmClientError as error:
             self._lost = str(error)
@@ -245,7 +245,7 @@ class Lock:
     async def _heartbeat(self) -> None:
         """Signal to the renewal job that the user's loop is still running."""
         while True:
-            self._responsive.put_off(self._hang_timeout)
+            self._responsive.reset(self._hang_timeout)
             await self._loop.sleep(self._ttl / RENEWALS)
 
     async def _renew(self, calls: KeyCalls, loop: Loop) -> None:
@@ -253,11 +253,11 @@ class Lock:
         lease = self._lease
         while True:
             await loop.sleep(self._ttl / RENEWALS)
-            while not self._responsive.left:
+            while not self._responsive.remaining_s:
                 self._expiry_reason = (
                     f'the program was blocked for more than {self._hang_timeout:g} s (hang_timeout)'
                 )
-                if not self._sure.left:
+                if not self._sure.remaining_s:
                     return
                 await loop.sleep(PAUSE_S)
             asked_s = time.monotonic()
@@ -267,7 +267,7 @@ class Lock:
                 return
             if not answer.done:
                 continue
-            self._sure.put_off(asked_s + SURE_SHARE * self._ttl - time.monotonic())
+            self._sure.reset(asked_s + SURE_SHARE * self._ttl - time.monotonic())
             self._expiry_reason = _NOT_RENEWED
             found = await calls.get(self.key, linearizable=False)
             taken = found.status is Status.DECIDED and found.applied_index >= self.index

@@ -7,12 +7,12 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from rclpy.callback_groups import CallbackGroup
 
 from swarm_consensus.core.client.attempts import Resend
-from swarm_consensus.core.client.given import as_bytes, carried
+from swarm_consensus.core.client.given import as_bytes, checked_text
 from swarm_consensus.core.client.limits import Measure, measure_text, watched_prefix
 from swarm_consensus.core.client.loops import Job
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
-from swarm_consensus.core.client.twins import Twin, asked, iterated, unchanged
+from swarm_consensus.core.client.twins import Twin, iterated, service_twin, unchanged
 from swarm_consensus.core.client.watches import Watch, WatchIterator, as_subscription
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.keyvalue.client.changes import (
@@ -87,7 +87,10 @@ class KeyValueMethods(ClientMethods):
         :returns: the `KeyChange`.
         :raises ValueError: the key contains a NUL character.
         """
-        key, expected = carried(key), _expected(expected_version, expected_index, expected_value)
+        key, expected = (
+            checked_text(key),
+            _expected(expected_version, expected_index, expected_value),
+        )
         put = Put(key, as_bytes(value), lease, expected)
         return self._change(SingleChange(put, self._connection.request_id(request_id)), timeout)
 
@@ -102,7 +105,9 @@ class KeyValueMethods(ClientMethods):
         request_id: str = '',
     ) -> PollingFuture[KeyChange]:
         """Delete a key, if it is as expected; the parameters are those of `put`."""
-        delete = Delete(carried(key), _expected(expected_version, expected_index, expected_value))
+        delete = Delete(
+            checked_text(key), _expected(expected_version, expected_index, expected_value)
+        )
         return self._change(SingleChange(delete, self._connection.request_id(request_id)), timeout)
 
     def grant(
@@ -168,7 +173,7 @@ class KeyValueMethods(ClientMethods):
         for key in versions:
             changes.setdefault(key, Check(key, expected(key)))
         for key in changes:
-            carried(key)
+            checked_text(key)
         request = AtomicChange(tuple(changes.values()), self._connection.request_id(request_id))
         return self._change(request, timeout)
 
@@ -202,7 +207,7 @@ class KeyValueMethods(ClientMethods):
         """
         if not key:
             raise ValueError('the key is empty; range() reads all keys')
-        return self._read_keys((carried(key), '', '', '', ''), 1, linearizable, timeout)
+        return self._read_keys((checked_text(key), '', '', '', ''), 1, linearizable, timeout)
 
     def range(
         self,
@@ -226,7 +231,13 @@ class KeyValueMethods(ClientMethods):
         :returns: the `KeyRange`; `more` says whether there is another page.
         :raises ValueError: the key contains a NUL character.
         """
-        keys = '', carried(prefix), carried(first), carried(last), carried(after)
+        keys = (
+            '',
+            checked_text(prefix),
+            checked_text(first),
+            checked_text(last),
+            checked_text(after),
+        )
         return self._read_keys(keys, count_max, linearizable, timeout)
 
     def _read_keys(
@@ -278,7 +289,7 @@ class KeyValueMethods(ClientMethods):
             the lock; values below `ttl` are raised to it.
         :raises LockLostError: the lock was lost inside the block, and another client may hold it.
         """
-        return Lock(self, self._loop, carried(key), owner, ttl, hang_timeout)
+        return Lock(self, self._loop, checked_text(key), owner, ttl, hang_timeout)
 
     def election(
         self,
@@ -300,10 +311,10 @@ class KeyValueMethods(ClientMethods):
             leadership; values below `ttl` are raised to it.
         :raises LockLostError: leadership was lost inside the block, and another candidate may lead.
         """
-        return Election(self, self._loop, carried(key), candidate, ttl, hang_timeout)
+        return Election(self, self._loop, checked_text(key), candidate, ttl, hang_timeout)
 
     def _spawn_on_node(self, renewal: Renewal) -> Job[None]:
-        return self._play(renewal)
+        return self._run_coroutine(renewal)
 
     # -- watching -----------------------------------------------------------------------------
 
@@ -332,7 +343,7 @@ class KeyValueMethods(ClientMethods):
 
         :raises OverrunError: during iteration, if the program is too slow; read the range again.
         """
-        return self._connection.stream(
+        return self._connection.open_stream(
             lambda push, group: self._watch_keys(push, group, prefix, from_index)
         )
 
@@ -343,10 +354,12 @@ class KeyValueMethods(ClientMethods):
         prefix: str,
         from_index: int,
     ) -> Watch:
-        chosen = KeyEventFilter(watched_prefix(carried(prefix), KEY_CHARACTERS_MAX), from_index)
-        convert = self._connection.known(chosen.take, 'a change of a key')
+        chosen = KeyEventFilter(
+            watched_prefix(checked_text(prefix), KEY_CHARACTERS_MAX), from_index
+        )
+        convert = self._connection.skip_unknown(chosen.take, 'a change of a key')
         receive = as_subscription(callback, convert)
-        return self._connection.listen(
+        return self._connection.subscribe(
             KeyEventMessage,
             'key_events',
             receive,
@@ -359,14 +372,14 @@ class KeyValueMethods(ClientMethods):
 class AsyncioKeyValueMethods(Twin):
     """`KeyValueMethods` for asyncio programs."""
 
-    put = asked(KeyValueMethods.put)
-    delete = asked(KeyValueMethods.delete)
-    grant = asked(KeyValueMethods.grant)
-    keep_alive = asked(KeyValueMethods.keep_alive)
-    revoke = asked(KeyValueMethods.revoke)
-    transaction = asked(KeyValueMethods.transaction)
-    get = asked(KeyValueMethods.get)
-    range = asked(KeyValueMethods.range)
+    put = service_twin(KeyValueMethods.put)
+    delete = service_twin(KeyValueMethods.delete)
+    grant = service_twin(KeyValueMethods.grant)
+    keep_alive = service_twin(KeyValueMethods.keep_alive)
+    revoke = service_twin(KeyValueMethods.revoke)
+    transaction = service_twin(KeyValueMethods.transaction)
+    get = service_twin(KeyValueMethods.get)
+    range = service_twin(KeyValueMethods.range)
     lock = unchanged(KeyValueMethods.lock)
     election = unchanged(KeyValueMethods.election)
     key_events = iterated(KeyValueMethods.key_events)

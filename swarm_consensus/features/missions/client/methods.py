@@ -15,13 +15,13 @@ from swarm_consensus.action import RunMission
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.calls import LastingGoalCall
 from swarm_consensus.core.client.errors import SwarmClientError
-from swarm_consensus.core.client.follow import followed
-from swarm_consensus.core.client.given import carried, json_of
+from swarm_consensus.core.client.follow import follow_states
+from swarm_consensus.core.client.given import checked_text, json_of
 from swarm_consensus.core.client.limits import Measure, measure_request_id, measure_text
 from swarm_consensus.core.client.loops import Loop, race
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
-from swarm_consensus.core.client.twins import Twin, awaited, iterated, played
+from swarm_consensus.core.client.twins import Twin, awaited, coroutine_twin, iterated
 from swarm_consensus.core.client.watches import WatchIterator
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.settings.size_limits import SizeLimit
@@ -121,7 +121,7 @@ class MissionMethods(ClientMethods):
         goal = RunMission.Goal(
             mission=mission, name=name, input=json_of(input), timeout=float(begin_timeout)
         )
-        return self._play(_run, goal, input, timeout, on_progress)
+        return self._run_coroutine(_run, goal, input, timeout, on_progress)
 
     def _follow_mission(
         self,
@@ -143,7 +143,7 @@ class MissionMethods(ClientMethods):
                     on_progress(report_from(last))
 
         unseen = f"mission '{goal.mission}' was not seen to end within {timeout:g} s; it may go on"
-        return self._connection.run(
+        return self._connection.send_goal(
             RunMission,
             'run_mission',
             # Pass a function, so that the goal keeps its start timeout.
@@ -167,7 +167,7 @@ class MissionMethods(ClientMethods):
         """
         if not timeout > 0:
             raise ValueError(f'timeout is {timeout} s, must be greater than 0')
-        return self._play(_wait, mission, timeout)
+        return self._run_coroutine(_wait, mission, timeout)
 
     def signal_mission(
         self,
@@ -261,9 +261,9 @@ class MissionMethods(ClientMethods):
             catch up.
         """
 
-        carried(prefix)
+        checked_text(prefix)
         pages = MissionPages(lambda first: self.missions(prefix, first=first))
-        return followed(
+        return follow_states(
             self._connection,
             MissionState,
             'mission_events',
@@ -298,9 +298,9 @@ class AsyncioMissionMethods(Twin):
     """`MissionMethods` for asyncio programs."""
 
     begin_mission = awaited(MissionMethods.begin_mission)
-    run_mission = played(MissionMethods.run_mission)
+    run_mission = coroutine_twin(MissionMethods.run_mission)
     _follow_mission = awaited(MissionMethods._follow_mission)
-    wait_mission = played(MissionMethods.wait_mission)
+    wait_mission = coroutine_twin(MissionMethods.wait_mission)
     signal_mission = awaited(MissionMethods.signal_mission)
     cancel_mission = awaited(MissionMethods.cancel_mission)
     forget_mission = awaited(MissionMethods.forget_mission)

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator
 from rclpy.callback_groups import CallbackGroup
 
 from swarm_consensus.core.client.attempts import Resend
-from swarm_consensus.core.client.given import as_bytes, carried, octets
+from swarm_consensus.core.client.given import as_bytes, checked_text, octets
 from swarm_consensus.core.client.limits import (
     Measure,
     measure_request_id,
@@ -16,7 +16,7 @@ from swarm_consensus.core.client.limits import (
 )
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
-from swarm_consensus.core.client.twins import Twin, asked, awaited, iterated
+from swarm_consensus.core.client.twins import Twin, awaited, iterated, service_twin
 from swarm_consensus.core.client.watches import Watch, WatchIterator
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.ros.same_fields import to_message
@@ -121,7 +121,7 @@ class SharedState(ClientMethods):
         timeout: float,
         request_id: str,
     ) -> PollingFuture[SharedOutcome]:
-        change = SharedOperation(action, carried(key), as_bytes(value), amount)
+        change = SharedOperation(action, checked_text(key), as_bytes(value), amount)
         request_id = self._connection.request_id(request_id)
         return self._connection.ask(
             SharedChange,
@@ -155,7 +155,7 @@ class SharedState(ClientMethods):
         """
         if not key:
             raise ValueError('the key is empty; list() reads all keys')
-        return self._read(SharedReadRequest(0, carried(key)), timeout)
+        return self._read(SharedReadRequest(0, checked_text(key)), timeout)
 
     def list(
         self, prefix: str = '', *, after: str = '', count_max: int = 1000, timeout: float = 2.0
@@ -167,7 +167,7 @@ class SharedState(ClientMethods):
         :param count_max: maximum number of keys per page; a page is also limited to 1 MB of values.
         """
         return self._read(
-            SharedReadRequest(0, '', carried(prefix), carried(after), count_max), timeout
+            SharedReadRequest(0, '', checked_text(prefix), checked_text(after), count_max), timeout
         )
 
     def _read(self, request: SharedReadRequest, timeout: float) -> PollingFuture[SharedReading]:
@@ -204,19 +204,19 @@ class SharedState(ClientMethods):
 
         :raises OverrunError: during iteration, if the program is too slow; list the keys again.
         """
-        return self._connection.stream(lambda push, group: self._watch(push, group, prefix))
+        return self._connection.open_stream(lambda push, group: self._watch(push, group, prefix))
 
     def _watch(
         self, callback: Callable[[SharedEvent], object], group: CallbackGroup, prefix: str
     ) -> Watch:
-        chosen = SharedEventFilter(watched_prefix(carried(prefix), kinds.KEY_CHARACTERS_MAX))
-        known = self._connection.known(chosen.take, 'a change of the shared state')
+        chosen = SharedEventFilter(watched_prefix(checked_text(prefix), kinds.KEY_CHARACTERS_MAX))
+        known = self._connection.skip_unknown(chosen.take, 'a change of the shared state')
 
         def receive(message: SharedEventMessage) -> None:
             for event in known(message) or ():
                 callback(event)
 
-        return self._connection.listen(
+        return self._connection.subscribe(
             SharedEventMessage,
             'shared_events',
             receive,
@@ -237,8 +237,8 @@ class AsyncioSharedState(Twin):
     grow = awaited(SharedState.grow)
     increment = awaited(SharedState.increment)
     remove = awaited(SharedState.remove)
-    get = asked(SharedState.get)
-    list = asked(SharedState.list)
+    get = service_twin(SharedState.get)
+    list = service_twin(SharedState.list)
     changes = iterated(SharedState.changes)
 
 

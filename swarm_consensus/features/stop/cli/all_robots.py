@@ -10,7 +10,7 @@ from typing import Generic, TypeVar
 from swarm_consensus.core.cli.own_node import own_node
 from swarm_consensus.core.client.attributes import methods_of
 from swarm_consensus.core.client.base_client import BaseClient
-from swarm_consensus.core.client.discovery import SETTLED_S, robots_there
+from swarm_consensus.core.client.discovery import SETTLED_S, discovered_namespaces
 from swarm_consensus.core.client.errors import SwarmClientError
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.features.stop.client import Fleet
@@ -39,7 +39,7 @@ class _Domain(Generic[T]):
 
     def search(self, named: Sequence[str], expected: Collection[str]) -> None:
         """Send the request to each robot that is new."""
-        for namespace in named or robots_there(self._node):
+        for namespace in named or discovered_namespaces(self._node):
             if namespace not in self._requests:
                 client = BaseClient(self._node, namespace=namespace)
                 self._stack.callback(client.close)

@@ -13,8 +13,8 @@ from rcl_interfaces.srv import GetParameters
 from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.client.answers import Outcome
 from swarm_consensus.core.client.attempts import Resend
-from swarm_consensus.core.client.follow import followed
-from swarm_consensus.core.client.given import as_bytes, carried, octets
+from swarm_consensus.core.client.follow import follow_states
+from swarm_consensus.core.client.given import as_bytes, checked_text, octets
 from swarm_consensus.core.client.limits import (
     NAME_CHARACTERS_MAX,
     Measure,
@@ -24,7 +24,7 @@ from swarm_consensus.core.client.limits import (
 from swarm_consensus.core.client.loops import Loop
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
-from swarm_consensus.core.client.twins import Twin, awaited, iterated, played
+from swarm_consensus.core.client.twins import Twin, awaited, coroutine_twin, iterated
 from swarm_consensus.core.client.watches import WatchIterator
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.ros.message_fields import fit
@@ -207,24 +207,24 @@ class Tasks(ClientMethods):
         _check_one_place(x, y, at)
         at_object = _object_id(at, to, priority)
         fields: dict[str, Any] = {
-            'task': carried(task),
+            'task': checked_text(task),
             'x': float(x or 0.0),
             'y': float(y or 0.0),
             'z': float(z),
             'work': float(work),
             'worth': float(worth),
             'payload': float(payload),
-            'capabilities': [carried(name) for name in capabilities],
+            'capabilities': [checked_text(name) for name in capabilities],
             'robots': robots,
             'opens_in': float(opens_in),
             'closes_in': float(closes_in),
             'deadline_in': float(deadline_in),
-            'group': carried(group),
+            'group': checked_text(group),
             'order': order,
         }
         addition = _Addition(fields, data, attempts_max, self._connection.request_id(request_id))
         terms = {
-            'robot': carried(robot),
+            'robot': checked_text(robot),
             'confirm_pickup': bool(confirm_pickup),
             'confirm_dropoff': bool(confirm_dropoff),
             'confirm_timeout': float(confirm_timeout),
@@ -283,7 +283,7 @@ class Tasks(ClientMethods):
             return TaskRequest(0, operation, request_id, timeout_ns)
 
         def message() -> Any:
-            more = {'data': octets(data), 'object': carried(object_id)} if has_data else {}
+            more = {'data': octets(data), 'object': checked_text(object_id)} if has_data else {}
             return kind.Request(
                 task=TaskMessage(**addition.fields),
                 attempts_max=addition.attempts_max,
@@ -305,7 +305,7 @@ class Tasks(ClientMethods):
         :returns: the `KeyRange`; its `value` is None if the task has no data or has ended.
         """
         keys = KeyValueMethods(self._connection)
-        return keys.get(data_key(carried(task)), linearizable=linearizable, timeout=timeout)
+        return keys.get(data_key(checked_text(task)), linearizable=linearizable, timeout=timeout)
 
     def wait(self, task: str, *, timeout: float = math.inf) -> PollingFuture[TaskRun]:
         """
@@ -319,7 +319,7 @@ class Tasks(ClientMethods):
         """
         if not task or not timeout >= 0:
             raise ValueError('give the name of a task, and a timeout of at least 0 s')
-        return self._play(wait_for_task, carried(task), timeout)
+        return self._run_coroutine(wait_for_task, checked_text(task), timeout)
 
     def cancel(
         self, task: str, why: str = '', *, timeout: float = 2.0, request_id: str = ''
@@ -329,7 +329,7 @@ class Tasks(ClientMethods):
 
         :param why: recorded as the reason.
         """
-        cancel = operations.CancelTask(carried(task), carried(why))
+        cancel = operations.CancelTask(checked_text(task), checked_text(why))
         request_id = self._connection.request_id(request_id)
         return self._change(
             CancelTask,
@@ -348,8 +348,8 @@ class Tasks(ClientMethods):
         :param step: `pickup` or `dropoff`, so that a late call cannot confirm the next step.
         """
         request = ConfirmStep.Request(
-            task=carried(task),
-            step=carried(step),
+            task=checked_text(task),
+            step=checked_text(step),
             request_id=self._connection.request_id(request_id),
         )
         return self._change(ConfirmStep, 'confirm_step', lambda: request, None, timeout)
@@ -374,8 +374,8 @@ class Tasks(ClientMethods):
         :raises ValueError: `at` is missing with AT_PLACE, or is given without it.
         """
         load = LoadResolution(load)
-        task = carried(task)
-        why = carried(why)
+        task = checked_text(task)
+        why = checked_text(why)
         if bool(len(at)) != (load is LoadResolution.AT_PLACE):
             raise ValueError('give a place with AT_PLACE, and only with it')
         request_id = self._connection.request_id(request_id)
@@ -446,10 +446,10 @@ class Tasks(ClientMethods):
         """
         request = TasksRequest(
             key=0,
-            name=carried(task),
+            name=checked_text(task),
             ended=ended,
-            prefix=carried(prefix),
-            after=carried(after),
+            prefix=checked_text(prefix),
+            after=checked_text(after),
             count_max=count_max,
         )
         return self._connection.ask(
@@ -483,9 +483,9 @@ class Tasks(ClientMethods):
         """
         request = ExplainRequest(
             key=0,
-            name=carried(task),
-            prefix=carried(prefix),
-            after=carried(after),
+            name=checked_text(task),
+            prefix=checked_text(prefix),
+            after=checked_text(after),
             count_max=count_max,
         )
         return self._connection.ask(
@@ -518,7 +518,7 @@ class Tasks(ClientMethods):
             page = await self.list(prefix=prefix, after=after, ended=True)
             return (page.tasks, page.more) if page.status is Status.DECIDED else None
 
-        return followed(
+        return follow_states(
             self._connection,
             TaskStateMessage,
             'task_events',
@@ -595,7 +595,7 @@ class Tasks(ClientMethods):
             if at is None:
                 return WorkerState(on_duty=False)
             x, y, *rest = at
-            names = [carried(name) for name in capabilities]
+            names = [checked_text(name) for name in capabilities]
             if transports:
                 names.append(TRANSPORT)
             message = WorkerState(
@@ -613,20 +613,20 @@ class Tasks(ClientMethods):
             worker_from_message('this robot', message)
             return message
 
-        return self._play(_serve, handler, state, moved)
+        return self._run_coroutine(_serve, handler, state, moved)
 
     def _orders(self) -> WatchIterator[TaskOrder]:
         """Iterate over the robot's task orders."""
-        return self._connection.stream(
-            lambda push, group: self._connection.listen(
+        return self._connection.open_stream(
+            lambda push, group: self._connection.subscribe(
                 TaskOrder, 'task_order', push, group, depth=ORDERS_DEPTH, latched=False
             )
         )
 
     def _steps(self) -> WatchIterator[TaskStep]:
         """Iterate over the robot's orders for tasks with an itinerary."""
-        return self._connection.stream(
-            lambda push, group: self._connection.listen(
+        return self._connection.open_stream(
+            lambda push, group: self._connection.subscribe(
                 TaskStep, 'task_step', push, group, depth=ORDERS_DEPTH, latched=False
             )
         )
@@ -682,14 +682,14 @@ class AsyncioTasks(Twin):
 
     add = awaited(Tasks.add)
     data = awaited(Tasks.data)
-    wait = played(Tasks.wait)
+    wait = coroutine_twin(Tasks.wait)
     cancel = awaited(Tasks.cancel)
     confirm = awaited(Tasks.confirm)
     resolve = awaited(Tasks.resolve)
     list = awaited(Tasks.list)
     explain = awaited(Tasks.explain)
     changes = iterated(Tasks.changes)
-    serve = played(Tasks.serve)
+    serve = coroutine_twin(Tasks.serve)
     _orders = iterated(Tasks._orders)
     _steps = iterated(Tasks._steps)
     _tell = awaited(Tasks._tell)

@@ -49,7 +49,7 @@ async def wait_for_task(calls: Any, loop: Loop, task: str, timeout: float) -> Ta
     watch = _TaskWatch(task, timeout)
     run = watch.note(page)
     while run is None:
-        last = not deadline.left
+        last = not deadline.remaining_s
         try:
             # An end is final on any robot. Everything else may be stale without a quorum read.
             read = await calls.data(task) if last or not page.tasks else None
@@ -60,7 +60,7 @@ async def wait_for_task(calls: Any, loop: Loop, task: str, timeout: float) -> Ta
         else:
             run = watch.note(page) or watch.without_end(read, page, last=last)
         if run is None:
-            await loop.sleep(min(POLL_S, deadline.left))
+            await loop.sleep(min(POLL_S, deadline.remaining_s))
     return run
 
 

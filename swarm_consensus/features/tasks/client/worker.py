@@ -17,7 +17,7 @@ from typing import Any, ParamSpec
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.client.errors import SwarmClientError
-from swarm_consensus.core.client.loops import Job, Loop, ended, finally_await, race
+from swarm_consensus.core.client.loops import Job, Loop, finally_await, race, wait_for_all
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.tasks.client.worker_calls import Handler, WorkerCalls
 from swarm_consensus.features.tasks.node.convert import SEE_STEP
@@ -119,7 +119,7 @@ class TaskWorker:
     async def _stop_all(self) -> None:
         self._feed(self._protocol.stop_all, WORKER_ENDED)
         while jobs := self._open_jobs():
-            await ended(self._loop, *jobs)
+            await wait_for_all(self._loop, *jobs)
 
     # -- the robot's state -------------------------------------------------------------------------
 
@@ -256,7 +256,7 @@ class TaskWorker:
 
     async def _await_handler(self, task: AssignedTask, running: _RunningHandler) -> None:
         job = running.job
-        await ended(self._loop, job)
+        await wait_for_all(self._loop, job)
         result = HandlerResult()
         if job.cancelled():
             result = HandlerResult(cancelled=True)

@@ -23,7 +23,7 @@ from swarm_consensus.client import (
     Status,
     SwarmClient,
 )
-from swarm_consensus.core.client.discovery import robots_there
+from swarm_consensus.core.client.discovery import discovered_namespaces
 from swarm_consensus.core.ros.context import make_executor
 from swarm_consensus.core.ros.participant import destroy_last_node
 
@@ -190,7 +190,7 @@ def test_client_in_a_node_reaches_another_robot_and_lists_available_robots(home:
     home.turn(asked.done)
     assert asked.result().proposer == 'robot_2'
     # A node's entry in the graph may arrive after its services.
-    home.turn(lambda: '/robot_2' in robots_there(home.node))
+    home.turn(lambda: '/robot_2' in discovered_namespaces(home.node))
     nobody = SwarmClient(home.node, robot='nobody', discovery_timeout=0.5)
     lost = nobody.propose('from afar', 'no')
     home.turn(lost.done)

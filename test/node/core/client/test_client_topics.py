@@ -24,13 +24,13 @@ def test_client_receives_topics_after_failover(ros_environment, latched):
             probe.node, robot=['a', 'b'], namespace='', discovery_timeout=WAIT_S
         )
         heard: list[str] = []
-        connection.listen(
+        connection.subscribe(
             *(String, 'news', lambda message: heard.append(message.data), connection.group),
             depth=1,
             latched=latched,
         )
         for place, publisher in enumerate(publishers):
-            connection.robots.move(place)
+            connection.robots.switch_to(place)
             probe.wait_for_subscriber(publisher)
             publisher.publish(String(data=f'of {place}'))
             probe.wait_for(lambda place=place: f'of {place}' in heard)

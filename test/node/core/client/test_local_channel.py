@@ -41,7 +41,7 @@ KEY_VALUE, RANGE = channel_endpoints()['key_value'], channel_endpoints()['range'
 
 
 def is_open(swarm, place=0):
-    client = swarm._bridge._running().client if hasattr(swarm, '_bridge') else swarm
+    client = swarm._bridge._running_thread().client if hasattr(swarm, '_bridge') else swarm
     return bool(client._connection.channels.robots[place].services)
 
 
@@ -151,7 +151,7 @@ def test_channel_matches_ros_services_and_ignores_invalid_clients(processes, mon
 
     async def main(offer):
         with monkeypatch.context() as patch:
-            patch.setattr(Channels, 'look_for_offers', lambda _: None)
+            patch.setattr(Channels, 'subscribe_to_offers', lambda _: None)
             async with SwarmClient.connect('robot_1') as swarm:
                 # Transactions need the format that the robot puts in force after its start.
                 while not (await swarm.transaction({'k': b''})).done:
@@ -169,7 +169,7 @@ def test_channel_matches_ros_services_and_ignores_invalid_clients(processes, mon
             # The client's thread receives the response while the loop is blocked.
             put = asyncio.create_task(swarm.put('k', b''))
             await asyncio.sleep(0)
-            calls = swarm._bridge._running().client._connection.channels.robots[0].calls
+            calls = swarm._bridge._running_thread().client._connection.channels.robots[0].calls
             deadline = time.monotonic() + WAIT_S
             while calls:
                 assert time.monotonic() < deadline
@@ -220,7 +220,7 @@ def test_requests_keep_their_order_when_the_channel_opens(processes):
     async def main():
         async with SwarmClient.connect('robot_1') as swarm:
             await opened(swarm)
-            channels = swarm._bridge._running().client._connection.channels
+            channels = swarm._bridge._running_thread().client._connection.channels
             # An invalid request takes the service, which loses nothing once it has answered.
             assert (await swarm.put('', b'')).status is Status.REFUSED
             puts = []
@@ -315,10 +315,10 @@ def test_a_stop_does_not_wait_behind_other_calls(processes, monkeypatch):
     async def main():
         async with SwarmClient.connect('robot_1') as swarm:
             await opened(swarm)
-            connection = swarm._bridge._running().client._connection
+            connection = swarm._bridge._running_thread().client._connection
             await swarm.fleet.motion(timeout=0.1)
             async with asyncio.timeout(WAIT_S):
-                while not connection.clients(None, 'stop')[0].service_is_ready():  # noqa: ASYNC110
+                while not connection.service_clients(None, 'stop')[0].service_is_ready():  # noqa: ASYNC110
                     await asyncio.sleep(0.02)
             puts = [asyncio.create_task(swarm.put('k', b'')) for _ in range(2 * OPEN_CALLS_MAX)]
             await asyncio.sleep(0)

@@ -123,7 +123,9 @@ async def propose_past_a_paused_robot(robots):
         while not (await swarm.put('ready', 'yes', **WAIT)).done:
             await asyncio.sleep(0.1)
         connection = swarm._bridge._thread.client._connection
-        while not all(each.service_is_ready() for each in connection.clients(None, 'propose')):
+        while not all(
+            each.service_is_ready() for each in connection.service_clients(None, 'propose')
+        ):
             await asyncio.sleep(0.1)
         paused = robots[connection.namespace.strip('/')]
         paused.suspend()

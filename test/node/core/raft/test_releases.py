@@ -37,7 +37,7 @@ from swarm_consensus.client import Status, SwarmClient
 
 async def main(robot, run, wait):
     async with SwarmClient.connect(robot, timeout=wait) as swarm, asyncio.timeout(wait):
-        while not swarm._bridge._running().client._connection.channels.robots[0].services:
+        while not swarm._bridge._running_thread().client._connection.channels.robots[0].services:
             await swarm.get('runs', linearizable=False)
             await asyncio.sleep(0.02)
         # Each run repeats the named requests of the earlier runs, which must count once.

@@ -78,7 +78,7 @@ def test_cancelling_the_call_cancels_the_mission_but_a_timeout_does_not(swarm, t
 
 def test_cancelled_call_cancels_the_mission_if_the_acceptance_is_lost(swarm, tmp_path, monkeypatch):
     lost = []
-    monkeypatch.setattr(LastingGoalCall, '_accepted', lambda _, sent: lost.append(sent))
+    monkeypatch.setattr(LastingGoalCall, '_on_goal_response', lambda _, sent: lost.append(sent))
 
     async def go():
         async with SwarmClient.connect(swarm.names[0]) as client:

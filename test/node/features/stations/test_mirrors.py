@@ -16,7 +16,7 @@ from swarm_testing.swarm_processes import shared_processes
 
 from swarm_consensus.action import RunMission
 from swarm_consensus.client import Status, SwarmClient, TopicRefusedError
-from swarm_consensus.core.client.discovery import robots_there
+from swarm_consensus.core.client.discovery import discovered_namespaces
 from swarm_consensus.core.ros.context import make_context, make_executor
 from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
@@ -110,13 +110,13 @@ class Bench:
 
     def hear(self, incarnation: int = 1) -> None:
         self.mirrors.deliver(RobotHeard('r1', incarnation))
-        self.until(lambda: '/r1' in robots_there(self.user))
+        self.until(lambda: '/r1' in discovered_namespaces(self.user))
 
     def lose(self) -> None:
         for call in list(self.open.values()):
             self.end(call, CallStatus.INTERRUPTED)
         self.mirrors.deliver(RobotLost('r1', 'silence'))
-        self.until(lambda: not robots_there(self.user))
+        self.until(lambda: not discovered_namespaces(self.user))
 
     def decisions(self, node: Node, latched: bool = True) -> tuple[Any, list[int]]:
         got: list[int] = []
@@ -283,7 +283,7 @@ def test_mirror_skips_local_robots_and_includes_guests(bench):
     bench.node('consensus_node', '/r1')
     bench.mirrors.deliver(RobotHeard('no namespace', 1, guest=True))
     bench.mirrors.deliver(RobotHeard('visitor', 1, guest=True))
-    bench.until(lambda: robots_there(bench.user) == ['/visitor'])
+    bench.until(lambda: discovered_namespaces(bench.user) == ['/visitor'])
     assert bench.mirrors.local == ['r1']
     publishers = bench.user.get_publishers_info_by_topic('/diagnostics')
     assert [each.node_name for each in publishers] == ['station_node']

@@ -81,7 +81,9 @@ async def look():
 async def put_without_a_channel():
     async with AsyncioSwarmClient('r1') as client:
         assert (await client.put('k', b'v')).done and (await client.get('k')).value == b'v'
-        assert not client._bridge._running().client.node.count_publishers('/r1/local_channel')
+        assert not client._bridge._running_thread().client.node.count_publishers(
+            '/r1/local_channel'
+        )
 
 
 @pytest.mark.every_third_run

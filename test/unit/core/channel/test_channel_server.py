@@ -185,7 +185,7 @@ def test_a_large_request_for_an_older_robot_ends_without_being_sent(served: Serv
         client.send(7, HOLD, bytes(REQUEST_BYTES_MAX + 1), gather=False)
         ((number, kind, end),) = client.receive()
     client.close()
-    assert (number, kind, end[0], client.unanswered) == (7, UnitKind.END, CallStatus.REFUSED, 0)
+    assert (number, kind, end[0], client.open_calls) == (7, UnitKind.END, CallStatus.REFUSED, 0)
 
 
 @seeds(200)

@@ -12,7 +12,7 @@ from swarm_consensus.core.client import calls, service_calls
 from swarm_consensus.core.client.attempts import Attempts, Resend
 from swarm_consensus.core.client.channels import Channels
 from swarm_consensus.core.client.errors import RobotNotFoundError
-from swarm_consensus.core.client.failover import Robots
+from swarm_consensus.core.client.failover import RobotFailover
 from swarm_consensus.core.client.limits import measure_text
 from swarm_consensus.core.client.service_calls import ServiceCall, ServiceRoutes
 from swarm_consensus.core.decisions.ledger import Ledger
@@ -35,7 +35,7 @@ def unknown(why):
 def sent(count):
     attempts = Attempts(unknown)
     for _ in range(count):
-        attempts.sent()
+        attempts.on_sent()
     return attempts
 
 
@@ -49,12 +49,12 @@ def sent(count):
     ],
 )
 def test_rejection_ends_a_call_only_when_all_attempts_are_rejected(rejection):
-    assert sent(1).answered(rejection) is rejection
+    assert sent(1).on_response(rejection) is rejection
     attempts = sent(2)
-    assert attempts.answered(rejection) is None
-    result = attempts.timed_out('no answer')
+    assert attempts.on_response(rejection) is None
+    result = attempts.timeout_result('no answer')
     assert result.status is Status.UNKNOWN and rejection.reason in result.reason
-    assert attempts.answered(rejection) is rejection
+    assert attempts.on_response(rejection) is rejection
 
 
 def test_committed_outcome_ends_call_immediately():
@@ -62,21 +62,21 @@ def test_committed_outcome_ends_call_immediately():
     other_revision, _ = Ledger().apply(1, 1, command)
     for outcome in (DONE, CONFLICT, other_revision):
         attempts = sent(3)
-        assert attempts.answered(DISK_FULL) is None
-        assert attempts.answered(outcome) is outcome
-        assert not attempts.in_doubt
+        assert attempts.on_response(DISK_FULL) is None
+        assert attempts.on_response(outcome) is outcome
+        assert not attempts.is_in_doubt
 
 
 def test_rejection_after_a_lost_attempt_is_unknown_unless_the_request_is_invalid():
     for invalid, status in ((False, Status.UNKNOWN), (True, Status.REFUSED)):
         attempts = sent(2)
-        attempts.lost()
-        assert attempts.answered(DISK_FULL, lambda x=invalid: x).status is status
+        attempts.on_lost()
+        assert attempts.on_response(DISK_FULL, lambda x=invalid: x).status is status
 
 
 def test_legacy_no_quorum_response_to_sent_vote_becomes_unknown():
     old = no_answer('door', Level.AGREED, Status.NO_QUORUM, f'2 are heard; {MAY_BE_DECIDED}')
-    assert sent(1).answered(old) == unknown('2 are heard')
+    assert sent(1).on_response(old) == unknown('2 are heard')
 
 
 class Service:
@@ -105,7 +105,7 @@ class Client:
             monkeypatch.setattr(module, 'time', SimpleNamespace(monotonic=lambda: self.now_s))
         self.one, self.two = services = Service(), Service()
         channels = Channels(None, 2, SimpleNamespace(subscribe_at=print), None)
-        self._routes = ServiceRoutes(None, services, ['', ''], channels, Robots('12'), str)
+        self._routes = ServiceRoutes(None, services, ['', ''], channels, RobotFailover('12'), str)
 
     def put(self, retry=Resend.ANY_ROBOT, key='gate'):
         self.call = ServiceCall(

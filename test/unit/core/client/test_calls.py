@@ -12,7 +12,7 @@ from swarm_consensus.core.client import calls as client_calls
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.channels import Channels
 from swarm_consensus.core.client.errors import RobotNotFoundError
-from swarm_consensus.core.client.failover import Robots
+from swarm_consensus.core.client.failover import RobotFailover
 from swarm_consensus.core.client.open_calls import OpenCalls
 from swarm_consensus.core.client.service_calls import ServiceCall, ServiceRoutes
 from swarm_consensus.features.recall.client import Memories
@@ -67,18 +67,20 @@ class Service:
 def service_call(service, message, *, timeout, attempt_timeout=float, **_) -> ServiceCall[str]:
     channels = Channels(Node(), 1, SimpleNamespace(subscribe_at=print), None)
     return ServiceCall[str](
-        ServiceRoutes(None, [service], ['/read'], channels, Robots(['/']), lambda _: 'unknown'),
+        ServiceRoutes(
+            None, [service], ['/read'], channels, RobotFailover(['/']), lambda _: 'unknown'
+        ),
         message=message,
         convert=str,
         value=None,
         result=str,
         otherwise=str,
         retry=Resend.READ,
-        may_move=None,
+        may_fail_over=None,
         timeout=timeout,
         attempt_timeout=attempt_timeout,
         discovery_timeout=1.0,
-        missing=lambda: RobotNotFoundError('nobody there'),
+        not_found_error=lambda: RobotNotFoundError('nobody there'),
     )
 
 

@@ -13,7 +13,7 @@ from swarm_consensus.client import ClientClosedError, RobotNotFoundError, Shared
 from swarm_consensus.core.client import asyncio_bridge
 from swarm_consensus.core.client.asyncio_bridge import Bridge
 from swarm_consensus.core.client.polling_future import PollingFuture
-from swarm_consensus.core.client.twins import Twin, asked, awaited
+from swarm_consensus.core.client.twins import Twin, awaited, service_twin
 from swarm_consensus.core.ros.context import make_context, make_executor
 from swarm_consensus.core.ros.participant import destroy_last_node
 
@@ -92,7 +92,7 @@ def test_only_first_request_to_a_service_uses_client_thread(
         return ask(client)
 
     class Client(Twin):
-        a, b, any = asked(ask), asked(ask_another), awaited(ask)
+        a, b, any = service_twin(ask), service_twin(ask_another), awaited(ask)
 
     async def main() -> None:
         bridge = Bridge('asking', [], lambda node: SwarmClient(node, robot='robot_1'))
@@ -137,9 +137,9 @@ def test_watch_can_be_closed_from_its_failover_callback(ros_environment: dict[st
 
     watch = client.shared.on_change('', missed)
     robots = client._connection.robots
-    robots.move(1)
+    robots.switch_to(1)
     assert client.namespace == '/robot_2'
-    robots.move(0)
+    robots.switch_to(0)
     assert told == [True]
     assert not [each for each in node.subscriptions if each.topic_name.endswith('shared_events')]
     client.close()

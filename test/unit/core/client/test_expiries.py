@@ -13,8 +13,8 @@ from swarm_testing.expiries import expiry_of, return_of, supported
 
 from swarm_consensus.core.client import in_force
 from swarm_consensus.core.client.decision_watch import changes
-from swarm_consensus.core.client.decisions import FromNow
-from swarm_consensus.core.client.in_force import InForce
+from swarm_consensus.core.client.decisions import NewDecisionSelector
+from swarm_consensus.core.client.in_force import CurrentDecisionSelector
 from swarm_consensus.core.client.values import Decision, Reading
 from swarm_consensus.core.client.watches import DecisionFilter
 from swarm_consensus.core.decisions.types import Level, Status
@@ -68,15 +68,15 @@ class Robot:
             future, result = self.responses.pop()
             future.set_result(result)
 
-    def deliver(self, watch: InForce | FromNow) -> list[str]:
+    def deliver(self, watch: CurrentDecisionSelector | NewDecisionSelector) -> list[str]:
         """Deliver everything, and return the choices that the watch forwards."""
         while self.topic:
-            watch.take(self.topic.pop(0))
+            watch.on_decision(self.topic.pop(0))
         passed = []
         for _ in range(8):
             self.respond()
             passed += watch.step()
-        assert not watch.waiting
+        assert not watch.is_waiting
         return [decision.choice for decision in passed]
 
 
@@ -85,9 +85,9 @@ def no_catch_up(monkeypatch):
     monkeypatch.setattr(in_force, 'CATCH_UP_S', 0.0)
 
 
-def watching(first: Decision) -> tuple[Robot, InForce]:
+def watching(first: Decision) -> tuple[Robot, CurrentDecisionSelector]:
     robot = Robot(first)
-    watch = InForce(robot, 'door')
+    watch = CurrentDecisionSelector(robot, 'door')
     assert robot.deliver(watch) == [first.choice]
     return robot, watch
 
@@ -99,24 +99,24 @@ def test_each_expiry_and_return_is_forwarded(level):
     robot, watch = watching(first)
     robot.publish(*later)
     assert robot.deliver(watch) == ['', 'open', '']
-    assert all(map(DecisionFilter('door', answered_only=True).wants, [first, *later]))
+    assert all(map(DecisionFilter('door', answered_only=True).accept_once, [first, *later]))
 
 
 @levels
 def test_late_joiner_gets_only_the_present_state(level):
     first = supported(level)
     robot = Robot(first, expiry_of(first))
-    assert robot.deliver(InForce(robot, 'door')) == ['']
+    assert robot.deliver(CurrentDecisionSelector(robot, 'door')) == ['']
     robot.become(first, expiry_of(first), return_of(first))
-    assert robot.deliver(InForce(robot, 'door')) == ['open']
+    assert robot.deliver(CurrentDecisionSelector(robot, 'door')) == ['open']
     robot.become(first)
     robot.current.clear()
-    assert robot.deliver(InForce(robot, 'door')) == []
+    assert robot.deliver(CurrentDecisionSelector(robot, 'door')) == []
 
 
 def test_watch_without_the_past_gets_the_return_of_an_earlier_decision():
     robot = Robot(supported(), expiry_of(supported()))
-    watch = FromNow(robot)
+    watch = NewDecisionSelector(robot)
     assert robot.deliver(watch) == []
     robot.publish(return_of(supported()), expiry_of(supported()))
     assert robot.deliver(watch) == ['open', '']
@@ -128,7 +128,7 @@ def test_held_back_decision_is_no_duplicate():
     robot.publish(supported())
     assert robot.deliver(watch) == ['open']
     chosen = DecisionFilter('', answered_only=True)
-    assert list(map(chosen.wants, [later, supported(), supported()])) == [True, True, False]
+    assert list(map(chosen.accept_once, [later, supported(), supported()])) == [True, True, False]
 
 
 @levels
@@ -137,10 +137,10 @@ def test_failover_replays_no_past_return_and_reads_a_missed_expiry(level):
     robot, watch = watching(first)
     robot.become(expiry_of(first))
     robot.topic.clear()
-    watch.moved()
+    watch.on_failover()
     assert robot.deliver(watch) == ['']
     robot.become(first, expiry_of(first))
-    watch.moved()
+    watch.on_failover()
     assert robot.deliver(watch) == []
 
 
@@ -151,7 +151,7 @@ def test_lagging_robot_withdraws_the_newer_decision_but_brings_back_no_older_one
     robot, watch = watching(second)
     robot.become(first)
     robot.of_quorum = {first.subject: second}
-    watch.moved()
+    watch.on_failover()
     assert robot.deliver(watch) == []
     # A linearizable read has the newer decision, but with the support of this robot.
     robot.of_quorum = {first.subject: expiry_of(second)}
@@ -178,8 +178,8 @@ def test_tables_are_bounded_and_an_evicted_subject_still_expires(monkeypatch):
     robot.publish(*later)
     assert robot.deliver(watch) == [*20 * ['open'], '']
     chosen = DecisionFilter('', answered_only=True)
-    assert sum(map(chosen.wants, later)) == 21
-    assert len(watch._told) == len(chosen._changes._last) == 5
+    assert sum(map(chosen.accept_once, later)) == 21
+    assert len(watch._forwarded) == len(chosen._changes._last) == 5
 
 
 @levels
@@ -188,7 +188,7 @@ def test_watch_ends_on_the_answer_of_its_robot_in_any_order_of_arrival(level):
         draw = random.Random(seed)
         made = supported(level)
         robot = Robot(made)
-        watch = InForce(robot, draw.choice(['', 'door', 'door/1']))
+        watch = CurrentDecisionSelector(robot, draw.choice(['', 'door', 'door/1']))
         history = list(robot.topic)
         told = []
         for step in range(30):
@@ -207,9 +207,9 @@ def test_watch_ends_on_the_answer_of_its_robot_in_any_order_of_arrival(level):
             elif action == 'move' and draw.random() < 0.3:
                 robot.time_ns += draw.choice([-100, 100])
                 robot.become(*history)
-                watch.moved()
+                watch.on_failover()
             elif robot.topic:
-                watch.take(robot.topic.pop(0))
+                watch.on_decision(robot.topic.pop(0))
             if action in ('flip', 'decide'):
                 history.append(robot.topic[-1])
             told += [decision.choice for decision in watch.step()]

@@ -13,8 +13,8 @@ from swarm_testing.polling import until
 from swarm_consensus.core.client import failover, follow
 from swarm_consensus.core.client.administration import Member, MemberChanges
 from swarm_consensus.core.client.errors import RobotNotFoundError
-from swarm_consensus.core.client.failover import Robots
-from swarm_consensus.core.client.follow import Follower
+from swarm_consensus.core.client.failover import RobotFailover
+from swarm_consensus.core.client.follow import StateFollower
 from swarm_consensus.core.client.loops import AsyncioLoop
 from swarm_consensus.features.missions.client.values import MissionReport, follows
 from swarm_consensus.features.missions.protocol.events import MissionStatus
@@ -28,8 +28,8 @@ class Thing:
     ended: bool = False
 
 
-def follower(told: list[Thing], past: bool = False) -> Follower[Thing]:
-    return Follower(
+def follower(told: list[Thing], past: bool = False) -> StateFollower[Thing]:
+    return StateFollower(
         told.append,
         name=lambda thing: thing.name,
         ended=lambda thing: thing.ended,
@@ -43,7 +43,7 @@ def test_follower_reads_missed_updates_and_reports_each_once(
     past: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Failed reads are retried, and outdated updates are not reported."""
-    for name in ('SETTLE_S', 'RETRY_S', 'LOOK_PERIOD_S'):
+    for name in ('SETTLE_S', 'RETRY_S', 'CHECK_PERIOD_S'):
         monkeypatch.setattr(follow, name, 0.01)
     told: list[Thing] = []
     stands = {'a': Thing('a', 3), 'b': Thing('b', 2), 'old': Thing('old', 9, ended=True)}
@@ -66,12 +66,12 @@ def test_follower_reads_missed_updates_and_reports_each_once(
             await until(lambda: len(told) >= count)
 
         await told_at_least(2 + past)
-        follows.take(Thing('a', 4))
-        follows.take(Thing('a', 3))
+        follows.on_state(Thing('a', 4))
+        follows.on_state(Thing('a', 3))
         # The robot restarted and published these updates before the client was subscribed.
         stands['a'], stands['c'] = Thing('a', 5), Thing('c', 7, ended=True)
         for incarnation in (1, 1, 2):
-            follows.see_status(SwarmStatus(incarnation=incarnation))
+            follows.on_status(SwarmStatus(incarnation=incarnation))
         await told_at_least(5 + past)
         running.cancel()
 
@@ -118,17 +118,17 @@ def test_client_fails_over_when_robot_is_silent_or_partitioned(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     clock = Time(monkeypatch)
-    robots = Robots(['/a', '/b', '/c'])
+    robots = RobotFailover(['/a', '/b', '/c'])
     moves: list[int] = []
-    forget = robots.on_move(lambda: moves.append(robots.current))
+    forget = robots.add_failover_callback(lambda: moves.append(robots.current))
 
     def tell(seconds: float, **quorum: bool) -> None:
         for _ in range(round(seconds)):
             clock.now += 1.0
             for name, has in quorum.items():
                 place = robots.namespaces.index(f'/{name}')
-                robots.heard(place, SwarmStatus(has_quorum=has))
-            robots.look()
+                robots.on_status(place, SwarmStatus(has_quorum=has))
+            robots.fail_over_if_unhealthy()
 
     tell(5, a=True, b=True, c=True)
     assert moves == []
@@ -145,13 +145,16 @@ def test_client_fails_over_when_robot_is_silent_or_partitioned(
 
 
 def test_request_retries_rotate_over_available_robots() -> None:
-    robots = Robots(['/a', '/b', '/c'])
+    robots = RobotFailover(['/a', '/b', '/c'])
     there = {'a', 'c'}
-    asked = [robots.choose(('a', 'b', 'c'), there.__contains__, n) for n in range(3)]
+    asked = [robots.choose_endpoint(('a', 'b', 'c'), there.__contains__, n) for n in range(3)]
     assert asked == ['a', 'c', 'a']
-    robots.settle(lambda place: place == 2)
-    assert [robots.choose(('a', 'b', 'c'), there.__contains__, n) for n in range(2)] == ['c', 'a']
-    assert robots.choose(('a', 'b', 'c'), lambda _: False, 1) == 'a'
+    robots.switch_to_first_ready(lambda place: place == 2)
+    assert [robots.choose_endpoint(('a', 'b', 'c'), there.__contains__, n) for n in range(2)] == [
+        'c',
+        'a',
+    ]
+    assert robots.choose_endpoint(('a', 'b', 'c'), lambda _: False, 1) == 'a'
 
 
 def test_member_changes_are_deduplicated_across_robots() -> None:
@@ -166,16 +169,16 @@ def test_member_changes_are_deduplicated_across_robots() -> None:
         )
 
     changes = MemberChanges()
-    assert changes.take(status('a', 3, b=(True, 4), c=(True, 5))) == [
+    assert changes.update(status('a', 3, b=(True, 4), c=(True, 5))) == [
         Member('a', True, 3),
         Member('b', True, 4),
         Member('c', True, 5),
     ]
     # From here on, the statuses come from b, which has not seen the latest boot of c.
-    assert changes.take(status('b', 4, a=(False, 3), c=(True, 1))) == [Member('a', False, 3)]
-    assert changes.take(status('b', 4, a=(True, 6))) == [
+    assert changes.update(status('b', 4, a=(False, 3), c=(True, 1))) == [Member('a', False, 3)]
+    assert changes.update(status('b', 4, a=(True, 6))) == [
         Member('a', True, 6),
         Member('c', False, 1),
     ]
     # A robot that has left permanently is reported once and then forgotten.
-    assert changes.take(status('b', 4, a=(True, 6))) == []
+    assert changes.update(status('b', 4, a=(True, 6))) == []

@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 from rclpy.task import Future
 
-from swarm_consensus.core.client.decisions import FromNow
+from swarm_consensus.core.client.decisions import NewDecisionSelector
 from swarm_consensus.core.client.errors import RobotNotFoundError
-from swarm_consensus.core.client.in_force import InForce
+from swarm_consensus.core.client.in_force import CurrentDecisionSelector
 from swarm_consensus.core.client.values import Decision, Reading
 from swarm_consensus.core.decisions.types import Level, Status
 
@@ -89,11 +89,13 @@ class Robot:
         return at_once(Reading(subject, Status.DECIDED, '', index, '', read))
 
 
-def told(watch: InForce | FromNow, decisions: list[Decision]) -> list[str]:
+def told(
+    watch: CurrentDecisionSelector | NewDecisionSelector, decisions: list[Decision]
+) -> list[str]:
     """Feed decisions to a watch and return the choices that it passes on."""
     passed: list[Decision] = []
     for decision in decisions:
-        watch.take(decision)
+        watch.on_decision(decision)
         passed += watch.step()
     for _ in range(5):
         passed += watch.step()
@@ -103,7 +105,7 @@ def told(watch: InForce | FromNow, decisions: list[Decision]) -> list[str]:
 @pytest.mark.parametrize('level', [Level.COMMITTED, Level.AGREED, Level.FUSED])
 def test_watch_reports_current_decision_per_subject_then_updates(level: Level) -> None:
     robot = Robot('sign/1', 'sign/2', 'sign/1', 'sign/1', 'sign/2', level=level)
-    watch = InForce(robot, '')
+    watch = CurrentDecisionSelector(robot, '')
     assert sorted(told(watch, list(robot.made))) == ['sign/1 3', 'sign/2 2']
     assert told(watch, [robot.decide('sign/1', level) for _ in range(3)]) == [
         'sign/1 4',
@@ -116,7 +118,7 @@ def test_watch_skips_superseded_decisions_of_starting_robot() -> None:
     """Without a leader, the robot has not applied any of its log yet."""
     robot = Robot()
     robot.has_quorum = False
-    watch = InForce(robot, 'mode')
+    watch = CurrentDecisionSelector(robot, 'mode')
     assert told(watch, []) == []
     robot.has_quorum = True
     for _ in range(3):
@@ -128,15 +130,15 @@ def test_watch_skips_superseded_decisions_of_starting_robot() -> None:
 def test_watch_queries_robot_that_appears_late() -> None:
     robot = Robot('mode', 'mode')
     robot.there = False
-    watch = InForce(robot, 'mode')
-    assert told(watch, []) == [] and watch.waiting
+    watch = CurrentDecisionSelector(robot, 'mode')
+    assert told(watch, []) == [] and watch.is_waiting
     robot.there = True
-    assert told(watch, []) == ['mode 2'] and not watch.waiting
+    assert told(watch, []) == ['mode 2'] and not watch.is_waiting
 
 
 def test_watch_reports_no_duplicates_after_robot_restart() -> None:
     robot = Robot('mode', 'mode')
-    watch = InForce(robot, 'mode')
+    watch = CurrentDecisionSelector(robot, 'mode')
     assert told(watch, [*robot.made, robot.decide('mode')]) == ['mode 2', 'mode 3']
     assert told(watch, [replace(each, stamp_ns=10**6) for each in robot.made]) == []
 
@@ -144,19 +146,19 @@ def test_watch_reports_no_duplicates_after_robot_restart() -> None:
 def test_watch_uses_local_decisions_without_quorum() -> None:
     robot = Robot('mode', 'mode')
     robot.has_quorum = False
-    assert told(InForce(robot, 'mode'), list(robot.made)) == ['mode 2']
+    assert told(CurrentDecisionSelector(robot, 'mode'), list(robot.made)) == ['mode 2']
 
 
 def test_watch_reports_current_decision_that_is_no_longer_published() -> None:
     robot = Robot('mode', *['sign'] * 200)
-    assert told(InForce(robot, 'mode'), []) == ['mode 1']
+    assert told(CurrentDecisionSelector(robot, 'mode'), []) == ['mode 1']
 
 
 def test_watch_reports_fused_decisions_immediately_without_quorum() -> None:
     robot = Robot()
     robot.has_quorum = False
     doubted = replace(MADE, index=0, level=Level.FUSED, status=Status.NOT_ROBUST, choice='doubted')
-    watch = InForce(robot, '')
+    watch = CurrentDecisionSelector(robot, '')
     assert told(watch, [doubted]) == ['doubted']
     assert told(watch, [robot.decide('sign', Level.FUSED)]) == ['sign 1']
 
@@ -164,7 +166,7 @@ def test_watch_reports_fused_decisions_immediately_without_quorum() -> None:
 def test_watch_skips_past_undecided_results() -> None:
     robot = Robot('sign')
     alone = replace(MADE, index=0, revision=0, status=Status.NO_QUORUM, choice='alone')
-    watch = InForce(robot, 'sign')
+    watch = CurrentDecisionSelector(robot, 'sign')
     assert told(watch, [replace(alone, stamp_ns=1), *robot.made]) == ['sign 1']
     assert told(watch, [replace(alone, stamp_ns=1000)]) == ['alone']
 
@@ -174,7 +176,7 @@ def test_watch_without_history_skips_past_decisions(level: Level) -> None:
     """Cyclone DDS may still deliver past decisions, and a restarted robot republishes its log."""
     robot = Robot('mode', 'sign')
     robot.decide('mode', level)
-    watch = FromNow(robot)
+    watch = NewDecisionSelector(robot)
     assert told(watch, list(robot.made)) == []
     assert told(watch, [robot.decide('mode', level), robot.decide('sign')]) == ['mode 3', 'sign 2']
     assert told(watch, [replace(each, stamp_ns=10**6) for each in robot.made[:2]]) == []
@@ -183,5 +185,5 @@ def test_watch_without_history_skips_past_decisions(level: Level) -> None:
 def test_watch_reports_all_published_decisions_if_query_fails() -> None:
     robot = Robot('mode', 'mode')
     robot.there = False
-    watch = FromNow(robot)
-    assert told(watch, list(robot.made)) == ['mode 1', 'mode 2'] and not watch.waiting
+    watch = NewDecisionSelector(robot)
+    assert told(watch, list(robot.made)) == ['mode 1', 'mode 2'] and not watch.is_waiting

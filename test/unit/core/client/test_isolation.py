@@ -52,7 +52,7 @@ def test_invalid_text_is_refused_before_anything_is_sent(probe: NodeProbe) -> No
 def test_an_error_in_any_step_fails_only_its_call(step: str) -> None:
     action, calls = Mock(), OpenCalls(Mock(), None)
     action.server_is_ready.return_value = step != 'timer'
-    unused = dict.fromkeys(('convert', 'otherwise', 'rejected', 'missing'), Mock())
+    unused = dict.fromkeys(('convert', 'otherwise', 'rejected', 'not_found_error'), Mock())
     bad, good = (
         calls.start(
             GoalCall(
@@ -86,8 +86,10 @@ def test_an_error_in_the_filter_of_an_iterator_fails_only_that_iterator(bridge: 
     def start(client: SwarmClient) -> Any:
         connection = client._connection
         client.node.create_timer(0.02, lambda: connection.publish('text', String()))
-        return connection.stream(
-            lambda _, group: connection.listen(String, 'text', broken, group, depth=1, past=False)
+        return connection.open_stream(
+            lambda _, group: connection.subscribe(
+                String, 'text', broken, group, depth=1, past=False
+            )
         )
 
     async def main() -> None:
@@ -121,7 +123,7 @@ def test_client_thread_failure_fails_pending_and_later_calls(bridge: Bridge) -> 
 def test_close_fails_call_that_has_not_started(bridge: Bridge) -> None:
     async def main() -> None:
         await bridge.open()
-        bridge._running()._tasks = Mock()
+        bridge._running_thread()._tasks = Mock()
         call = asyncio.create_task(bridge.ask(SwarmClient.status))
         await asyncio.sleep(0)
         await bridge.close()

@@ -72,9 +72,9 @@ class Play:
             feedback=None,
             timeout=timeout,
             discovery_timeout=AWAY_S,
-            missing=lambda: RobotNotFoundError('nobody there'),
+            not_found_error=lambda: RobotNotFoundError('nobody there'),
         )
-        self.call.future.add_done_callback(lambda _: self.call.drop())
+        self.call.future.add_done_callback(lambda _: self.call.discard_pending())
 
     def run(self, seconds: float) -> None:
         for _ in range(round(seconds / 0.25)):
@@ -97,7 +97,7 @@ def play(monkeypatch: pytest.MonkeyPatch) -> Play:
 def test_long_running_goal_returns_result_with_few_polls(play: Play) -> None:
     handle = play.accepted()
     play.run(3600)
-    assert len(play.robot.sent) == 1 and not play.call.ended
+    assert len(play.robot.sent) == 1 and not play.call.has_ended
     assert 3600 / RENEW_LASTING_S <= len(handle.asked) <= 3600 / RENEW_LASTING_S + 4
     for asked in handle.asked:
         asked.set_result(Response('well'))
@@ -143,7 +143,7 @@ def test_cancelling_the_call_cancels_the_goal(play: Play) -> None:
     handle = play.accepted()
     play.call.future.cancel()
     # There is no executor here to run the future's done callback, so call it directly.
-    play.call.drop()
+    play.call.discard_pending()
     assert handle.cancelled == 1
 
 
@@ -157,7 +157,7 @@ def test_goal_survives_short_robot_absence_and_fails_after_long_one(play: Play) 
     handle = play.accepted()
     play.robot.there = False
     play.run(AWAY_S - 3)
-    assert not play.call.ended
+    assert not play.call.has_ended
     asked = len(handle.asked)
     play.robot.there = True
     play.run(2)

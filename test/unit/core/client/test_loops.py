@@ -14,7 +14,13 @@ from rclpy.task import Future
 from swarm_testing.executors import shut_down
 from swarm_testing.polling import spin_until
 
-from swarm_consensus.core.client.loops import Deadline, NodeJob, NodeLoop, ended, first_ended
+from swarm_consensus.core.client.loops import (
+    Deadline,
+    NodeJob,
+    NodeLoop,
+    wait_for_all,
+    wait_for_first,
+)
 from swarm_consensus.core.client.open_calls import OpenCalls
 from swarm_consensus.core.ros.context import make_context, make_executor
 from swarm_consensus.core.ros.participant import destroy_last_node
@@ -83,9 +89,9 @@ def test_cancelled_coroutine_stops_at_await_and_cleans_up(home: Home) -> None:
 
     async def watch() -> None:
         with pytest.raises(ValueError, match='broken'):
-            await first_ended(home.loop, [job, home.loop.spawn(failing())])
+            await wait_for_first(home.loop, [job, home.loop.spawn(failing())])
         job.cancel()
-        await ended(home.loop, job)
+        await wait_for_all(home.loop, job)
         seen.append('seen')
 
     job = home.loop.spawn(work())
@@ -144,7 +150,7 @@ def test_awaiting_already_cancelled_job_does_not_hang(home: Home) -> None:
         def add_done_callback(self, callback: Any) -> None:
             pass
 
-    waiting = home.loop.spawn(ended(home.loop, Late()))
+    waiting = home.loop.spawn(wait_for_all(home.loop, Late()))
     home.turn(waiting.done)
 
 
@@ -152,7 +158,7 @@ def test_timeout_deadline_can_be_extended(home: Home) -> None:
     home.executor.add_node(home.node)
     deadline = Deadline(0.05)
     began = time.monotonic()
-    job = home.loop.spawn(deadline.passed(home.loop))
-    deadline.put_off(0.3)
+    job = home.loop.spawn(deadline.wait(home.loop))
+    deadline.reset(0.3)
     home.turn(job.done)
     assert time.monotonic() - began >= 0.3

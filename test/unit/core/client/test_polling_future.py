@@ -15,7 +15,7 @@ from swarm_testing.resumed import Counted
 
 from swarm_consensus.client import RobotNotFoundError, SwarmClient
 from swarm_consensus.core.client import polling_future
-from swarm_consensus.core.client.polling_future import REST_MAX_S, PollingFuture
+from swarm_consensus.core.client.polling_future import SLEEP_MAX_S, PollingFuture
 from swarm_consensus.core.ros.context import make_executor
 from swarm_consensus.core.ros.participant import destroy_last_node
 
@@ -23,7 +23,7 @@ from swarm_consensus.core.ros.participant import destroy_last_node
 RCLPY_PARKS = next(iter(rclpy.Future().__await__())) is not None
 WAIT_S = 0.5
 # Sleeps are short at first, and are skipped when the executor had other work.
-RESUMED_MAX = 2 * WAIT_S / REST_MAX_S + 100
+RESUMED_MAX = 2 * WAIT_S / SLEEP_MAX_S + 100
 
 
 def make_events_executor(context: Any) -> Any:
@@ -49,7 +49,7 @@ class Home:
         self.node = rclpy.create_node('behaviour', context=self.context, enable_rosout=False)
         self.executor.add_node(self.node)
 
-    def turn(self, condition: Callable[[], Any]) -> None:
+    def sleep_in_turn(self, condition: Callable[[], Any]) -> None:
         """Spin until a condition holds."""
         spin_until(self.executor, condition)
 
@@ -78,13 +78,13 @@ def home(kind: str, ros_environment: dict[str, str]) -> Iterator[Home]:
 def rests(monkeypatch: pytest.MonkeyPatch) -> list[float]:
     """The durations for which waiting coroutines have slept."""
     rests: list[float] = []
-    rest = polling_future.rest
+    sleep_until_woken = polling_future.sleep_until_woken
 
-    def noted(stirred: threading.Event, seconds: float) -> None:
+    def noted(wake_up: threading.Event, seconds: float) -> None:
         rests.append(seconds)
-        rest(stirred, seconds)
+        sleep_until_woken(wake_up, seconds)
 
-    monkeypatch.setattr(polling_future, 'rest', noted)
+    monkeypatch.setattr(polling_future, 'sleep_until_woken', noted)
     return rests
 
 
@@ -108,7 +108,7 @@ def test_awaiting_coroutine_is_resumed_only_once(
 
     timer = threading.Timer(WAIT_S, answer)
     timer.start()
-    home.turn(lambda: len(answers) == count)
+    home.sleep_in_turn(lambda: len(answers) == count)
     timer.join()
     assert sorted(answers) == list(range(count))
     assert max(counted.resumed for counted in waits) < RESUMED_MAX
@@ -127,7 +127,7 @@ def test_future_can_be_set_from_another_thread(home: Home) -> None:
     task = home.executor.create_task(wait)
     timer = threading.Timer(WAIT_S, future.set_result, ('set',))
     timer.start()
-    home.turn(task.done)
+    home.sleep_in_turn(task.done)
     assert task.result() == 'set'
 
 
@@ -145,9 +145,9 @@ def test_future_propagates_errors_and_returns_none_if_cancelled(home: Home) -> N
     home.executor.create_task(wait)
     error = KeyError('lost')
     home.executor.create_task(failing.set_exception, error)
-    home.turn(lambda: seen)
+    home.sleep_in_turn(lambda: seen)
     home.executor.create_task(cancelled.cancel)
-    home.turn(lambda: len(seen) == 2)
+    home.sleep_in_turn(lambda: len(seen) == 2)
     assert seen == [error, None]
 
 
@@ -160,7 +160,7 @@ def test_awaiting_completed_future_does_not_suspend(home: Home) -> None:
         return await counted
 
     task = home.executor.create_task(wait)
-    home.turn(task.done)
+    home.sleep_in_turn(task.done)
     assert (task.result(), counted.resumed) == (1, 0)
 
 
@@ -185,7 +185,7 @@ def test_client_calls_and_watches_do_not_busy_wait(home: Home, kind: str) -> Non
 
     home.executor.create_task(ask)
     home.executor.create_task(watch)
-    home.turn(lambda: len(ended) == 2)
+    home.sleep_in_turn(lambda: len(ended) == 2)
     client.close()
     assert ended == ['asked', 'watched']
     assert max(asked.resumed, watched.resumed) < RESUMED_MAX

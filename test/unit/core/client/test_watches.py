@@ -51,25 +51,25 @@ def run(coroutine: Coroutine[Any, Any, Any]) -> Any:
 def test_subject_filter_matches_instances_of_subject(
     asked: str, subject: str, wanted: bool
 ) -> None:
-    assert DecisionFilter(asked, True).wants(replace(MADE, subject=subject)) is wanted
+    assert DecisionFilter(asked, True).accept_once(replace(MADE, subject=subject)) is wanted
 
 
 def test_filter_passes_each_log_index_once() -> None:
     chosen = DecisionFilter('', True)
     given = [replace(MADE, index=index) for index in (3, 5, 3, 5, 6)]
-    assert [decision.index for decision in given if chosen.wants(decision)] == [3, 5, 6]
+    assert [decision.index for decision in given if chosen.accept_once(decision)] == [3, 5, 6]
 
 
 def test_filter_passes_all_fused_decisions() -> None:
     chosen = DecisionFilter('', True)
     fused = replace(MADE, level=Level.FUSED, index=0)
-    assert chosen.wants(fused) and chosen.wants(fused)
+    assert chosen.accept_once(fused) and chosen.accept_once(fused)
 
 
 def test_filter_passes_undecided_results_only_on_request() -> None:
     lost = with_stamp(no_answer('sign', Level.COMMITTED, Status.NO_QUORUM, 'cut off'))
-    assert not DecisionFilter('', True).wants(lost)
-    assert DecisionFilter('', False).wants(lost)
+    assert not DecisionFilter('', True).accept_once(lost)
+    assert DecisionFilter('', False).accept_once(lost)
     with pytest.raises(NoAnswerError, match='sign: NO_QUORUM: cut off'):
         lost.raise_for_status()
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from swarm_consensus.core.client.errors import NoAnswerError
-from swarm_consensus.core.client.given import carried
+from swarm_consensus.core.client.given import checked_text
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.keyvalue import cli as kv
 from swarm_consensus.features.keyvalue.client.values import (
@@ -193,8 +193,8 @@ def test_event_filter_drops_compacted_event_if_nothing_was_missed() -> None:
 @pytest.mark.parametrize('key', ['a\0b', '\ud800'])
 def test_key_with_nul_or_surrogate_is_rejected(key: str) -> None:
     with pytest.raises(ValueError, match='NUL|surrogate'):
-        carried(key)
-    assert carried('é/\U0001f916') == 'é/\U0001f916'
+        checked_text(key)
+    assert checked_text('é/\U0001f916') == 'é/\U0001f916'
 
 
 def test_cli_prints_one_line_per_key_event() -> None:

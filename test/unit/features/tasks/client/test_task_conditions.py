@@ -14,7 +14,7 @@ from swarm_consensus.features.tasks.node.convert import is_pause
 
 
 def reported(**given):
-    client = SimpleNamespace(_play=lambda _serve, _handler, state, _moved: state())
+    client = SimpleNamespace(_run_coroutine=lambda _serve, _handler, state, _moved: state())
     state, condition = Tasks.serve(client, print, position=(0, 0), **given)
     duty = 'on' if state.on_duty else 'paused' if is_pause(state) else 'off'
     return duty, condition.battery, condition.code, condition.reason
