@@ -88,21 +88,28 @@ class Adoption:
         :param parameters_hash: expected hex hash; '' accepts any.
         """
         vector = None
-        found = ''
+        actual_hash = ''
         try:
             vector = self.read_parameters(file)
-            found = digest(vector)
-            if parameters_hash and found != parameters_hash:
-                reason = f'the parameters have the hash {found}, not {parameters_hash}'
-                return AdoptionAttempt(None, reason, vector, found)
+            actual_hash = digest(vector)
+            if parameters_hash and actual_hash != parameters_hash:
+                reason = f'the parameters have the hash {actual_hash}, not {parameters_hash}'
+                return AdoptionAttempt(None, reason, vector, actual_hash)
             model = load(self._spec, self._blueprint.build(vector))
             if not isinstance(model, LoadedModel) or self._held_out is None or self._score is None:
-                return AdoptionAttempt(model, '', vector, found)
+                return AdoptionAttempt(model, '', vector, actual_hash)
             new = score(model, self._held_out)
         except (ParametersError, ModelError) as error:
-            return AdoptionAttempt(None, str(error), vector, found)
+            return AdoptionAttempt(None, str(error), vector, actual_hash)
         reason = rejection_reason(new, self._score, self._margin)
-        return AdoptionAttempt(None if reason else model, reason, vector, found, new, self._score)
+        return AdoptionAttempt(
+            None if reason else model,
+            reason,
+            vector,
+            parameters_hash=actual_hash,
+            score=new,
+            before=self._score,
+        )
 
     def on_adopted(self, attempt: AdoptionAttempt) -> None:
         """Record that an attempt's model is now active."""

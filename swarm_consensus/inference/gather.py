@@ -199,7 +199,7 @@ def plan_gather(spec: Spec, geometry: Geometry, height: int, width: int) -> Gath
     channels, luma = _channels(spec.color, geometry)
     channels_last = spec.layout is not Layout.NCHW and not luma
     shape = (height, width * len(channels)) if channels_last else (len(channels), height, width)
-    sampler = _choose(spec, geometry, channels, height, width, shape)
+    sampler = _choose(spec, geometry, channels, height=height, width=width, shape=shape)
     return Gather(sampler, shape, luma)
 
 
@@ -290,7 +290,8 @@ def _centre_box(
     down = height / rows / centre.fraction
     across = width / columns / centre.fraction
     if spec.fit is Fit.CROP:
-        down = across = max(down, across)
+        down = max(down, across)
+        across = down
     # The addend keeps 234.99999 from becoming 234.
     resized_rows = int(rows * down + 1e-6)
     resized_columns = int(columns * across + 1e-6)

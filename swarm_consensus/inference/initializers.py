@@ -37,19 +37,22 @@ class ModelTemplate:
             raise ModelError(f'model {path} cannot be parsed: {describe_error(error)}') from error
         # Skip empty tensors.
         self._initializers = [
-            each
-            for each in self._model.graph.initializer
-            if each.data_type in _TYPES and all(each.dims)
+            initializer
+            for initializer in self._model.graph.initializer
+            if initializer.data_type in _TYPES and all(initializer.dims)
         ]
         try:
             self.architecture = Architecture(
                 [
-                    Tensor(each.name, tuple(each.dims), _TYPES[each.data_type])
-                    for each in self._initializers
+                    Tensor(initializer.name, tuple(initializer.dims), _TYPES[initializer.data_type])
+                    for initializer in self._initializers
                 ]
             )
             self.vector: Vector = self.architecture.flatten(
-                {each.name: numpy_helper.to_array(each) for each in self._initializers}
+                {
+                    initializer.name: numpy_helper.to_array(initializer)
+                    for initializer in self._initializers
+                }
             )
         except ParametersError as error:
             raise ModelError(f'model {path}: {error}') from error
@@ -61,7 +64,9 @@ class ModelTemplate:
         :raises ParametersError: the parameters do not fit the architecture.
         """
         arrays = self.architecture.split(vector)
-        for each in self._initializers:
-            each.CopyFrom(numpy_helper.from_array(arrays[each.name], each.name))
+        for initializer in self._initializers:
+            initializer.CopyFrom(
+                numpy_helper.from_array(arrays[initializer.name], initializer.name)
+            )
         content: bytes = self._model.SerializeToString(deterministic=True)
         return content

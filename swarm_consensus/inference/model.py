@@ -1,6 +1,13 @@
 """
 An ONNX model, validated against its settings and ready to run.
 
+`InferenceNode.process` (node/inference_node.py) turns an image into a belief in three steps:
+
+1. The model's `preprocessor` writes the image into the input buffer (preprocess.py).
+2. `LoadedModel.run` returns one number for each label.
+3. node/belief_output.py calibrates these to log-likelihoods (likelihood.py), and publishes them on
+   the topic `belief`. In consensus_node, the belief goes to core/fusion/own_beliefs.py.
+
 Loading runs all checks in the order in which a user would fix the problems: the file and its input
 (session.py), its output, and finally a few real runs.
 """
@@ -52,7 +59,8 @@ class LoadedModel:
     """
 
     def __init__(self, spec: Spec, content: bytes | None = None) -> None:
-        opened = self._opened = OpenedModel(spec, content)
+        opened = OpenedModel(spec, content)
+        self._opened = opened
         self._session = opened.session
         source = opened.source
         metadata, warnings = _checked_metadata(spec, opened)
@@ -69,6 +77,17 @@ class LoadedModel:
         self._output_names = [output.name]
         self._feed = {source.name: self.preprocessor.buffer}
         self._info = opened.info(shape, output.name, self._warm_up(), warnings)
+
+    def run(self) -> NDArray[Any]:
+        """
+        Run the model on the preprocessor's buffer; the GIL is released meanwhile.
+
+        :return: raw model output, shape (labels,).
+        :raises Exception: any onnxruntime error; see `describe_error`.
+        """
+        # onnxruntime reads a contiguous array in place, so the input is not copied.
+        (output,) = self._session.run(self._output_names, self._feed)
+        return np.asarray(output).reshape(-1)
 
     @property
     def info(self) -> ModelInfo:
@@ -89,17 +108,6 @@ class LoadedModel:
             height, width = picture_size(spec, self._info.input_shape)
             parts.append(f'{width}x{height} {spec.color.value} by {spec.fit.value}')
         return ', '.join([*parts, *describe_sources(self._metadata)])
-
-    def run(self) -> NDArray[Any]:
-        """
-        Run the model on the preprocessor's buffer; the GIL is released meanwhile.
-
-        :return: raw model output, shape (labels,).
-        :raises Exception: any onnxruntime error; see `describe_error`.
-        """
-        # onnxruntime reads a contiguous array in place, so the input is not copied.
-        (output,) = self._session.run(self._output_names, self._feed)
-        return np.asarray(output).reshape(-1)
 
     def _warm_up(self) -> float:
         """Run on zeros to warm up memory and kernels before the first frame."""
@@ -145,9 +153,11 @@ def _checked_metadata(spec: Spec, opened: OpenedModel) -> tuple[Metadata, tuple[
 
 
 def _choose_output(spec: Spec, path: Path, outputs: Sequence[Any]) -> Any:
-    listed = ', '.join(f'{one.name} {format_shape(one.shape)} {one.type}' for one in outputs)
+    listed = ', '.join(
+        f'{output.name} {format_shape(output.shape)} {output.type}' for output in outputs
+    )
     if spec.output:
-        chosen = [one for one in outputs if one.name == spec.output]
+        chosen = [output for output in outputs if output.name == spec.output]
         if not chosen:
             raise ModelError(
                 f'output is {spec.output!r}, but model {path} has no such output: choose one of '

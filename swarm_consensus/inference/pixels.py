@@ -258,7 +258,15 @@ def view_pixels(
     if raw is not None:
         rows = np.ndarray((rows_count, width * pixel), dtype, flat, strides=(step, itemsize))
         planes = raw.decode(rows)
-        geometry = Geometry(height, width, width, 1, color, planes.dtype.str, height * width)
+        geometry = Geometry(
+            height,
+            width,
+            row=width,
+            pixel=1,
+            color=color,
+            dtype=planes.dtype.str,
+            channel=height * width,
+        )
         return Pixels(geometry, planes.reshape(-1))
     if step % itemsize:
         # Rows that are not aligned to the item size cannot be indexed, so pack them.
@@ -267,7 +275,9 @@ def view_pixels(
         step = row_bytes
         needed = row_bytes * height
     items = flat[:needed].view(dtype)
-    geometry = Geometry(height, width, step // itemsize, pixel, color, dtype.str)
+    geometry = Geometry(
+        height, width, row=step // itemsize, pixel=pixel, color=color, dtype=dtype.str
+    )
     return Pixels(geometry, items)
 
 
@@ -280,7 +290,9 @@ def pixels_of(array: NDArray[Any], color: Color) -> Pixels:
     array = np.ascontiguousarray(array)
     height, width = array.shape[:2]
     pixel = 1 if array.ndim == 2 else array.shape[2]
-    geometry = Geometry(height, width, width * pixel, pixel, color, array.dtype.str)
+    geometry = Geometry(
+        height, width, row=width * pixel, pixel=pixel, color=color, dtype=array.dtype.str
+    )
     return Pixels(geometry, array.reshape(-1))
 
 

@@ -121,7 +121,16 @@ class ImagePreprocessor:
             padding = None
         factor = _for_planes(factor, gather, placement.to_columns)
         offset = _for_planes(offset, gather, placement.to_columns)
-        return _Plan(gather, dtype, factor, offset, self.spec.nan_value, part, placement, padding)
+        return _Plan(
+            gather,
+            dtype,
+            factor,
+            offset=offset,
+            nan_value=self.spec.nan_value,
+            target=part,
+            placement=placement,
+            padding=padding,
+        )
 
     def _buffer_views(
         self, gather: Gather, placement: Placement

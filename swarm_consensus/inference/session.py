@@ -111,11 +111,11 @@ class OpenedModel:
         inputs = self.session.get_inputs()
         self.others: dict[str, list[Axis]] = {}
         if spec.task is ModelTask.DETECTION:
-            told = [one for one in inputs if one.name in (SIZE_INPUT, MASK_INPUT)]
-            self.others = {one.name: one.shape for one in told}
-            inputs = [one for one in inputs if one not in told]
+            auxiliary = [tensor for tensor in inputs if tensor.name in (SIZE_INPUT, MASK_INPUT)]
+            self.others = {tensor.name: tensor.shape for tensor in auxiliary}
+            inputs = [tensor for tensor in inputs if tensor not in auxiliary]
         if len(inputs) != 1:
-            names = ', '.join(f'{one.name} {format_shape(one.shape)}' for one in inputs)
+            names = ', '.join(f'{tensor.name} {format_shape(tensor.shape)}' for tensor in inputs)
             raise ModelError(
                 f'model {self.path} has {len(inputs)} inputs ({names}), but one sensor can fill '
                 'only one: export the model with a single input, the others made constant'

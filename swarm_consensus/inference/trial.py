@@ -67,7 +67,8 @@ def load_held_out(path: Path, model: LoadedModel) -> HeldOut:
     try:
         with path.open('rb') as file:
             arrays = read_arrays(file)
-        inputs, labels = arrays[INPUTS], arrays[LABELS]
+        inputs = arrays[INPUTS]
+        labels = arrays[LABELS]
     except FileNotFoundError:
         raise ModelError(f'{stated} does not exist: set it to a .npz file') from None
     except KeyError as error:

@@ -104,7 +104,8 @@ class InferenceWorker(Generic[Frame]):
         try:
             begun = -float('inf')
             while (frame := self._wait_for_frame(begun)) is not None:
-                begun = self._busy_since = time.monotonic()
+                begun = time.monotonic()
+                self._busy_since = begun
                 self._process(frame)
                 self._busy_since = None
                 # Release the frame now rather than when the next arrives; it may be megabytes.

@@ -43,8 +43,11 @@ class Electorate:
 
     def count_by_policy(self, subject: str, own: Policy | None) -> list[tuple[Policy | None, int]]:
         """Return the known policies of a subject, each with its number of voters."""
-        found = [(own, self.same), *[(each.find(subject), count) for each, count in self.others]]
-        return [each for each in found if each[1]]
+        counts = [
+            (own, self.same),
+            *[(policies.find(subject), count) for policies, count in self.others],
+        ]
+        return [(policy, count) for policy, count in counts if count]
 
     def is_enough_support(self, support: int) -> bool:
         """Return whether so many known voters are enough. The silent count if none is against."""
@@ -82,10 +85,10 @@ def support_of(verdict: Verdict, verdicts: Iterable[tuple[Verdict | None, int]])
     """Return the number of voters whose verdict has the same choice, and is at least as firm."""
     return sum(
         count
-        for each, count in verdicts
-        if each is not None
-        and each.choice == verdict.choice
-        and each.status in (Status.DECIDED, verdict.status)
+        for other, count in verdicts
+        if other is not None
+        and other.choice == verdict.choice
+        and other.status in (Status.DECIDED, verdict.status)
     )
 
 
@@ -94,4 +97,6 @@ def firmest_supported(
 ) -> Verdict | None:
     """Return a verdict with the firmest status that enough voters support, or None."""
     candidates = (verdict, replace(verdict, status=Status.LOW_CONFIDENCE))
-    return next((each for each in candidates if enough(support_of(each, verdicts))), None)
+    return next(
+        (candidate for candidate in candidates if enough(support_of(candidate, verdicts))), None
+    )

@@ -63,25 +63,25 @@ def load_scoring(name: str) -> UserScoring:
 def _function(name: str, arguments: tuple[Any, Any], words: str) -> Any:
     """Import a function and check that it accepts the given arguments."""
     module_name, _, path = name.partition(':')
-    found = _module(name, module_name)
+    target = _module(name, module_name)
     for number, word in enumerate(path.split('.')):
         try:
-            found = getattr(found, word)
+            target = getattr(target, word)
         except AttributeError:
             inside = '.'.join([module_name, *path.split('.')[:number]])
             raise ValueError(f"is '{name}', but {inside} has no '{word}'") from None
-    if not callable(found):
-        raise ValueError(f"is '{name}', which is a {type(found).__name__} and no function")
-    if inspect.iscoroutinefunction(found):
+    if not callable(target):
+        raise ValueError(f"is '{name}', which is a {type(target).__name__} and no function")
+    if inspect.iscoroutinefunction(target):
         raise ValueError(f"is '{name}', which is a coroutine function; take the `async` away")
     try:
-        inspect.signature(found).bind(*arguments)
+        inspect.signature(target).bind(*arguments)
     except TypeError as error:
         raise ValueError(f"is '{name}', which must take two arguments, {words}: {error}") from None
     except ValueError:
         # Built-in functions may have no signature; a mismatch then shows up in the call.
         pass
-    return found
+    return target
 
 
 def _module(name: str, module_name: str) -> Any:

@@ -1,6 +1,8 @@
 """
 Fusion rules that combine the robots' log-likelihoods into one distribution.
 
+`BeliefTable` (table.py) calls `fuse`. The highest probability of the result is the *confidence*.
+
 Log-linear pool: p(x) is proportional to the product of p_i(x)^w_i, which is Bayes' rule with a flat
 prior if observations are independent and weights are 1 (Genest and Zidek, 1986). Linear pool: p(x)
 = sum of w_i p_i(x) / sum of w_i (Stone, 1961); it is more cautious, as one confidently wrong robot
@@ -32,6 +34,22 @@ _Count = TypeVar('_Count', float, Floats)
 LOG_RATIO_MIN = -80.0
 # Evidence never decays to zero, so weights can be divided by their sum.
 HALVINGS_MAX = 60.0
+
+
+def fuse(rule: str, log_likelihood: Floats, weights: Floats, correlation: float = 0.0) -> Floats:
+    """
+    Fuse the robots' evidence.
+
+    :param rule: a key of RULES.
+    :param log_likelihood: shape (robots, labels), natural log, finite.
+    :param weights: shape (robots,), > 0.
+    :param correlation: of the robots' errors, 0..1.
+    :returns: probabilities, shape (labels,).
+    :raises KeyError: unknown rule.
+    """
+    if rule == 'log_linear':
+        weights = weights / design_effect(len(weights), correlation)
+    return RULES[rule](log_likelihood, weights)
 
 
 def normalise(log_weights: Floats) -> Floats:
@@ -92,22 +110,6 @@ RULES: dict[str, Callable[[Floats, Floats], Floats]] = {
 def design_effect(beliefs: _Count, correlation: float) -> _Count:
     """Return how many of these correlated beliefs are worth one independent belief."""
     return 1.0 + (beliefs - 1) * correlation
-
-
-def fuse(rule: str, log_likelihood: Floats, weights: Floats, correlation: float = 0.0) -> Floats:
-    """
-    Fuse the robots' evidence.
-
-    :param rule: a key of RULES.
-    :param log_likelihood: shape (robots, labels), natural log, finite.
-    :param weights: shape (robots,), > 0.
-    :param correlation: of the robots' errors, 0..1.
-    :returns: probabilities, shape (labels,).
-    :raises KeyError: unknown rule.
-    """
-    if rule == 'log_linear':
-        weights = weights / design_effect(len(weights), correlation)
-    return RULES[rule](log_likelihood, weights)
 
 
 def spread(log_likelihood: Floats, weights: Floats) -> float:

@@ -76,8 +76,8 @@ class Ledger:
     """
     Decisions, indexed by subject and in log order.
 
-    :ivar history_from: log index from which `slice` returns every decision.
-    :ivar is_limited: whether `apply` enforces `refusal`, which older releases do not.
+    :ivar history_from: log index from which `history_page` returns every decision.
+    :ivar is_limited: whether `apply` enforces `capacity_problem`, which older releases do not.
     :ivar _history: decisions in log order, starting at `_start`.
     :ivar _older: the decisions in force that precede the history, in log order.
     :ivar _forgotten: log indexes of the forgotten decisions in the history.
@@ -360,17 +360,17 @@ def decision_of_row(row: DecisionRow) -> Decision:
             subject,
             revision,
             choice,
-            value,
-            confidence,
-            Level.COMMITTED,
-            Status(status),
-            index,
-            term,
-            proposer,
-            voters,
-            latency_s,
-            reason,
-            len(voters),
+            value=value,
+            confidence=confidence,
+            level=Level.COMMITTED,
+            status=Status(status),
+            index=index,
+            term=term,
+            proposer=proposer,
+            voters=voters,
+            latency_s=latency_s,
+            reason=reason,
+            robots=len(voters),
         )
     except ValueError as error:
         raise ImageError(str(error)) from error

@@ -1,4 +1,11 @@
-"""Policies that define when a subject has enough evidence for a decision."""
+"""
+Policies that define when a subject has enough evidence for a decision.
+
+Each entry of `subjects` in swarm.yaml becomes a `Policy`, which `Subjects.verdict` (subjects.py)
+applies: once `quorum` robots have evidence, it waits up to `settle` for the others. The best label
+is DECIDED if it reaches `confidence`. Otherwise the subject waits for more evidence until
+`deadline`, and is then LOW_CONFIDENCE or UNDECIDED.
+"""
 
 from __future__ import annotations
 
@@ -11,51 +18,6 @@ CACHE_SIZE_MAX = 2048
 # the size of each number.
 EVIDENCE_BYTES = 2_200
 NUMBER_BYTES = 9
-
-
-def labels_max(frame_bytes_max: int) -> int:
-    """Return the maximum number of labels whose evidence fits in a frame."""
-    return (frame_bytes_max - EVIDENCE_BYTES) // NUMBER_BYTES
-
-
-def quorum_of(rule: str, robots: int) -> int:
-    """
-    Return how many robots must contribute.
-
-    :param rule: 'majority', 'all' or a positive integer.
-    :param robots: size of the swarm.
-    :raises ValueError: the rule is invalid or exceeds the swarm size.
-    """
-    if rule == 'majority':
-        return robots // 2 + 1
-    if rule == 'all':
-        return robots
-    try:
-        number = int(rule)
-    except ValueError:
-        raise ValueError(
-            f"quorum is '{rule}', must be 'majority', 'all' or a whole number"
-        ) from None
-    if not 1 <= number <= robots:
-        raise ValueError(f'quorum is {number}, must be from 1 to the {robots} robots of the swarm')
-    return number
-
-
-def expiry_problem(level: Level, revise: str) -> str:
-    """Return why a subject cannot have `expires_after`, or ''. The text follows the key's name."""
-    if revise == 'on_change' or level is Level.FUSED:
-        return ''
-    return (
-        'needs `revise: on_change`, because a final decision takes no more evidence; to forget '
-        'instances, use `keep`'
-    )
-
-
-def evidence_age_limit_ns(age_max_ns: int, expires_after_ns: int, gossip: Gossip) -> int:
-    """Return `evidence_age_max` as `expires_after` limits it; 0 means no limit."""
-    # Sums tell only that their beliefs are unexpired, so these must expire before the decision.
-    lifetime_ns = expires_after_ns // (2 if gossip is Gossip.AVERAGING else 1)
-    return min(filter(None, (age_max_ns, lifetime_ns)), default=0)
 
 
 @value
@@ -120,8 +82,9 @@ class Policies:
         except KeyError:
             if len(self._cache) >= CACHE_SIZE_MAX:
                 self._cache.clear()
-            found = self._cache[subject] = self._find_by_prefix(subject)
-            return found
+            policy = self._find_by_prefix(subject)
+            self._cache[subject] = policy
+            return policy
 
     def put(self, policy: Policy) -> None:
         """Replace the policy of that name."""
@@ -143,3 +106,48 @@ class Policies:
 
     def __len__(self) -> int:
         return len(self._by_name)
+
+
+def labels_max(frame_bytes_max: int) -> int:
+    """Return the maximum number of labels whose evidence fits in a frame."""
+    return (frame_bytes_max - EVIDENCE_BYTES) // NUMBER_BYTES
+
+
+def quorum_of(rule: str, robots: int) -> int:
+    """
+    Return how many robots must contribute.
+
+    :param rule: 'majority', 'all' or a positive integer.
+    :param robots: size of the swarm.
+    :raises ValueError: the rule is invalid or exceeds the swarm size.
+    """
+    if rule == 'majority':
+        return robots // 2 + 1
+    if rule == 'all':
+        return robots
+    try:
+        number = int(rule)
+    except ValueError:
+        raise ValueError(
+            f"quorum is '{rule}', must be 'majority', 'all' or a whole number"
+        ) from None
+    if not 1 <= number <= robots:
+        raise ValueError(f'quorum is {number}, must be from 1 to the {robots} robots of the swarm')
+    return number
+
+
+def expiry_problem(level: Level, revise: str) -> str:
+    """Return why a subject cannot have `expires_after`, or ''. The text follows the key's name."""
+    if revise == 'on_change' or level is Level.FUSED:
+        return ''
+    return (
+        'needs `revise: on_change`, because a final decision takes no more evidence; to forget '
+        'instances, use `keep`'
+    )
+
+
+def evidence_age_limit_ns(age_max_ns: int, expires_after_ns: int, gossip: Gossip) -> int:
+    """Return `evidence_age_max` as `expires_after` limits it; 0 means no limit."""
+    # Sums tell only that their beliefs are unexpired, so these must expire before the decision.
+    lifetime_ns = expires_after_ns // (2 if gossip is Gossip.AVERAGING else 1)
+    return min(filter(None, (age_max_ns, lifetime_ns)), default=0)

@@ -31,7 +31,7 @@ def bounded(log_likelihood: Sequence[float]) -> Row:
 
 def one_hot(index: int, labels: int) -> Row:
     """Return the log-likelihoods of a robot that is certain of one label."""
-    return tuple([0.0 if each == index else LOG_RATIO_MIN for each in range(labels)])
+    return tuple([0.0 if label == index else LOG_RATIO_MIN for label in range(labels)])
 
 
 def first_best(values: Sequence[float]) -> int:
@@ -76,7 +76,7 @@ def _weighted_plurality(rows: Rows, weights: Weights, trim: int) -> list[float]:
     behind: list[list[float]] = [[] for _ in rows[0]]
     for row, weight in zip(rows, weights, strict=True):
         behind[first_best(row)].append(weight)
-    return scaled([math.fsum(each) for each in behind])
+    return scaled([math.fsum(label_weights) for label_weights in behind])
 
 
 def _plurality(rows: Rows, weights: Weights, trim: int) -> list[float]:

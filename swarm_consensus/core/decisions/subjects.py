@@ -1,6 +1,9 @@
 """
 Open subjects: their tables of beliefs, and the policy check.
 
+`DecisionCoordinator` (core/subjects/coordinator.py) calls `add_evidence` for each belief, and then
+`verdict`. A *verdict* is this robot's own result; the coordinator takes it to a decision.
+
 A subject is open while it has unexpired evidence. A verdict discards none, so it does not depend on
 which robot reported last. An open subject is in one of two states:
 
@@ -133,24 +136,7 @@ class Subjects:
         # Evidence from before these times must not reopen the subject.
         self._barred_ns: OrderedDict[str, int] = OrderedDict()
 
-    # -- evidence ----------------------------------------------------------------------------------
-
-    def check_evidence(self, evidence: RobotEvidence, now_ns: int) -> EvidenceResult:
-        """Return why evidence is invalid, or ACCEPTED."""
-        policy = self._policies.find(evidence.subject)
-        if policy is None:
-            return EvidenceResult.NO_POLICY
-        if evidence.labels_hash != policy.labels_hash:
-            return EvidenceResult.WRONG_LABELS
-        if not _has_valid_numbers(evidence, len(policy.labels)):
-            return EvidenceResult.BAD_VALUES
-        age_ns = evidence.age_us * 1000
-        if policy.evidence_age_max_ns and age_ns > policy.evidence_age_max_ns:
-            return EvidenceResult.STALE
-        barred_ns = self._barred_ns.get(evidence.subject)
-        if barred_ns is not None and now_ns - age_ns <= barred_ns:
-            return EvidenceResult.CLOSED
-        return EvidenceResult.ACCEPTED
+    # -- entry points ------------------------------------------------------------------------------
 
     def add_evidence(
         self, evidence: RobotEvidence, now_ns: int, bounds: BeliefBounds | None = None
@@ -169,6 +155,99 @@ class Subjects:
         if not opened.table.put(HeldBelief(evidence, born_ns, bounds)):
             return EvidenceResult.OLD
         self._mark_pending(evidence.subject, born_ns, now_ns)
+        return EvidenceResult.ACCEPTED
+
+    def verdict(
+        self, subject: str, now_ns: int, alive: Collection[str], under: Policy | None = None
+    ) -> Verdict | None:
+        """
+        Return the verdict on a pending subject, or None while the policy requires waiting.
+
+        :param alive: robots whose evidence is worth waiting for.
+        :param under: another robot's policy, to apply instead of the subject's.
+        """
+        if subject not in self._pending:
+            return None
+        opened = self._open[subject]
+        policy = under or opened.policy
+        exact = policy.gossip is Gossip.EXACT
+        if not exact and opened.swarm_fusion is None:
+            return None
+        is_late = self.is_past_deadline(subject, policy, now_ns)
+        if not self.has_settled_quorum(subject, now_ns, alive, under) and not is_late:
+            return None
+        robots = self._count_contributors(opened, policy, now_ns)
+        fused = self._swarm_fusion(opened, policy, now_ns) if robots >= policy.quorum else None
+        if fused is None:
+            voters = tuple(opened.table.unexpired_beliefs(policy, now_ns)) if exact else ()
+            return Verdict(Status.UNDECIDED, '', 0.0, voters, robots)
+        status = Status.DECIDED
+        if not fused.is_sure(policy):
+            if not is_late:
+                return None
+            status = Status.LOW_CONFIDENCE if policy.decide_at_deadline else Status.UNDECIDED
+        if fused.doubt and status.answered:
+            status = Status.NOT_ROBUST
+        return Verdict(
+            status=status,
+            choice=policy.labels[fused.best],
+            confidence=fused.confidence,
+            voters=fused.voters,
+            robots=robots,
+            oldest_ns=fused.oldest_ns,
+            spread=fused.spread,
+            reason='; '.join(filter(None, (fused.doubt, fused.disagreement))),
+        )
+
+    def has_settled_quorum(
+        self, subject: str, now_ns: int, alive: Collection[str], under: Policy | None = None
+    ) -> bool:
+        """Return whether an open subject has a quorum, and has waited for the other robots."""
+        opened = self._open[subject]
+        policy = opened.policy
+        settling = opened.settling
+        if under is not None and under != policy:
+            policy = under
+            settling = opened.settling_by_policy.setdefault(under, _Settling())
+        exact = policy.gossip is Gossip.EXACT
+        is_known = exact or opened.swarm_fusion is not None
+        if not is_known:
+            return False
+        if self._count_contributors(opened, policy, now_ns) < policy.quorum:
+            settling.quorum_ns = None
+            settling.waited = False
+            return False
+        if settling.waited:
+            return True
+        if settling.quorum_ns is None:
+            settling.quorum_ns = now_ns
+        fresh = opened.table.unexpired_beliefs(policy, now_ns)
+        missing = [robot for robot in alive if robot not in fresh]
+        if now_ns - settling.quorum_ns < policy.settle_ns:
+            is_absent = self.absences.is_absent
+            return exact and all(is_absent(policy, robot, now_ns) for robot in missing)
+        if exact and missing:
+            self.absences.on_round_missed(policy, missing, settling.quorum_ns)
+        settling.waited = True
+        return True
+
+    # -- evidence ----------------------------------------------------------------------------------
+
+    def check_evidence(self, evidence: RobotEvidence, now_ns: int) -> EvidenceResult:
+        """Return why evidence is invalid, or ACCEPTED."""
+        policy = self._policies.find(evidence.subject)
+        if policy is None:
+            return EvidenceResult.NO_POLICY
+        if evidence.labels_hash != policy.labels_hash:
+            return EvidenceResult.WRONG_LABELS
+        if not _has_valid_numbers(evidence, len(policy.labels)):
+            return EvidenceResult.BAD_VALUES
+        age_ns = evidence.age_us * 1000
+        if policy.evidence_age_max_ns and age_ns > policy.evidence_age_max_ns:
+            return EvidenceResult.STALE
+        barred_ns = self._barred_ns.get(evidence.subject)
+        if barred_ns is not None and now_ns - age_ns <= barred_ns:
+            return EvidenceResult.CLOSED
         return EvidenceResult.ACCEPTED
 
     def set_swarm_fusion(self, subject: str, fused: Fused | None, now_ns: int) -> None:
@@ -216,7 +295,7 @@ class Subjects:
         return self._expiries.due_ns
 
     def take_due(self, now_ns: int) -> list[str]:
-        """Return the subjects at rest on which a belief has expired; call `rest` for each."""
+        """Return the subjects at rest with an expired belief; each needs `put_at_rest`."""
         return self._expiries.take_due(now_ns)
 
     def _mark_pending(self, subject: str, born_ns: int, now_ns: int) -> None:
@@ -370,82 +449,6 @@ class Subjects:
             opened.swarm_fusion,
             oldest_ns=opened.swarm_fusion.oldest_ns + now_ns - opened.swarm_fusion_ns,
         )
-
-    # -- the policy --------------------------------------------------------------------------------
-
-    def verdict(
-        self, subject: str, now_ns: int, alive: Collection[str], under: Policy | None = None
-    ) -> Verdict | None:
-        """
-        Return the verdict on a pending subject, or None while the policy requires waiting.
-
-        :param alive: robots whose evidence is worth waiting for.
-        :param under: another robot's policy, to apply instead of the subject's.
-        """
-        if subject not in self._pending:
-            return None
-        opened = self._open[subject]
-        policy = under or opened.policy
-        exact = policy.gossip is Gossip.EXACT
-        if not exact and opened.swarm_fusion is None:
-            return None
-        is_late = self.is_past_deadline(subject, policy, now_ns)
-        if not self.has_settled_quorum(subject, now_ns, alive, under) and not is_late:
-            return None
-        robots = self._count_contributors(opened, policy, now_ns)
-        fused = self._swarm_fusion(opened, policy, now_ns) if robots >= policy.quorum else None
-        if fused is None:
-            voters = tuple(opened.table.unexpired_beliefs(policy, now_ns)) if exact else ()
-            return Verdict(Status.UNDECIDED, '', 0.0, voters, robots)
-        status = Status.DECIDED
-        if not fused.is_sure(policy):
-            if not is_late:
-                return None
-            status = Status.LOW_CONFIDENCE if policy.decide_at_deadline else Status.UNDECIDED
-        if fused.doubt and status.answered:
-            status = Status.NOT_ROBUST
-        return Verdict(
-            status=status,
-            choice=policy.labels[fused.best],
-            confidence=fused.confidence,
-            voters=fused.voters,
-            robots=robots,
-            oldest_ns=fused.oldest_ns,
-            spread=fused.spread,
-            reason='; '.join(filter(None, (fused.doubt, fused.disagreement))),
-        )
-
-    def has_settled_quorum(
-        self, subject: str, now_ns: int, alive: Collection[str], under: Policy | None = None
-    ) -> bool:
-        """Return whether an open subject has a quorum, and has waited for the other robots."""
-        opened = self._open[subject]
-        policy = opened.policy
-        settling = opened.settling
-        if under is not None and under != policy:
-            policy = under
-            settling = opened.settling_by_policy.setdefault(under, _Settling())
-        exact = policy.gossip is Gossip.EXACT
-        is_known = exact or opened.swarm_fusion is not None
-        if not is_known:
-            return False
-        if self._count_contributors(opened, policy, now_ns) < policy.quorum:
-            settling.quorum_ns = None
-            settling.waited = False
-            return False
-        if settling.waited:
-            return True
-        if settling.quorum_ns is None:
-            settling.quorum_ns = now_ns
-        fresh = opened.table.unexpired_beliefs(policy, now_ns)
-        missing = [robot for robot in alive if robot not in fresh]
-        if now_ns - settling.quorum_ns < policy.settle_ns:
-            is_absent = self.absences.is_absent
-            return exact and all(is_absent(policy, robot, now_ns) for robot in missing)
-        if exact and missing:
-            self.absences.on_round_missed(policy, missing, settling.quorum_ns)
-        settling.waited = True
-        return True
 
 
 def _has_valid_numbers(evidence: RobotEvidence, labels: int) -> bool:

@@ -1,6 +1,9 @@
 """
 The table of one subject: the newest belief of each robot, and their fusion.
 
+`Subjects` (subjects.py) keeps a table for each open subject. It stores local and peer evidence with
+`put`, and checks the result of `fused` against the policy. fusion.py has the arithmetic.
+
 Times are in nanoseconds of the local monotonic clock. A peer's evidence carries its age, so clocks
 are never compared.
 """
@@ -48,7 +51,7 @@ class Fused:
     :param oldest_ns: age of the oldest evidence.
     :param spread: disagreement between the robots, 0..1 (fusion.spread); -1 except at level fused.
     :param doubt: why the requested robustness against lying robots is not guaranteed, or ''.
-    :param disagreement: who says what, if `best` is only a guess (contradiction.py).
+    :param disagreement: the label of each robot, if `best` is only a guess (contradiction.py).
     """
 
     best: int
@@ -122,11 +125,6 @@ class BeliefTable:
         self._beliefs: dict[str, HeldBelief] = {}
         self._pools: dict[tuple[str, float, int, int], _Pool] = {}
 
-    def set_rule(self, rule: AgreedRule | None) -> None:
-        """Replace the rule, and keep the beliefs."""
-        self._rule = rule
-        self._pools.clear()
-
     def put(self, belief: HeldBelief) -> bool:
         """Store a belief unless a newer one of its robot is held; return whether it was stored."""
         before = self._beliefs.get(belief.evidence.robot)
@@ -135,6 +133,28 @@ class BeliefTable:
         self._beliefs[belief.evidence.robot] = belief
         self._pools.clear()
         return True
+
+    def fused(self, policy: Policy, now_ns: int) -> Fused | None:
+        """Return the fusion of the unexpired beliefs, or None if there is none."""
+        pool = self._cached_pool(policy, now_ns)
+        if pool.beliefs and not pool.is_fused:
+            self._fuse(pool, policy, now_ns)
+        if pool.leading is None:
+            return None
+        return Fused(
+            best=pool.leading.index,
+            confidence=pool.leading.confidence,
+            robots=len(pool.beliefs),
+            voters=tuple(pool.beliefs),
+            oldest_ns=max(0, now_ns - pool.oldest_born_ns),
+            spread=pool.spread,
+            disagreement=pool.leading.disagreement,
+        )
+
+    def set_rule(self, rule: AgreedRule | None) -> None:
+        """Replace the rule, and keep the beliefs."""
+        self._rule = rule
+        self._pools.clear()
 
     def remove(self, robots: Collection[str]) -> bool:
         """Drop the beliefs of these robots, and return whether there were any."""
@@ -155,25 +175,8 @@ class BeliefTable:
             return None
         return pool.oldest_born_ns + policy.evidence_age_max_ns + 1
 
-    def fused(self, policy: Policy, now_ns: int) -> Fused | None:
-        """Return the fusion of the unexpired beliefs, or None if there is none."""
-        pool = self._cached_pool(policy, now_ns)
-        if pool.beliefs and not pool.is_fused:
-            self._fuse(pool, policy, now_ns)
-        if pool.leading is None:
-            return None
-        return Fused(
-            best=pool.leading.index,
-            confidence=pool.leading.confidence,
-            robots=len(pool.beliefs),
-            voters=tuple(pool.beliefs),
-            oldest_ns=max(0, now_ns - pool.oldest_born_ns),
-            spread=pool.spread,
-            disagreement=pool.leading.disagreement,
-        )
-
     def contest(self, policy: Policy, now_ns: int) -> Contest | None:
-        """Return the reduced pool; None without beliefs, or if the rule is no pool."""
+        """Return the fusion of the leading labels; None without beliefs or a rule of POOLS."""
         pool = self._cached_pool(policy, now_ns)
         if pool.contest is None and pool.beliefs and policy.fusion in POOLS:
             bounds = [belief.bounds for belief in pool.beliefs.values()]

@@ -160,7 +160,21 @@ class Decision:
 
 def no_answer(subject: str, level: Level, status: Status, reason: str) -> Decision:
     """Return a decision with a status and a reason but no answer."""
-    return Decision(subject, 0, '', b'', 0.0, level, status, 0, 0, '', (), 0.0, reason)
+    return Decision(
+        subject,
+        revision=0,
+        choice='',
+        value=b'',
+        confidence=0.0,
+        level=level,
+        status=status,
+        index=0,
+        term=0,
+        proposer='',
+        voters=(),
+        latency_s=0.0,
+        reason=reason,
+    )
 
 
 @value

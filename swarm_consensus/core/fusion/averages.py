@@ -59,8 +59,8 @@ class Averages(FusedSubjects[_Average]):
 
     def join_subject(self, subject: str, policy: Policy) -> _Average | None:
         """Join the averaging of a subject; return None if too many subjects are open."""
-        found = self._subjects.get(subject)
-        if found is None:
+        average = self._subjects.get(subject)
+        if average is None:
             if len(self._subjects) >= self._config.subjects_open_max:
                 self._coordinator.dropped['FULL'] += 1
                 return None
@@ -72,8 +72,9 @@ class Averages(FusedSubjects[_Average]):
                 self.round_ticks,
             )
             protocol = Averaging(config, self._neighbours, self._random, self._sessions, self._now)
-            found = self._subjects[subject] = _Average(policy, protocol)
-        return found
+            average = _Average(policy, protocol)
+            self._subjects[subject] = average
+        return average
 
     def receive(self, sender: str, message: Shares) -> None:
         """Process the shares received from a peer."""
@@ -81,67 +82,67 @@ class Averages(FusedSubjects[_Average]):
         if policy is None or policy.gossip is not Gossip.AVERAGING:
             self._coordinator.dropped['NOT_AVERAGED'] += 1
             return
-        found = self._subjects.get(message.topic)
-        if found is None and message.oldest_us >= 0:
+        average = self._subjects.get(message.topic)
+        if average is None and message.oldest_us >= 0:
             # Join only if some robot has a belief; otherwise peers that are still running would
             # restart a closed subject.
-            found = self.join_subject(message.topic, policy)
-        if found is not None:
-            found.protocol.receive(sender, message)
+            average = self.join_subject(message.topic, policy)
+        if average is not None:
+            average.protocol.receive(sender, message)
 
     def step(self, now_ns: int) -> list[str]:
         """Contribute this robot's current beliefs and return the updated subjects."""
         news: list[str] = []
-        for subject, each in list(self._subjects.items()):
-            if each.protocol.idle_ticks() > 1 and each.protocol.rounds == each.round:
+        for subject, average in list(self._subjects.items()):
+            if average.protocol.idle_ticks() > 1 and average.protocol.rounds == average.round:
                 continue
             # The log may have tuned the policy.
-            each.policy = self._coordinator.policy(subject) or each.policy
-            self._set_own_input(subject, each, now_ns)
-            if each.protocol.rounds != each.round:
-                each.round = each.protocol.rounds
-                self._report_fusion(subject, each, now_ns)
+            average.policy = self._coordinator.policy(subject) or average.policy
+            self._set_own_input(subject, average, now_ns)
+            if average.protocol.rounds != average.round:
+                average.round = average.protocol.rounds
+                self._report_fusion(subject, average, now_ns)
                 news.append(subject)
         return news
 
-    def _set_own_input(self, subject: str, each: _Average, now_ns: int) -> None:
+    def _set_own_input(self, subject: str, average: _Average, now_ns: int) -> None:
         own = self._coordinator.own_evidence(subject, now_ns)
         if own is None:
-            each.protocol.set_input(None)
+            average.protocol.set_input(None)
             return
         contribution, age_ns = own
-        weight = contribution.weight * decay_factor(age_ns, each.policy.half_life_ns)
-        vector = components(each.policy.fusion, contribution.log_likelihood, weight)
-        each.protocol.set_input(vector, age_ns // 1000)
+        weight = contribution.weight * decay_factor(age_ns, average.policy.half_life_ns)
+        vector = components(average.policy.fusion, contribution.log_likelihood, weight)
+        average.protocol.set_input(vector, age_ns // 1000)
 
-    def _report_fusion(self, subject: str, each: _Average, now_ns: int) -> None:
-        sums = each.protocol.sums()
+    def _report_fusion(self, subject: str, average: _Average, now_ns: int) -> None:
+        sums = average.protocol.sums()
         if sums is None:
-            each.counts.clear()
+            average.counts.clear()
             self._coordinator.set_swarm_fusion(subject, None, now_ns)
             return
         count = float(sums[-1])
-        each.counts.append(count)
+        average.counts.append(count)
         robots = round(count)
-        steady = len(each.counts) > STEADY_ROUNDS and max(each.counts) - min(each.counts) < max(
-            STEADY_ROBOTS, STEADY_SHARE * count
-        )
-        each.empty_rounds = each.empty_rounds + 1 if steady and not robots else 0
-        if each.empty_rounds > EMPTY_ROUNDS:
+        variation = max(average.counts) - min(average.counts)
+        variation_max = max(STEADY_ROBOTS, STEADY_SHARE * count)
+        steady = len(average.counts) > STEADY_ROUNDS and variation < variation_max
+        average.empty_rounds = average.empty_rounds + 1 if steady and not robots else 0
+        if average.empty_rounds > EMPTY_ROUNDS:
             del self._subjects[subject]
             self._coordinator.subjects.close(subject)
             return
-        labels = each.policy.labels
-        discounted = sums[:-1] / design_effect(max(robots, 1), each.policy.correlation)
-        found = pooled(each.policy.fusion, discounted, len(labels))
-        if not steady or not robots or found is None:
+        labels = average.policy.labels
+        discounted = sums[:-1] / design_effect(max(robots, 1), average.policy.correlation)
+        fusion = pooled(average.policy.fusion, discounted, len(labels))
+        if not steady or not robots or fusion is None:
             self._coordinator.set_swarm_fusion(subject, None, now_ns)
             return
-        oldest_ns = max(0, each.protocol.oldest_us()) * 1000
-        if each.policy.evidence_age_max_ns:
+        oldest_ns = max(0, average.protocol.oldest_us()) * 1000
+        if average.policy.evidence_age_max_ns:
             # The protocol also remembers the age of beliefs that have left the sums.
-            oldest_ns = min(oldest_ns, each.policy.evidence_age_max_ns)
-        probabilities, spread = found
+            oldest_ns = min(oldest_ns, average.policy.evidence_age_max_ns)
+        probabilities, spread = fusion
         means, mean_square = mean_probabilities(discounted, len(labels))
         best = unless_rejected_by_sums(best_label_of(probabilities), means, mean_square, labels)
         fused = Fused(

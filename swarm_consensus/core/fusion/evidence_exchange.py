@@ -184,7 +184,8 @@ class EvidenceExchange(Feature):
         """Process a message from a peer."""
         if not self.used:
             return
-        self._received_from = sender = receipt.sender
+        sender = receipt.sender
+        self._received_from = sender
         self._now_ns = now_ns
         self._has_work = True
         if isinstance(message, SupportReport):
@@ -331,7 +332,8 @@ class EvidenceExchange(Feature):
 
     def set_resend_interval(self, resend_ns: int) -> None:
         """Set the interval at which robots compare their evidence."""
-        self._relay.hello_ticks = ticks = hello_ticks(self._config, resend_ns)
+        ticks = hello_ticks(self._config, resend_ns)
+        self._relay.hello_ticks = ticks
         for fusion in self._fusions:
             fusion.round_ticks = ticks
 

@@ -89,13 +89,13 @@ class ItemSigner:
             return item
         signature = self._signer.sign_item(self._swarm, item)
         return RelayItem(
-            item.origin,
-            item.incarnation,
-            item.sequence,
-            item.topic,
-            item.body,
-            item.travel_us,
-            signature,
+            origin=item.origin,
+            incarnation=item.incarnation,
+            sequence=item.sequence,
+            topic=item.topic,
+            body=item.body,
+            travel_us=item.travel_us,
+            signature=signature,
         )
 
     def next_feature_item(self, topic: str, body: bytes) -> RelayItem:

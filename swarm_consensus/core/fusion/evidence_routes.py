@@ -131,9 +131,9 @@ class EvidenceRoutes:
         relay = self._relay
         awaited = core.requests.awaited_subjects()
         undecided = {
-            each
-            for each in core.coordinator.subjects.pending
-            if core.coordinator.may_defer_evaluation(each)
+            name
+            for name in core.coordinator.subjects.pending
+            if core.coordinator.may_defer_evaluation(name)
         }
         pulls = {}
         for topic in sorted(filter(self._is_only_for_voters, undecided.union(awaited))):

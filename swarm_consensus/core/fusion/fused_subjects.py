@@ -82,14 +82,14 @@ class FusedSubjects(Generic[WorkT]):
     def pass_time(self, ticks: int) -> None:
         """Advance the timers by `ticks`."""
         self._now += ticks
-        for each in self._subjects.values():
-            each.protocol.pass_time(ticks)
+        for state in self._subjects.values():
+            state.protocol.pass_time(ticks)
 
     def idle_ticks(self) -> int:
         """Return the number of ticks, at least 1, until the next timer is due."""
         if not self._subjects:
             return 2**62
-        return min([each.protocol.idle_ticks() for each in self._subjects.values()])
+        return min([state.protocol.idle_ticks() for state in self._subjects.values()])
 
     def step(self, now_ns: int) -> list[str]:
         """Contribute this robot's current beliefs and return the updated subjects."""
@@ -97,10 +97,10 @@ class FusedSubjects(Generic[WorkT]):
 
     def take_effects(self) -> list[FusionEffects | None]:
         """Return the messages to send now."""
-        found: list[FusionEffects | None] = []
-        for each in self._subjects.values():
-            found.append(each.protocol.take_effects())
-            if each.protocol.dropped:
-                self._coordinator.dropped.update(each.protocol.dropped)
-                each.protocol.dropped.clear()
-        return found
+        effects: list[FusionEffects | None] = []
+        for state in self._subjects.values():
+            effects.append(state.protocol.take_effects())
+            if state.protocol.dropped:
+                self._coordinator.dropped.update(state.protocol.dropped)
+                state.protocol.dropped.clear()
+        return effects

@@ -1,9 +1,14 @@
 """
 Chooses which beliefs of this robot enter the tables, its own and those of its peers alike.
 
-A belief that matters is sent at once (contest.py). Any other is withheld, and the newest is sent as
-a *renewal* well before the previous one expires. Each message stands alone, and carries the age of
-its own image, so a loss or a restart needs no special repair.
+`EvidenceExchange` calls `on_belief` for each message on the topic `belief`, and `step` before it
+sends. A chosen belief becomes *evidence*: it goes through `DecisionCoordinator.add_evidence` into
+this robot's table (core/decisions/table.py), and through the callback `send` to the peers.
+
+A belief *matters* if it could change the fused label or confidence, which a `Contest` tells: the
+fusion, reduced to the leading labels (core/decisions/contest.py). It is sent at once. Any other is
+withheld, and the newest is sent as a *renewal* well before the previous one expires. Each message
+stands alone, and carries the age of its own image, so a loss or a restart needs no special repair.
 """
 
 from __future__ import annotations
@@ -83,12 +88,6 @@ class _Stream:
     renewal_ns: int = 0
 
 
-def renewal_period_ns(robots: int, life_ns: int | None) -> int:
-    """Return the time until the renewal of something that expires in `life_ns`, or never."""
-    period_ns = max(RENEWAL_NS_MIN, robots * RENEWAL_NS_PER_ROBOT)
-    return period_ns if life_ns is None else min(period_ns, life_ns // RENEWALS_PER_LIFE)
-
-
 class OwnBeliefs:
     """
     The newest belief of this robot on each open subject.
@@ -115,11 +114,6 @@ class OwnBeliefs:
         self._streams: dict[str, _Stream] = {}
         self._renewals = SubjectTimers()
         self._sequence = 0
-
-    @property
-    def due_ns(self) -> int | None:
-        """Return the time of the next renewal."""
-        return self._renewals.due_ns
 
     def on_belief(self, belief: BeliefSeen, policy: Policy, now_ns: int) -> None:
         """Send a new belief, withhold it, or count it as invalid."""
@@ -170,6 +164,11 @@ class OwnBeliefs:
         """Drop the belief on a subject that is no longer open."""
         self._streams.pop(subject, None)
         self._renewals.cancel(subject)
+
+    @property
+    def due_ns(self) -> int | None:
+        """Return the time of the next renewal."""
+        return self._renewals.due_ns
 
     def _send_if_needed(self, subject: str, stream: _Stream, policy: Policy, now_ns: int) -> None:
         """Send the newest belief if that is due or matters."""
@@ -250,6 +249,12 @@ class OwnBeliefs:
         self._renewals.cancel(subject)
         self._touched.add(subject)
         self._send(OutgoingBelief(evidence, summary, is_routine))
+
+
+def renewal_period_ns(robots: int, life_ns: int | None) -> int:
+    """Return the time until the renewal of something that expires in `life_ns`, or never."""
+    period_ns = max(RENEWAL_NS_MIN, robots * RENEWAL_NS_PER_ROBOT)
+    return period_ns if life_ns is None else min(period_ns, life_ns // RENEWALS_PER_LIFE)
 
 
 def _is_pooled(policy: Policy) -> bool:

@@ -103,7 +103,8 @@ class RobustFusion(FusedSubjects[_Estimate]):
         mask = self._neighbours.mask()
         if mask == self._announced or self._now - self._announced_at < self.round_ticks:
             return None
-        self._announced, self._announced_at = mask, self._now
+        self._announced = mask
+        self._announced_at = self._now
         self._sequence += 1
         body = HEARINGS.encode(Hearing(self._neighbours.roster, mask))
         return RelayItem(self._config.robot, self._incarnation, self._sequence, HEARS_TOPIC, body)
@@ -111,7 +112,7 @@ class RobustFusion(FusedSubjects[_Estimate]):
     def set_present(self, robots: Collection[str]) -> None:
         """Set the robots that are present."""
         self._present = frozenset(robots)
-        for robot in [each for each in self._hears if each not in self._present]:
+        for robot in [name for name in self._hears if name not in self._present]:
             del self._hears[robot]
 
     def _tolerates_liars(self, liars: int) -> bool:
@@ -140,14 +141,14 @@ class RobustFusion(FusedSubjects[_Estimate]):
         if policy is None or policy.gossip is not Gossip.ROBUST:
             self._coordinator.dropped['NOT_ROBUST'] += 1
             return
-        found = self._subjects.get(message.topic)
-        if found is not None:
-            found.protocol.receive(sender, message)
+        estimate = self._subjects.get(message.topic)
+        if estimate is not None:
+            estimate.protocol.receive(sender, message)
 
     def step(self, now_ns: int) -> list[str]:
         """Contribute this robot's current beliefs and return the updated subjects."""
         for subject in [
-            each for each in self._subjects if each not in self._coordinator.subjects.open
+            name for name in self._subjects if name not in self._coordinator.subjects.open
         ]:
             del self._subjects[subject]
         for subject in self._coordinator.subjects.open:
@@ -155,19 +156,20 @@ class RobustFusion(FusedSubjects[_Estimate]):
             if policy is not None and policy.gossip is Gossip.ROBUST:
                 self._join_subject(subject, policy)
         news: list[str] = []
-        for subject, each in self._subjects.items():
+        for subject, estimate in self._subjects.items():
             # The log may have tuned the policy.
-            each.policy = self._coordinator.policy(subject) or each.policy
+            estimate.policy = self._coordinator.policy(subject) or estimate.policy
             own = self._coordinator.own_evidence(subject, now_ns)
             if own is None:
-                each.protocol.set_input(None)
+                estimate.protocol.set_input(None)
             else:
+                evidence, age_ns = own
                 # Fading evidence tends towards a uniform distribution over the labels.
-                faded = decay_factor(own[1], each.policy.half_life_ns)
-                each.protocol.set_input(faded * bounded(own[0].log_likelihood))
-            if each.protocol.rounds != each.round:
-                each.round = each.protocol.rounds
-                self._report_fusion(subject, each, now_ns)
+                faded = decay_factor(age_ns, estimate.policy.half_life_ns)
+                estimate.protocol.set_input(faded * bounded(evidence.log_likelihood))
+            if estimate.protocol.rounds != estimate.round:
+                estimate.round = estimate.protocol.rounds
+                self._report_fusion(subject, estimate, now_ns)
                 news.append(subject)
         return news
 
@@ -175,31 +177,31 @@ class RobustFusion(FusedSubjects[_Estimate]):
         if subject in self._subjects:
             return
         config = RobustConfig(
-            subject,
-            self._incarnation,
-            len(policy.labels),
-            policy.liars,
-            self.round_ticks,
-            max(1, self._config.peer_timeout_ns // self._config.tick_ns),
+            topic=subject,
+            incarnation=self._incarnation,
+            labels=len(policy.labels),
+            liars=policy.liars,
+            round_ticks=self.round_ticks,
+            stale_ticks=max(1, self._config.peer_timeout_ns // self._config.tick_ns),
         )
         protocol = RobustEstimator(config, self._neighbours, self._random, self._now)
         self._subjects[subject] = _Estimate(policy, protocol)
 
-    def _report_fusion(self, subject: str, each: _Estimate, now_ns: int) -> None:
+    def _report_fusion(self, subject: str, estimate: _Estimate, now_ns: int) -> None:
         evidence = self._coordinator.subjects.local_fusion(subject, now_ns)
         if evidence is None:
             self._coordinator.subjects.close(subject)
             return
-        if each.protocol.values is None:
-            each.recent.clear()
+        if estimate.protocol.values is None:
+            estimate.recent.clear()
             self._coordinator.set_swarm_fusion(subject, None, now_ns)
             return
-        probabilities = normalise(each.protocol.values)
-        each.recent.append(probabilities)
-        moved = np.ptp(np.array(each.recent), axis=0).max()
+        probabilities = normalise(estimate.protocol.values)
+        estimate.recent.append(probabilities)
+        moved = np.ptp(np.array(estimate.recent), axis=0).max()
         best = best_label_of(probabilities)
-        liars = each.policy.liars
-        is_steady = len(each.recent) >= STEADY_ROUNDS and moved <= STEADY_STEP
+        liars = estimate.policy.liars
+        is_steady = len(estimate.recent) >= STEADY_ROUNDS and moved <= STEADY_STEP
         if not is_steady or self._is_outdated(subject, best.index, liars, now_ns):
             self._coordinator.set_swarm_fusion(subject, None, now_ns)
             return
@@ -215,7 +217,7 @@ class RobustFusion(FusedSubjects[_Estimate]):
             np.exp([belief.bounds.lower for belief in beliefs.values()]),
             np.ones(len(beliefs)),
             robots=tuple(beliefs),
-            labels=each.policy.labels,
+            labels=estimate.policy.labels,
             is_robust=True,
         )
         fused = replace(

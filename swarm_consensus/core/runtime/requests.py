@@ -156,7 +156,8 @@ class Requests:
 
         :param no_quorum: why each level cannot decide now; '' if it can.
         :param level: returns the level at which a subject is decided.
-        :param missing: names the robots without evidence on a subject (`BeliefHealth.missing`).
+        :param missing: names the robots without evidence on a subject
+            (`BeliefHealth.describe_missing`).
         :param answer: returns the present answer on a subject, given the time.
         """
         for request_id in [k for k, w in self._reads.items() if w.deadline_ns <= now_ns]:

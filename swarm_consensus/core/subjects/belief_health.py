@@ -304,13 +304,15 @@ class BeliefHealth:
         for name in sorted({*self._own, *self._inference_updates, *self._others}):
             own = self._own_belief_problem(name, now_ns)
             differs = self._label_mismatch(name)
-            told = None if own is not None else self._inference_problem(name, now_ns)
+            reported = None if own is not None else self._inference_problem(name, now_ns)
             if own is not None:
                 troubles[f"beliefs about '{name}'" if name else 'beliefs'] = own
             if differs is not None:
                 troubles[f"the labels of '{name}'"] = differs
-            problems += [each.text for each in (own, told, differs) if each is not None]
-            state, order = self._subject_status(name, own or told or differs, now_ns)
+            problems += [
+                problem.text for problem in (own, reported, differs) if problem is not None
+            ]
+            state, order = self._subject_status(name, own or reported or differs, now_ns)
             states[state] = order
             self._states[name] = state
         self.problems = tuple(problems)
@@ -328,12 +330,12 @@ class BeliefHealth:
         policy = self._policies.find(subject)
         if policy is None or not policy.labels or policy.gossip is not Gossip.EXACT:
             return ''
-        found = [
+        parts = [
             robot + (f' ({why})' if (why := self._no_evidence_reason(robot, policy)) else '')
             for robot in self._robots
             if robot not in voters
         ]
-        return f'; none of {listed(found)}' if found else ''
+        return f'; none of {listed(parts)}' if parts else ''
 
     def _no_evidence_reason(self, robot: str, policy: Policy) -> str:
         """Return why a robot has no evidence, or '' if the reason is unknown."""
@@ -343,8 +345,8 @@ class BeliefHealth:
             return next(filter(is_blind, states), '')
         if robot not in self._alive:
             return 'not heard'
-        reason, told_ns = self._reasons.get(robot, ('', 0))
-        return reason if self._now_ns - told_ns <= REASON_AGE_MAX_NS * self._stretch else ''
+        reason, received_ns = self._reasons.get(robot, ('', 0))
+        return reason if self._now_ns - received_ns <= REASON_AGE_MAX_NS * self._stretch else ''
 
     # -- peer messages -----------------------------------------------------------------------------
 
@@ -387,16 +389,16 @@ class BeliefHealth:
     def _own_belief_problem(self, name: str, now_ns: int) -> BeliefProblem | None:
         """Return the problem, if any, with this robot's beliefs under one policy."""
         own = self._own.get(name)
-        told = self._inference_updates.get(name)
+        _, updated_ns = self._inference_updates.get(name, (None, None))
         others = self._others.get(name)
-        if told is not None and now_ns - told[1] > TOLD_NS and not _recent(own, now_ns):
+        if updated_ns is not None and now_ns - updated_ns > TOLD_NS and not _recent(own, now_ns):
             return BeliefProblem(
                 'silent',
                 f"the model for '{name}' is silent",
                 'its node no longer publishes on inference_status; check its log for the cause',
             )
         if own is None:
-            if told is not None or others is None or now_ns - others.since_ns < GRACE_NS:
+            if updated_ns is not None or others is None or now_ns - others.since_ns < GRACE_NS:
                 return None
             return BeliefProblem(
                 'none',
@@ -425,7 +427,7 @@ class BeliefHealth:
     def _label_mismatch(self, name: str) -> BeliefProblem | None:
         """Return a problem that names the peers whose labels for a subject differ."""
         others = self._others.get(name)
-        odd = [] if others is None else [each for each, fits in others.fits.items() if not fits]
+        odd = [] if others is None else [peer for peer, fits in others.fits.items() if not fits]
         if not odd:
             return None
         return BeliefProblem(

@@ -126,7 +126,7 @@ class DecisionCoordinator:
     def add_evidence(
         self, evidence: RobotEvidence, now_ns: int, bounds: BeliefBounds | None = None
     ) -> EvidenceResult:
-        """Process evidence from any robot; see `Subjects.offer` for `bounds`."""
+        """Process evidence from any robot; see `Subjects.add_evidence` for `bounds`."""
         outcome = self._add_to_table(evidence, now_ns, bounds)
         if outcome is not EvidenceResult.ACCEPTED:
             self.dropped[outcome.name] += 1

@@ -77,7 +77,14 @@ class DecisionReadRequest(FeatureInput):
 
     def refused_without_log(self, reason: str) -> DecisionReadResponse | None:
         """Refuse a linearizable read; any other is served from the local state."""
-        refused = DecisionReadResponse(self.key, Status.REFUSED, reason, 0, '', ())
+        refused = DecisionReadResponse(
+            key=self.key,
+            status=Status.REFUSED,
+            reason=reason,
+            applied_index=0,
+            applied_digest='',
+            decisions=(),
+        )
         return refused if self.linearizable else None
 
 

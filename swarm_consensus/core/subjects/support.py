@@ -1,6 +1,9 @@
 """
 When evidence last supported each decision, and the expiry of decisions without support.
 
+`DecisionCoordinator` calls `record` when it has judged a table, `prepare_publication` for a new
+decision, and `with_age_or_expired` for a read. The loop publishes the results of `take_changes`.
+
 Evidence supports a decision if it has a quorum and the same best label. For the status DECIDED it
 must also be *firm*: it must reach the policy's confidence. Support is as old as the oldest belief
 in that evidence.
@@ -113,19 +116,6 @@ class DecisionSupport:
         """Return the support for a subject's recent labels, the newest last."""
         return self._supports.get(subject, ())
 
-    def can_expire(self, subject: str) -> bool:
-        """Return whether a subject has a decision whose expiry is still to be published."""
-        return subject in self._watched
-
-    def forget(self, subject: str, now_ns: int) -> None:
-        """Drop all state of a subject. A decision that could still expire does so now."""
-        if (watched := self._watched.get(subject)) is not None:
-            age_s = self.with_age_or_expired(watched.decision, now_ns).oldest_age_s
-            reason = f"'{watched.decision.choice}' was forgotten (keep)"
-            self._forgotten.append(_withdrawn(watched.decision, reason, age_s))
-        self._supports.pop(subject, None)
-        self._unwatch_expiry(subject)
-
     # -- answers -----------------------------------------------------------------------------------
 
     def with_age_or_expired(self, decision: Decision, now_ns: int) -> Decision:
@@ -205,6 +195,19 @@ class DecisionSupport:
         answers = [*self._forgotten, *[self._check_expiry(subject, now_ns) for subject in subjects]]
         self._forgotten.clear()
         return [answer for answer in answers if answer is not None]
+
+    def can_expire(self, subject: str) -> bool:
+        """Return whether a subject has a decision whose expiry is still to be published."""
+        return subject in self._watched
+
+    def forget(self, subject: str, now_ns: int) -> None:
+        """Drop all state of a subject. A decision that could still expire does so now."""
+        if (watched := self._watched.get(subject)) is not None:
+            age_s = self.with_age_or_expired(watched.decision, now_ns).oldest_age_s
+            reason = f"'{watched.decision.choice}' was forgotten (keep)"
+            self._forgotten.append(_withdrawn(watched.decision, reason, age_s))
+        self._supports.pop(subject, None)
+        self._unwatch_expiry(subject)
 
     def _check_expiry(self, subject: str, now_ns: int) -> Decision | None:
         watched = self._watched.get(subject)

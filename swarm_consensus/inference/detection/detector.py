@@ -79,14 +79,16 @@ class Detector:
     """
 
     def __init__(self, spec: Spec, content: bytes | None = None) -> None:
-        opened = self._opened = OpenedModel(spec, content)
+        opened = OpenedModel(spec, content)
+        self._opened = opened
         self._session = opened.session
         source = opened.source
         metadata = find_metadata(opened.path, opened.properties, spec.task, not spec.labels)
         labels = spec.labels or metadata.labels
         # A config.json with another number of classes may belong to another model.
         recorded = metadata.activation if metadata.class_count in (0, len(labels)) else None
-        self._metadata = metadata = replace(metadata, activation=spec.activation or recorded)
+        metadata = replace(metadata, activation=spec.activation or recorded)
+        self._metadata = metadata
         declared = list(source.shape)
         self.batch = 1
         if len(declared) == 4 and isinstance(declared[0], int) and declared[0] > 1:
@@ -99,9 +101,8 @@ class Detector:
         self._set_input(pictures, picture_size(spec, shape))
         known = [output.name for output in self._session.get_outputs()]
         self._names = [spec.output] if spec.output else known
-        layout = self.layout = recognise(
-            self._first_run(spec), spec.detector, labels, metadata, *self._size
-        )
+        layout = recognise(self._first_run(spec), spec.detector, labels, metadata, *self._size)
+        self.layout = layout
         if spec.activation and layout.kind is not DetectorKind.DETR:
             raise ModelError(
                 f'activation is for the layout detr, but the model has {layout.kind.value}: '
@@ -121,7 +122,12 @@ class Detector:
         # Only the first image of a batch is used; the others stay empty.
         first = pictures[:1] if self.batch > 1 else pictures
         self.preprocessor = ImagePreprocessor(
-            self.spec, shape, opened.input_dtype, brightest, first, self._sides
+            spec=self.spec,
+            shape=shape,
+            dtype=opened.input_dtype,
+            brightest=brightest,
+            buffer=first,
+            sides=self._sides,
         )
         warnings = (layout.guess,) if layout.guess else ()
         self._info = opened.info(shape, ', '.join(self._names), self._warm_up(), warnings)
@@ -186,11 +192,11 @@ class Detector:
         :raises InvalidOutputError: see `Head.candidates`.
         """
         layout = self.layout
-        found = layout.head.candidates(answers, thresholds.score_min)
-        scores = found.scores
-        classes = found.classes
-        written = found.boxes
-        rows = found.rows
+        candidates = layout.head.candidates(answers, thresholds.score_min)
+        scores = candidates.scores
+        classes = candidates.classes
+        written = candidates.boxes
+        rows = candidates.rows
         # Drop unwanted classes first, so that they do not count against the limits. Keep unlabelled
         # classes, which are reported below.
         unnamed = (classes < 0) | (classes >= len(self._is_published))

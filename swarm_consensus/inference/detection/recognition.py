@@ -192,7 +192,9 @@ def recognise(
     known: list[int] = []
     boxes = _boxes(outputs)
     if boxes is not None:
-        layout = _set_of_outputs(boxes, outputs, wanted, labels, metadata, height, width)
+        layout = _set_of_outputs(
+            boxes, outputs, wanted, labels=labels, metadata=metadata, height=height, width=width
+        )
         if layout is not None:
             return layout
         scores = _scores(boxes, outputs)
@@ -208,7 +210,9 @@ def recognise(
         fits = [fit for fit in fits if _suits(fit, wanted, len(labels), longer)]
         if fits:
             fit = _only_one(fits, output, metadata)
-            return _table(fit, output, len(labels), metadata, height, width)
+            return _table(
+                fit, output, labels=len(labels), metadata=metadata, height=height, width=width
+            )
     raise ModelError(_no_layout(outputs, wanted, labels, known))
 
 
@@ -356,7 +360,15 @@ def _set_of_outputs(
     if scores:
         raw = wanted is DetectorKind.DETR
         raw |= wanted is DetectorKind.AUTO and _are_logits(scores[0].answer)
-        return _scored(boxes, scores[0], labels, raw, metadata, height, width)
+        return _scored(
+            boxes,
+            scores=scores[0],
+            labels=labels,
+            raw=raw,
+            metadata=metadata,
+            height=height,
+            width=width,
+        )
     single = [o for o in outputs if o.answer.shape == boxes.answer.shape[:-1]]
     classes = [o for o in single if _named(o, 'class', 'label') or o.answer.dtype.kind in 'iu']
     certain = [o for o in single if o not in classes]

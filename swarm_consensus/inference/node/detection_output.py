@@ -76,7 +76,12 @@ class DetectionOutput:
             self._reason = boxes.reason
         labels = model.spec.labels
         self.publish_detections(
-            arrival.stamp, arrival.frame_id, boxes.corners, boxes.scores, boxes.classes, labels
+            stamp=arrival.stamp,
+            frame_id=arrival.frame_id,
+            boxes=boxes.corners,
+            scores=boxes.scores,
+            classes=boxes.classes,
+            labels=labels,
         )
         latency: float = (self._node.get_clock().now().nanoseconds - arrival.stamp_ns) / 1e9
         if self._image_publisher.get_subscription_count():
@@ -105,7 +110,9 @@ class DetectionOutput:
         self._recent.add(names, scores.tolist())
         self._publisher.publish(boxes_to_serialized(stamp_ns, frame_id, boxes, scores, names))
         if self._places is not None:
-            self._places.locate(stamp, frame_id, boxes, scores, classes, labels)
+            self._places.locate(
+                stamp, frame_id, boxes, scores=scores, classes=classes, labels=labels
+            )
 
     def apply_parameters(self, values: Mapping[str, Any]) -> None:
         """See InferenceOutput."""

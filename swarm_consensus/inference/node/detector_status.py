@@ -34,7 +34,8 @@ class RecentResults:
     def values(self) -> dict[str, str]:
         """Return the available values for the diagnostic status."""
         with self._lock:
-            times_s, (labels, scores) = list(self._times_s), self._newest
+            times_s = list(self._times_s)
+            (labels, scores) = self._newest
         if not times_s:
             return {}
         values = {

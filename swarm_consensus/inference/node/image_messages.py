@@ -34,8 +34,11 @@ def pixels_from_serialized(kind: type, data: bytes) -> Pixels:
         if kind is CompressedImage:
             format_ = reader.text()
             return decode_message(reader.octets(), format_, PIXELS_MAX)
-        height, width, encoding = reader.length(), reader.length(), reader.text()
-        (is_bigendian,), step = reader.numbers('B', 1), reader.length()
+        height = reader.length()
+        width = reader.length()
+        encoding = reader.text()
+        (is_bigendian,) = reader.numbers('B', 1)
+        step = reader.length()
         items = reader.octets()
     except (KeyError, struct.error, ValueError):
         raise FrameError(f'the message is not a valid {kind.__name__}') from None

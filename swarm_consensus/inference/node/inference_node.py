@@ -315,7 +315,12 @@ class InferenceNode(ManagedNode):
         if values['exchange']:
             assert self._adoption is not None
             self._following = ModelFollowing(
-                self, group, self._robot, values['exchange'], self._adoption, self._model_hash
+                node=self,
+                group=group,
+                robot=self._robot,
+                model=values['exchange'],
+                adoption=self._adoption,
+                model_hash=self._model_hash,
             )
         # Use the steady clock so that diagnostics continue while a simulation is paused.
         self._timer = self.create_timer(

@@ -155,15 +155,15 @@ class ModelSwitch:
 
     def _collect_samples(self, count: int) -> list[bytes]:
         """Collect distinct live messages; fewer than `count` if the sensor is slow."""
-        found: list[bytes] = []
+        samples: list[bytes] = []
         last = None
         for _ in range(count):
             if (
                 self._stopping.wait(SAMPLING_S / SAMPLES_MAX)
-                or sum(map(len, found)) > SAMPLE_BYTES_MAX
+                or sum(map(len, samples)) > SAMPLE_BYTES_MAX
             ):
                 break
             if (message := self.usable_message) is not last:
-                found.append(serialize_message(message))
+                samples.append(serialize_message(message))
                 last = message
-        return found
+        return samples

@@ -48,7 +48,7 @@ class InferenceOutput(Protocol):
     unit: str
 
     def set_model(self, model: Network) -> None:
-        """Take over the labels of another model, before `tune`; called in the worker thread."""
+        """Use another model's labels, before `apply_parameters`; called in the worker thread."""
 
     def prepare(self, arrival: Arrival) -> None:
         """Signal that the model starts on this frame; called in the worker thread."""

@@ -122,7 +122,12 @@ class PlaceTopics:
         )
         locating = self._locating
         self._diagnostics = PerceptionDiagnostics(
-            node, robot, 'places', locating.problems, self._problems, locating.unseen
+            node,
+            robot,
+            subject='places',
+            detections=locating.problems,
+            others=self._problems,
+            unseen=locating.unseen,
         )
         self._transform_feed = feed_transforms(
             locating.transforms,
@@ -177,7 +182,7 @@ class PlaceTopics:
         :param scores: 0 to 1, [n].
         :param classes: label index of each box, [n].
         """
-        found = ImageBoxes(
+        image_boxes = ImageBoxes(
             frame_id,
             stamp.sec * 1_000_000_000 + stamp.nanosec,
             np.array(boxes, np.float64).reshape(-1, 4),
@@ -186,7 +191,7 @@ class PlaceTopics:
         )
 
         def add() -> None:
-            self._locating.add(found, self._node.get_clock().now().nanoseconds)
+            self._locating.add(image_boxes, self._node.get_clock().now().nanoseconds)
             self._step()
 
         self._run_in_executor(add)
@@ -216,7 +221,15 @@ class PlaceTopics:
         self, topic: str, kinds: tuple[type, ...], take: Callable[[type, bytes], None]
     ) -> None:
         self._matched.append(
-            MatchedSubscription(self._node, topic, kinds, take, self._problems, self._group, DEPTH)
+            MatchedSubscription(
+                node=self._node,
+                topic=topic,
+                kinds=kinds,
+                take=take,
+                problems=self._problems,
+                group=self._group,
+                depth=DEPTH,
+            )
         )
 
     def _on_camera(self, frame: str, camera: Any) -> None:
@@ -245,8 +258,8 @@ class PlaceTopics:
             self._step()
 
     def _step(self) -> None:
-        for found in self._locating.step(self._node.get_clock().now().nanoseconds):
-            self._publisher.publish(objects_to_serialized(_things(found)))
+        for located in self._locating.step(self._node.get_clock().now().nanoseconds):
+            self._publisher.publish(objects_to_serialized(_things(located)))
 
     def _on_timer(self) -> None:
         for matched in self._matched:
@@ -258,21 +271,23 @@ class PlaceTopics:
             'detections used': locating.taken,
             'transforms': self._node.resolve_topic_name(self._transform_feed.topic),
         }
-        silent = [each.name for each in self._matched if each.is_silent]
+        silent = [subscription.name for subscription in self._matched if subscription.is_silent]
         self._diagnostics_publisher.publish(
             self._diagnostics.report(locating.taken, values, silent, locating.warning)
         )
 
 
-def _things(found: LocatedBoxes) -> DetectedObjects:
-    count = len(found.places)
+def _things(located: LocatedBoxes) -> DetectedObjects:
+    count = len(located.places)
     return DetectedObjects(
-        found.frame,
-        found.stamp_ns,
-        [''] * count,
-        np.array([place.position for place in found.places]).reshape(-1, 3),
-        np.array([place.covariance for place in found.places]).reshape(-1, 3, 3),
-        [{label: score} for label, score in zip(found.labels, found.scores, strict=True)],
-        np.array([place.size for place in found.places]).reshape(-1, 3),
-        quaternion(found.up),
+        frame=located.frame,
+        stamp_ns=located.stamp_ns,
+        names=[''] * count,
+        positions=np.array([place.position for place in located.places]).reshape(-1, 3),
+        covariances=np.array([place.covariance for place in located.places]).reshape(-1, 3, 3),
+        scores=[
+            {label: score} for label, score in zip(located.labels, located.scores, strict=True)
+        ],
+        sizes=np.array([place.size for place in located.places]).reshape(-1, 3),
+        turn=quaternion(located.up),
     )

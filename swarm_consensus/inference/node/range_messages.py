@@ -67,14 +67,18 @@ def cloud_from_serialized(data: bytes) -> NDArray[np.float64]:
     """
     try:
         reader = _after_header(data)
-        height, width = reader.length(), reader.length()
+        height = reader.length()
+        width = reader.length()
         fields = {}
         for _ in range(reader.length()):
-            name, offset, (datatype,) = reader.text(), reader.length(), reader.numbers('B', 1)
+            name = reader.text()
+            offset = reader.length()
+            (datatype,) = reader.numbers('B', 1)
             reader.length()  # count
             fields[name] = (offset, int(datatype))
         (is_bigendian,) = reader.numbers('B', 1)
-        point_step, row_step = reader.length(), reader.length()
+        point_step = reader.length()
+        row_step = reader.length()
         points = reader.octets()
     except (KeyError, struct.error, ValueError):
         raise PerceptionError('bad_cloud', 'the cloud message is not a PointCloud2') from None
@@ -129,9 +133,11 @@ def depth_from_serialized(data: bytes) -> DepthPicture:
     try:
         reader.stamp_ns()
         reader.text()
-        height, width = reader.length(), reader.length()
+        height = reader.length()
+        width = reader.length()
         encoding = reader.text()
-        ((is_bigendian,), step) = reader.numbers('B', 1), reader.length()
+        (is_bigendian,) = reader.numbers('B', 1)
+        step = reader.length()
         items = reader.octets()
     except (struct.error, ValueError):
         raise PerceptionError('bad_depth', 'the depth message is not an Image') from None

@@ -294,7 +294,14 @@ class ObjectLocator:
                 scores.append(score)
                 labels.append(label)
         self.taken += len(places)
-        return LocatedBoxes(boxes.frame, boxes.stamp_ns, places, scores, labels, up)
+        return LocatedBoxes(
+            frame=boxes.frame,
+            stamp_ns=boxes.stamp_ns,
+            places=places,
+            scores=scores,
+            labels=labels,
+            up=up,
+        )
 
     def _estimate_places(
         self, boxes: ImageBoxes, view: CameraView, context: _Context

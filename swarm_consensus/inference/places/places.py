@@ -324,7 +324,14 @@ def _locate(
     if measured:
         which = list(measured)
         hidden = Overlaps(boxes).hidden[which] | [each.hidden for each in measured.values()]
-        found = _vary(view, boxes[which], hidden, [*measured.values()], relation, noise)
+        found = _vary(
+            view,
+            boxes=boxes[which],
+            hidden=hidden,
+            measured=[*measured.values()],
+            relation=relation,
+            noise=noise,
+        )
         answers.update(zip(measured, found, strict=True))
     return [answers[number] for number in range(len(boxes))]
 

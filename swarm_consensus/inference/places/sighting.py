@@ -78,7 +78,8 @@ class Sighting:
             along = np.where(along > 0, along, np.nan)
             left, right = np.einsum('sij,ij->si', rays[1:3], self._aside) / along[:2]
             top, foot = np.einsum('sij,ij->si', rays[3:], self.up) / along[2:]
-            self.low, self.high = np.minimum(top, foot), np.maximum(top, foot)
+            self.low = np.minimum(top, foot)
+            self.high = np.maximum(top, foot)
             self._shift = (left + right) / 2
             wide = np.abs(left - right) / 2
             # A compromise between a round object and a flat-fronted one, which looks wider up

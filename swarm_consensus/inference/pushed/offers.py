@@ -13,10 +13,25 @@ from swarm_consensus.core.settings.value_check import check_value
 
 # The settings that describe a file. The others describe the robot, and a push cannot change them.
 FILE_SETTINGS = (
-    *('output', 'output_kind', 'temperature', 'prior'),
-    *('detector', 'activation', 'classes', 'score_min', 'overlap_max'),
-    *('layout', 'color', 'input_width', 'input_height', 'input_length'),
-    *('resize', 'fit', 'scale', 'mean', 'std'),
+    'output',
+    'output_kind',
+    'temperature',
+    'prior',
+    'detector',
+    'activation',
+    'classes',
+    'score_min',
+    'overlap_max',
+    'layout',
+    'color',
+    'input_width',
+    'input_height',
+    'input_length',
+    'resize',
+    'fit',
+    'scale',
+    'mean',
+    'std',
 )
 
 

@@ -74,7 +74,7 @@ def settled_epoch(swarm: VirtualSwarm, robot: str, subject: str = 'goal') -> int
 
 def in_force(swarm: VirtualSwarm, robot: str, subject: str = 'goal') -> tuple[int, str]:
     """Return the revision and choice of a robot's current decision."""
-    decision = swarm.runtime(robot)._agreed.subjects.current(subject)
+    decision = swarm.runtime(robot)._agreed.subjects.decision_in_force(subject)
     return (0, '') if decision is None else (decision.revision, decision.choice)
 
 

@@ -232,7 +232,8 @@ class Averaging:
 
     def _open_link(self, robot: str) -> FlowLink:
         zero: Mass = np.zeros(self._size, dtype=np.int64)
-        link = self.links[robot] = FlowLink(next(self._sessions), zero, zero.copy())
+        link = FlowLink(next(self._sessions), zero, zero.copy())
+        self.links[robot] = link
         return link
 
     def _drop_link(self, robot: str) -> None:
@@ -241,7 +242,8 @@ class Averaging:
 
     def _reverse_flows(self, link: FlowLink) -> None:
         self.mass += link.outflow - link.inflow
-        link.outflow, link.inflow = np.zeros_like(link.outflow), np.zeros_like(link.inflow)
+        link.outflow = np.zeros_like(link.outflow)
+        link.inflow = np.zeros_like(link.inflow)
         link.is_open = False
         link.sequence = 0
 
@@ -276,7 +278,7 @@ class Averaging:
     def _update_links(self) -> None:
         """Open links to new partners once the neighbourhood is stable; drop unreachable ones."""
         neighbours = self._neighbours
-        for robot in [each for each in self.links if not neighbours.is_in_range(each)]:
+        for robot in [partner for partner in self.links if not neighbours.is_in_range(partner)]:
             self._drop_link(robot)
         for robot in self._partners.select_for_round():
             if robot not in self.links and neighbours.is_in_range(robot):

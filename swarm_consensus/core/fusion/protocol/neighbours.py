@@ -165,7 +165,7 @@ class Neighbours:
 
     def expire(self, now: int) -> bool:
         """Remove neighbours that have timed out; return whether there were any."""
-        silent = [n for n, each in self._near.items() if now - each.at > self._near_ticks]
+        silent = [n for n, neighbour in self._near.items() if now - neighbour.at > self._near_ticks]
         for name in silent:
             del self._near[name]
             self._near_mask &= ~(1 << self.indexes[name])
@@ -210,36 +210,37 @@ class Neighbours:
         """Yield the neighbours, other than `speaker`, that are not known to hear it."""
         bit = 1 << self.indexes[speaker]
         if self._common_at != self.changes:
-            self._common, self._common_at = -1, self.changes
-            for each in self._near.values():
-                self._common &= each.hears
+            self._common = -1
+            self._common_at = self.changes
+            for neighbour in self._near.values():
+                self._common &= neighbour.hears
         if self._common & bit:
             # Fast path: in a fully connected swarm this applies to almost every item.
             return
-        for name, each in self._near.items():
-            if name != speaker and not each.hears & bit:
+        for name, neighbour in self._near.items():
+            if name != speaker and not neighbour.hears & bit:
                 yield name
 
     def in_range_of(self, speaker: str) -> Iterator[str]:
         """Yield the neighbours known to hear `speaker`, including it if it is a neighbour."""
         bit = 1 << self.indexes[speaker]
-        for name, each in self._near.items():
-            if name == speaker or each.hears & bit:
+        for name, neighbour in self._near.items():
+            if name == speaker or neighbour.hears & bit:
                 yield name
 
     def neighbour_masks(self) -> dict[int, int]:
         """Return each non-guest neighbour's mask of heard robots, by index."""
         return {
-            place: each.hears
-            for name, each in self._near.items()
+            place: neighbour.hears
+            for name, neighbour in self._near.items()
             if (place := self.indexes[name]) < len(self.robots)
         }
 
     def heartbeats_to_relay(self, now: int) -> tuple[RelayedHeartbeat, ...]:
         """Return the unrelayed heartbeats of robots that some neighbour cannot hear."""
         everybody_hears = -1
-        for each in self._near.values():
-            everybody_hears &= each.hears
+        for entry in self._near.values():
+            everybody_hears &= entry.hears
         news = [
             (signs.told_at, place, signs)
             for robot, signs in self._heartbeats.items()
@@ -248,7 +249,7 @@ class Neighbours:
             and not everybody_hears >> place & 1
         ]
         # Longest waiting first, because in a large swarm they do not all fit into one hello.
-        news.sort(key=lambda each: each[:2])
+        news.sort(key=lambda entry: entry[:2])
         told: list[RelayedHeartbeat] = []
         for _, place, signs in news[:SIGNS_MAX]:
             signs.told = (signs.incarnation, signs.beat)

@@ -20,8 +20,6 @@ from __future__ import annotations
 from collections import Counter, OrderedDict
 from collections.abc import Callable, Collection, Iterable
 from dataclasses import replace
-from functools import lru_cache
-import hashlib
 import heapq
 from random import Random
 
@@ -38,7 +36,12 @@ from swarm_consensus.core.fusion.protocol.messages import (
     Version,
 )
 from swarm_consensus.core.fusion.protocol.neighbours import Neighbours
-from swarm_consensus.core.fusion.protocol.relay_records import KnownItem, RelayConfig, RelayTopic
+from swarm_consensus.core.fusion.protocol.relay_records import (
+    KnownItem,
+    RelayConfig,
+    RelayTopic,
+    item_hash,
+)
 
 # Special results of `admit`, which otherwise returns an item's lifetime in ticks.
 FOR_EVER = 2**62
@@ -114,19 +117,19 @@ class Relay:
 
     def live_items(self, topic: str) -> dict[str, RelayItem]:
         """Return a topic's live items with their current age, by robot."""
-        found = self._topics.get(topic)
-        if found is None:
+        state = self._topics.get(topic)
+        if state is None:
             return {}
         return {
-            origin: self._with_current_age(each)
-            for origin, each in found.known.items()
-            if each.item is not None
+            origin: self._with_current_age(known)
+            for origin, known in state.known.items()
+            if known.item is not None
         }
 
     def digest(self, topic: str) -> int:
         """Return the digest of a topic's items, or 0 if there are none."""
-        found = self._topics.get(topic)
-        return 0 if found is None else found.digest
+        state = self._topics.get(topic)
+        return 0 if state is None else state.digest
 
     def version_vector(self, topic: str) -> Vector:
         """Return a topic's version vector, to which peers respond with newer items."""
@@ -180,8 +183,8 @@ class Relay:
     def resync(self, robot: str, ticks: int) -> None:
         """Resend the items of the last ticks, during which a robot, possibly this one, was away."""
         me = self._config.robot
-        for topic, found in self._topics.items():
-            for origin, known in found.known.items():
+        for topic, state in self._topics.items():
+            for origin, known in state.known.items():
                 if known.item is None or known.came < self._now - ticks:
                     continue
                 if robot == me == origin:
@@ -200,10 +203,10 @@ class Relay:
 
     def forget(self, topic: str) -> None:
         """Release a topic's items, keeping their versions so they are not fetched again."""
-        found = self._topics.get(topic)
-        if found is not None:
-            for origin, known in found.known.items():
-                self._expire_item(topic, found, origin, known)
+        state = self._topics.get(topic)
+        if state is not None:
+            for origin, known in state.known.items():
+                self._expire_item(topic, state, origin, known)
 
     def set_present(self, present: Collection[str]) -> None:
         """
@@ -217,12 +220,12 @@ class Relay:
         gone = self._present - new
         back = new - self._present
         self._present = new
-        for topic, found in self._topics.items():
-            for origin in gone & found.known.keys():
-                self._expire_item(topic, found, origin, found.known[origin])
-            for origin in back & found.known.keys():
-                if found.known[origin].item is None:
-                    del found.known[origin]
+        for topic, state in self._topics.items():
+            for origin in gone & state.known.keys():
+                self._expire_item(topic, state, origin, state.known[origin])
+            for origin in back & state.known.keys():
+                if state.known[origin].item is None:
+                    del state.known[origin]
 
     # -- push -------------------------------------------------------------------------------------
 
@@ -238,8 +241,8 @@ class Relay:
                 return
             if item.topic not in self._topics:
                 return
-        found = self._topics.get(item.topic)
-        known = None if found is None else found.known.get(origin)
+        state = self._topics.get(item.topic)
+        known = None if state is None else state.known.get(origin)
         if known is not None and item.version <= known.version:
             if item.version == known.version:
                 self._on_duplicate(item.topic, known, origin, sender)
@@ -263,19 +266,20 @@ class Relay:
 
     def _store_item(self, item: RelayItem, life: int) -> KnownItem:
         """Store an item, replacing its predecessor."""
-        found = self._open_topic(item.topic)
+        state = self._open_topic(item.topic)
         self._topics.move_to_end(item.topic)
-        before = found.known.get(item.origin)
-        known = found.known[item.origin] = KnownItem(item.version, None, self._now)
+        before = state.known.get(item.origin)
+        known = KnownItem(item.version, None, self._now)
+        state.known[item.origin] = known
         if before is not None:
             known.relayed = before.relayed
             # Keep the due tick, so that a frequently replaced item is still relayed eventually.
             known.due = before.due
-            self._expire_item(item.topic, found, item.origin, before)
+            self._expire_item(item.topic, state, item.origin, before)
         if life > 0:
             known.item = item
-            found.digest ^= item_hash(item.origin, item.version)
-            found.live += 1
+            state.digest ^= item_hash(item.origin, item.version)
+            state.live += 1
             self._live += 1
             if life < FOR_EVER:
                 end = (self._now + life, item.topic, item.origin, item.version)
@@ -283,12 +287,12 @@ class Relay:
             self._hello_due = min(self._hello_due, self._now + self.hello_ticks)
         return known
 
-    def _expire_item(self, topic: str, found: RelayTopic, origin: str, known: KnownItem) -> None:
+    def _expire_item(self, topic: str, state: RelayTopic, origin: str, known: KnownItem) -> None:
         """Expire an item but keep its version."""
         self._cancel_relay(topic, origin, known)
         if known.item is not None:
-            found.digest ^= item_hash(origin, known.version)
-            found.live -= 1
+            state.digest ^= item_hash(origin, known.version)
+            state.live -= 1
             self._live -= 1
             known.item = None
 
@@ -299,17 +303,18 @@ class Relay:
 
     def _open_topic(self, topic: str) -> RelayTopic:
         """Return a topic, creating it if needed; topics without live items are evicted first."""
-        found = self._topics.get(topic)
-        if found is not None:
-            return found
+        state = self._topics.get(topic)
+        if state is not None:
+            return state
         while len(self._topics) >= self._config.topics_max:
-            idle = (name for name, each in self._topics.items() if not each.live)
+            idle = (name for name, other in self._topics.items() if not other.live)
             victim = next(idle, next(iter(self._topics)))
             self.forget(victim)
             del self._topics[victim]
             self._vectors.discard(victim)
-        found = self._topics[topic] = RelayTopic()
-        return found
+        state = RelayTopic()
+        self._topics[topic] = state
+        return state
 
     def _schedule_relay(
         self, topic: str, origin: str, known: KnownItem, robots: Iterable[str]
@@ -347,24 +352,24 @@ class Relay:
             soon = self._now + self._random.randint(1, 1 + self._jitter_ticks)
             self._hello_due = min(self._hello_due, soon)
         for topic, digest in hello.digests:
-            found = self._topics.get(topic)
-            if found is None and not self._wants(topic):
+            state = self._topics.get(topic)
+            if state is None and not self._wants(topic):
                 continue
-            if digest != (0 if found is None else found.digest):
+            if digest != (0 if state is None else state.digest):
                 self._schedule_vector(topic)
 
     def _schedule_vector(self, topic: str) -> None:
-        found = self._open_topic(topic)
-        if found.vector_due < 0:
-            earliest = found.vector_sent + self.hello_ticks
-            found.vector_due = max(
+        state = self._open_topic(topic)
+        if state.vector_due < 0:
+            earliest = state.vector_sent + self.hello_ticks
+            state.vector_due = max(
                 self._now + self._random.randint(0, self._jitter_ticks), earliest
             )
             self._vectors.add(topic)
 
     def _on_vector(self, sender: str, vector: Vector) -> None:
-        found = self._topics.get(vector.topic)
-        if found is None:
+        state = self._topics.get(vector.topic)
+        if state is None:
             if (
                 vector.entries
                 and self._wants(vector.topic)
@@ -373,8 +378,8 @@ class Relay:
                 self._schedule_vector(vector.topic)
             return
         theirs = {origin: (incarnation, seq) for origin, incarnation, seq in vector.entries}
-        equal = len(theirs) == len(found.known)
-        for origin, known in found.known.items():
+        equal = len(theirs) == len(state.known)
+        for origin, known in state.known.items():
             version = theirs.get(origin, (0, 0))
             equal &= version == known.version
             if known.item is None:
@@ -387,14 +392,14 @@ class Relay:
                     self._cancel_relay(vector.topic, origin, known)
         if equal:
             # Another robot already sent an identical vector, so suppress ours.
-            found.vector_due = -1
+            state.vector_due = -1
             self._vectors.discard(vector.topic)
-        elif self._lacks_items(found, theirs) and self._compares_digests(vector.topic):
+        elif self._lacks_items(state, theirs) and self._compares_digests(vector.topic):
             self._schedule_vector(vector.topic)
 
-    def _lacks_items(self, found: RelayTopic, theirs: dict[str, Version]) -> bool:
+    def _lacks_items(self, state: RelayTopic, theirs: dict[str, Version]) -> bool:
         for origin, version in theirs.items():
-            known = found.known.get(origin)
+            known = state.known.get(origin)
             if origin in self.neighbours.indexes and (known is None or known.version < version):
                 return True
         return False
@@ -410,11 +415,11 @@ class Relay:
         """
         while self._expiries and self._expiries[0][0] <= self._now:
             _, topic, origin, version = heapq.heappop(self._expiries)
-            found = self._topics.get(topic)
-            if found is not None and origin in found.known:
-                known = found.known[origin]
+            state = self._topics.get(topic)
+            if state is not None and origin in state.known:
+                known = state.known[origin]
                 if known.version == version:
-                    self._expire_item(topic, found, origin, known)
+                    self._expire_item(topic, state, origin, known)
         if self._pending and not hold:
             self._relay_due_items()
         for topic in () if hold else sorted(self._vectors):
@@ -438,7 +443,7 @@ class Relay:
             for topic, origin in self._pending
             if (known := self._topics[topic].known[origin]).due <= self._now
         ]
-        for _, topic, origin, known in sorted(due, key=lambda each: each[:3]):
+        for _, topic, origin, known in sorted(due, key=lambda entry: entry[:3]):
             if not known.vouched and not self._verify(known.item):  # type: ignore[arg-type]
                 # The item came directly from its origin but lacks a valid signature for relaying.
                 self.dropped['FORGED'] += 1
@@ -471,12 +476,12 @@ class Relay:
         return replace(item, travel_us=travel_us)
 
     def _send_vector(self, topic: str) -> None:
-        found = self._topics[topic]
-        found.vector_due = -1
-        found.vector_sent = self._now
+        state = self._topics[topic]
+        state.vector_due = -1
+        state.vector_sent = self._now
         self._vectors.discard(topic)
         self._outbox.append(FusionSend(self.version_vector(topic), f'vector {topic}'))
-        if not found.known:
+        if not state.known:
             del self._topics[topic]
 
     def _send_hello(self) -> None:
@@ -497,18 +502,10 @@ class Relay:
     def _digests(self) -> tuple[tuple[str, int], ...]:
         """Return the digests of the next batch of topics, in rotation."""
         names = sorted(
-            n for n, each in self._topics.items() if each.live and self._compares_digests(n)
+            n for n, other in self._topics.items() if other.live and self._compares_digests(n)
         )
         if len(names) > DIGESTS_MAX:
             first = next((n for n, name in enumerate(names) if name > self._next_topic), 0)
             names = (names[first:] + names[:first])[:DIGESTS_MAX]
             self._next_topic = names[-1]
         return tuple((name, self._topics[name].digest) for name in names)
-
-
-@lru_cache(maxsize=4096)
-def item_hash(origin: str, version: Version) -> int:
-    """Return the 63-bit hash that an item contributes to its topic's digest."""
-    text = f'{version[0]}/{version[1]}/{origin}'.encode()
-    found = hashlib.blake2b(text, digest_size=8, person=b'swarm/item/1')
-    return int.from_bytes(found.digest(), 'big') & (2**63 - 1)

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from functools import lru_cache
+import hashlib
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.fusion.protocol.messages import RelayItem, Version
@@ -86,3 +88,12 @@ class RelayTopic:
     live: int = 0
     vector_due: int = -1
     vector_sent: int = NEVER
+
+
+@lru_cache(maxsize=4096)
+def item_hash(origin: str, version: Version) -> int:
+    """Return the 63-bit hash that an item contributes to its topic's digest."""
+    incarnation, sequence = version
+    text = f'{incarnation}/{sequence}/{origin}'.encode()
+    hashed = hashlib.blake2b(text, digest_size=8, person=b'swarm/item/1')
+    return int.from_bytes(hashed.digest(), 'big') & (2**63 - 1)

@@ -114,9 +114,9 @@ def _by_growth(masks: Hears, r: int) -> bool:
 def _clique(mutual: Hears, seed: int, size: int) -> int | None:
     """Return the mask of a clique containing `seed`, or None if none was found."""
     clique = 1 << seed
-    found = 1
+    clique_size = 1
     candidates = mutual[seed]
-    while found < size:
+    while clique_size < size:
         best = -1
         most = -1
         left = candidates
@@ -132,7 +132,7 @@ def _clique(mutual: Hears, seed: int, size: int) -> int | None:
             return None
         clique |= 1 << best
         candidates &= mutual[best]
-        found += 1
+        clique_size += 1
     return clique
 
 

@@ -223,7 +223,7 @@ class Agreement:
         self._touched[message.subject, epoch] = instance
         if isinstance(message, Statement) and message.again:
             self._responder.resend_statements(
-                place, record, instance, message, self._pending, self._now
+                place, record, instance, message=message, pending=self._pending, now=self._now
             )
         self._settled.remove_if_unneeded(record, instance)
 
@@ -303,16 +303,17 @@ class Agreement:
     ) -> None:
         oldest = max(record.settled, epoch - self.config.window) + 1
         missed = tuple(
-            each
-            for each in range(oldest, epoch + 1)
-            if each not in record.live and not self._catch_up.must_stay_silent(record.name, each)
+            earlier
+            for earlier in range(oldest, epoch + 1)
+            if earlier not in record.live
+            and not self._catch_up.must_stay_silent(record.name, earlier)
         )
         before = record.settled
         self.standing_hash ^= standing_hash(record.name, record.outcome_epoch)
         self.standing_hash ^= standing_hash(record.name, epoch)
         record.settle(epoch, outcome, (*record.recent, *recent))
         record.missed = tuple(
-            each for each in (*record.missed, *missed) if each > epoch - self.config.window
+            earlier for earlier in (*record.missed, *missed) if earlier > epoch - self.config.window
         )
         self._pending.store(record.to_record())
         for old, instance in tuple(record.live.items()):
@@ -450,6 +451,10 @@ class Agreement:
             return {}
         pairs = zip(self.robots, instance.subset.inputs, strict=True)
         return {robot: value for robot, value in pairs if value is not None}
+
+    def settled_epoch(self, subject: str) -> int:
+        """Return the newest settled or forgotten epoch, or 0."""
+        return self._subjects.settled_epoch(subject)
 
     def latest_outcome(self, subject: str) -> tuple[int, bytes]:
         """Return the newest settled or forgotten epoch, or 0, and its outcome, or b''."""

@@ -91,24 +91,24 @@ class BinaryAgreement(Rounds[_Round]):
         """Store a coin share; it is validated when the coin is needed."""
         if self.is_finished or not self.round <= round_ <= self.round + ROUNDS_AHEAD:
             return
-        at = self._round_state(round_)
-        if sender not in at.valid and not at.refused >> sender & 1:
-            at.shares.setdefault(sender, share)
+        state = self._round_state(round_)
+        if sender not in state.valid and not state.refused >> sender & 1:
+            state.shares.setdefault(sender, share)
             if round_ == self.round:
                 self._advance()
 
     def _record_round_vote(self, round_: int, kind: StatementKind, value: int, bit: int) -> bool:
-        at = self._round_state(round_)
+        state = self._round_state(round_)
         if kind is StatementKind.SUPPORT and value <= 1:
-            at.support[value] |= bit
+            state.support[value] |= bit
         elif kind is StatementKind.AUX and value <= 1:
-            if at.aux[1 - value] & bit:
+            if state.aux[1 - value] & bit:
                 return False
-            at.aux[value] |= bit
+            state.aux[value] |= bit
         elif kind is StatementKind.CONF and 1 <= value <= BOTH:
-            if any(at.conf[saw] & bit for saw in (1, 2, 3) if saw != value):
+            if any(state.conf[saw] & bit for saw in (1, 2, 3) if saw != value):
                 return False
-            at.conf[value] |= bit
+            state.conf[value] |= bit
         else:
             # No honest robot sends this in this protocol variant.
             return False
@@ -122,12 +122,12 @@ class BinaryAgreement(Rounds[_Round]):
     def _relay_late_support(self, round_: int, kind: StatementKind) -> None:
         self._relay_support(round_, self._rounds[round_])
 
-    def _relay_support(self, round_: int, at: _Round) -> None:
+    def _relay_support(self, round_: int, state: _Round) -> None:
         """Relay any side that at least one honest robot supports."""
         for side in (0, 1):
             if (
-                not at.support[side] >> self._me & 1
-                and (at.support[side] | self._ended[side]).bit_count()
+                not state.support[side] >> self._me & 1
+                and (state.support[side] | self._ended[side]).bit_count()
                 >= self._thresholds.one_honest
             ):
                 self._cast_vote(StatementKind.SUPPORT, round_, side)
@@ -135,19 +135,19 @@ class BinaryAgreement(Rounds[_Round]):
     def _advance(self) -> None:
         self._adopt_peer_decision()
         while not (self._through or self.is_finished):
-            at = self._round_state(self.round)
-            self._relay_support(self.round, at)
-            self._update_possible_sides(at)
-            if not at.saw:
+            state = self._round_state(self.round)
+            self._relay_support(self.round, state)
+            self._update_possible_sides(state)
+            if not state.saw:
                 return
             coin = self._fixed(self.round)
-            saw = at.saw
+            saw = state.saw
             if coin is None:
                 if self._confirm:
-                    saw = self._confirm_sides(at)
+                    saw = self._confirm_sides(state)
                     if not saw:
                         return
-                coin = self._flip_coin(at)
+                coin = self._flip_coin(state)
                 if coin is None:
                     return
             if saw == BOTH:
@@ -160,34 +160,36 @@ class BinaryAgreement(Rounds[_Round]):
             self.round += 1
             self._begin_round(side)
 
-    def _update_possible_sides(self, at: _Round) -> None:
+    def _update_possible_sides(self, state: _Round) -> None:
         """Determine which sides are possible, and which have enough AUX messages."""
         for side in (0, 1):
-            supporters = (at.support[side] | self._ended[side]).bit_count()
+            supporters = (state.support[side] | self._ended[side]).bit_count()
             if supporters >= self._thresholds.honest_majority:
-                at.possible |= 1 << side
-                if not (at.aux[0] | at.aux[1]) >> self._me & 1:
+                state.possible |= 1 << side
+                if not (state.aux[0] | state.aux[1]) >> self._me & 1:
                     self._cast_vote(StatementKind.AUX, self.round, side)
-        if at.saw:
+        if state.saw:
             return
-        spoke = at.aux[0] | at.aux[1]
+        voted = state.aux[0] | state.aux[1]
         held = [
-            (at.aux[side] | self._ended[side] & ~spoke) if at.possible >> side & 1 else 0
+            (state.aux[side] | self._ended[side] & ~voted) if state.possible >> side & 1 else 0
             for side in (0, 1)
         ]
-        at.saw = self._sides_with_quorum(held[0], held[1], 0)
+        state.saw = self._sides_with_quorum(held[0], held[1], 0)
 
-    def _confirm_sides(self, at: _Round) -> int:
+    def _confirm_sides(self, state: _Round) -> int:
         """Send CONF; return the union of the sides that n - f robots saw, or 0."""
-        if not (at.conf[1] | at.conf[2] | at.conf[3]) >> self._me & 1:
-            self._cast_vote(StatementKind.CONF, self.round, at.saw)
-        spoke = at.conf[1] | at.conf[2] | at.conf[3]
+        if not (state.conf[1] | state.conf[2] | state.conf[3]) >> self._me & 1:
+            self._cast_vote(StatementKind.CONF, self.round, state.saw)
+        voted = state.conf[1] | state.conf[2] | state.conf[3]
         alone = [
-            (at.conf[1 << side] | self._ended[side] & ~spoke) if at.possible >> side & 1 else 0
+            (state.conf[1 << side] | self._ended[side] & ~voted)
+            if state.possible >> side & 1
+            else 0
             for side in (0, 1)
         ]
         return self._sides_with_quorum(
-            alone[0], alone[1], at.conf[BOTH] if at.possible == BOTH else 0
+            alone[0], alone[1], state.conf[BOTH] if state.possible == BOTH else 0
         )
 
     def _sides_with_quorum(self, zero: int, one: int, both: int) -> int:
@@ -199,19 +201,19 @@ class BinaryAgreement(Rounds[_Round]):
             return 2
         return BOTH if (zero | one | both).bit_count() >= heard else 0
 
-    def _flip_coin(self, at: _Round) -> int | None:
+    def _flip_coin(self, state: _Round) -> int | None:
         """Send our coin share; return the coin's value once there are enough shares."""
         if share := self._coin.share(self.round):
             self._statements.share(self._proposer, self.round, share)
-            at.valid[self._me] = share
-        while len(at.valid) < self._coin.threshold and at.shares:
-            sender = next(iter(at.shares))
-            share = at.shares.pop(sender)
+            state.valid[self._me] = share
+        while len(state.valid) < self._coin.threshold and state.shares:
+            sender = next(iter(state.shares))
+            share = state.shares.pop(sender)
             if self._coin.valid(self.round, sender, share):
-                at.valid[sender] = share
+                state.valid[sender] = share
             else:
-                at.refused |= 1 << sender
+                state.refused |= 1 << sender
                 self.refused_shares += 1
-        if len(at.valid) < self._coin.threshold:
+        if len(state.valid) < self._coin.threshold:
             return None
-        return self._coin.value(self.round, at.valid)
+        return self._coin.value(self.round, state.valid)

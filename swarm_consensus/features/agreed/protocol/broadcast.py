@@ -67,7 +67,9 @@ class PieceRules:
         parts = [value[at : at + step] for at in range(0, max(len(value), 1), step)]
         digests = () if len(parts) == 1 else tuple(map(digest, parts))
         return tuple(
-            Piece(subject, epoch, proposer, len(value), digests, index, part)
+            Piece(
+                subject, epoch, proposer, size=len(value), digests=digests, index=index, data=part
+            )
             for index, part in enumerate(parts)
         )
 
@@ -85,7 +87,7 @@ class PieceRules:
             return None if piece.digests else root_of(piece.size, (own,))
         if len(piece.digests) != count or piece.digests[piece.index] != own:
             return None
-        if any(len(each) != DIGEST_BYTES for each in piece.digests):
+        if any(len(piece_digest) != DIGEST_BYTES for piece_digest in piece.digests):
             # Digests split at other offsets give the same root hash, but could not verify any
             # piece.
             return None
@@ -247,7 +249,15 @@ class ReliableBroadcast:
             return ()
         wanted = indexes or range(len(held.parts))
         return tuple(
-            Piece(subject, epoch, self._proposer, held.size, held.digests, index, part)
+            Piece(
+                subject,
+                epoch,
+                proposer=self._proposer,
+                size=held.size,
+                digests=held.digests,
+                index=index,
+                data=part,
+            )
             for index in wanted
             if index < len(held.parts) and (part := held.parts[index]) is not None
         )
@@ -288,7 +298,8 @@ class ReliableBroadcast:
         if held is None:
             if len(self._values) >= self._roots_max:
                 return
-            held = self._values[root] = _Held(piece, self._rules.count(piece.size))
+            held = _Held(piece, self._rules.count(piece.size))
+            self._values[root] = held
         held.add(piece)
 
     def _advance(self) -> None:

@@ -224,62 +224,64 @@ class CatchUp:
         self._drop_reports(wanted)
 
     def _drop_reports(self, wanted: _WantedOutcome) -> None:
-        for place, told in wanted.reports.items():
-            self._report_bytes[place] -= len(told.outcome)
+        for place, report in wanted.reports.items():
+            self._report_bytes[place] -= len(report.outcome)
         wanted.reports.clear()
 
     def on_outcome(
-        self, place: int, told: OutcomeNotification, now: int
+        self, place: int, report: OutcomeNotification, now: int
     ) -> ConfirmedOutcome | None:
         """
         Process another robot's report of a subject's outcome.
 
         :returns: a confirmed outcome newer than ours, or None if there is none yet.
         """
-        name = told.subject
+        name = report.subject
         settled = self._subjects.settled_epoch(name)
-        if not told.recent or told.recent[-1][0] <= settled:
+        if not report.recent or report.recent[-1][0] <= settled:
             return None
-        if digest(told.outcome) != told.recent[-1][1]:
+        if digest(report.outcome) != report.recent[-1][1]:
             return None
         if self._subjects.get(name) is not None or is_census(name):
-            self.on_peer_ahead(place, name, told.recent[-1][0], now)
+            self.on_peer_ahead(place, name, report.recent[-1][0], now)
         wanted = self._wanted.get(name)
         if wanted is None:
             return None
         first = place not in wanted.reports
-        if not self._store_report(wanted, place, told):
+        if not self._store_report(wanted, place, report):
             return None
         if first:
             wanted.reset_retries(now + self._config.resend_ticks)
         said: dict[tuple[int, bytes], set[int]] = {}
-        for robot, each in wanted.reports.items():
-            for epoch, outcome in each.recent:
+        for robot, peer_report in wanted.reports.items():
+            for epoch, outcome in peer_report.recent:
                 said.setdefault((epoch, outcome), set()).add(robot)
         certain = [key for key, by in said.items() if len(by) >= self._thresholds.one_honest]
-        new = sorted(key for key in certain if key[0] > settled)
+        new = sorted((epoch, hashed) for epoch, hashed in certain if epoch > settled)
         # The newest confirmed epoch is some robot's latest, so its report has the full outcome.
         for count in range(len(new), 0, -1):
             epoch = new[count - 1][0]
-            for each in wanted.reports.values():
-                if each.recent[-1] == new[count - 1]:
-                    found = ConfirmedOutcome(epoch, each.outcome, tuple(new[:count]))
+            for peer_report in wanted.reports.values():
+                if peer_report.recent[-1] == new[count - 1]:
+                    confirmed = ConfirmedOutcome(epoch, peer_report.outcome, tuple(new[:count]))
                     if epoch >= wanted.epoch:
                         self._cancel_request(name)
                     else:
                         self._drop_reports(wanted)
-                    return found
+                    return confirmed
         return None
 
-    def _store_report(self, wanted: _WantedOutcome, place: int, told: OutcomeNotification) -> bool:
+    def _store_report(
+        self, wanted: _WantedOutcome, place: int, report: OutcomeNotification
+    ) -> bool:
         """Store a robot's report; return False if that would exceed its quota."""
         before = wanted.reports.get(place)
         spared = 0 if before is None else len(before.outcome)
-        total = self._report_bytes[place] - spared + len(told.outcome)
+        total = self._report_bytes[place] - spared + len(report.outcome)
         if total > max(TOLD_BYTES_MAX, self._config.outcome_bytes_max):
             return False
         self._report_bytes[place] = total
-        wanted.reports[place] = told
+        wanted.reports[place] = report
         return True
 
     # -- time -----------------------------------------------------------------------------------

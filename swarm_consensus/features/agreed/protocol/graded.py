@@ -98,8 +98,8 @@ class GradedAgreement(Rounds[_Round]):
     def _record_round_vote(self, round_: int, kind: StatementKind, value: int, bit: int) -> bool:
         if kind is StatementKind.CONF:
             return False
-        at = self._round_state(round_)
-        half = at.first if kind in _FIRST else at.second
+        state = self._round_state(round_)
+        half = state.first if kind in _FIRST else state.second
         if value >= len(half.held):
             return False
         if kind in _SUPPORTS:
@@ -118,8 +118,10 @@ class GradedAgreement(Rounds[_Round]):
         )
 
     def _relay_late_support(self, round_: int, kind: StatementKind) -> None:
-        at = self._rounds[round_]
-        self._relay_support(round_, kind, at.first if kind is StatementKind.SUPPORT else at.second)
+        state = self._rounds[round_]
+        self._relay_support(
+            round_, kind, state.first if kind is StatementKind.SUPPORT else state.second
+        )
 
     def _robots_decided_for(self, value: int) -> int:
         return 0 if value == NEITHER else self._ended[value]
@@ -158,16 +160,16 @@ class GradedAgreement(Rounds[_Round]):
     def _advance(self) -> None:
         self._adopt_peer_decision()
         while not (self._through or self.is_finished):
-            at = self._round_state(self.round)
-            self._vote_for_supported(StatementKind.SUPPORT, at.first)
-            if at.came_out is None:
-                at.came_out = self._first_half_result(at.first)
-                if at.came_out is None:
+            state = self._round_state(self.round)
+            self._vote_for_supported(StatementKind.SUPPORT, state.first)
+            if state.came_out is None:
+                state.came_out = self._first_half_result(state.first)
+                if state.came_out is None:
                     return
                 kind = StatementKind.SUPPORT_GRADE if self._thresholds.lies else StatementKind.GRADE
-                self._cast_vote(kind, self.round, at.came_out)
-            self._vote_for_supported(StatementKind.SUPPORT_GRADE, at.second)
-            if not self._finish_second_half(at.second):
+                self._cast_vote(kind, self.round, state.came_out)
+            self._vote_for_supported(StatementKind.SUPPORT_GRADE, state.second)
+            if not self._finish_second_half(state.second):
                 return
 
     def _first_half_result(self, half: _Half) -> int | None:

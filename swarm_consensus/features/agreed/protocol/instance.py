@@ -59,7 +59,8 @@ class Instance:
         self._repeated = False
         self.budgeted = config.budgeted
         self._rules = rules
-        self._resend_ticks = self._wait = config.resend_ticks
+        self._resend_ticks = config.resend_ticks
+        self._wait = config.resend_ticks
         self._due = now + self._wait
         self._evidence: dict[int, _PeerMessages] = {}
         self._outcomes: dict[int, bytes] = {}

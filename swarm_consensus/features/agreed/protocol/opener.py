@@ -99,7 +99,7 @@ class InstanceOpener:
         The f + 1 that sent us the outcome may not send it to others, since all but one may be
         faulty. Our own input is not needed, because an honest robot has already finished.
         """
-        record.missed = tuple(each for each in record.missed if each != epoch)
+        record.missed = tuple(other_epoch for other_epoch in record.missed if other_epoch != epoch)
         self.pending.store(record.to_record())
         instance = self.running.create_instance(record, epoch, opener, now)
         self.settled.add(record, instance)
@@ -112,16 +112,18 @@ class InstanceOpener:
         Without the earlier ones it could finish but never be settled. An honest robot has started
         them too.
         """
-        for each in range(record.settled + 1, epoch + 1):
-            if each not in record.live and not self.catch_up.must_stay_silent(record.name, each):
-                self.running.open(record, each, opener, now)
+        for other_epoch in range(record.settled + 1, epoch + 1):
+            if other_epoch not in record.live and not self.catch_up.must_stay_silent(
+                record.name, other_epoch
+            ):
+                self.running.open(record, other_epoch, opener, now)
                 if not is_census(record.name):
-                    self.pending.opened.append(InstanceOpened(record.name, each))
+                    self.pending.opened.append(InstanceOpened(record.name, other_epoch))
 
     def restore(self, restored: Collection[Kept], now: int) -> dict[tuple[str, int], Instance]:
         """Rebuild the stored subjects and instances; return the latter by subject and epoch."""
         instances = {}
-        said: list[Statement] = []
+        statements: list[Statement] = []
         inputs: dict[tuple[str, int], dict[int, bytes]] = {}
         for kept in self._without_forgotten(restored):
             if isinstance(kept, SubjectKept):
@@ -132,13 +134,18 @@ class InstanceOpener:
                 values = inputs.setdefault((kept.subject, kept.epoch), {})
                 values[kept.proposer] = kept.value
             else:
-                said.append(kept.statement)
-        for statement in sorted(said, key=lambda each: (each.subject, each.epoch)):
+                statements.append(kept.statement)
+        for statement in sorted(statements, key=lambda stored: (stored.subject, stored.epoch)):
             where = statement.subject, statement.epoch
             subject = self.subjects.open(statement.subject)
             held = inputs.pop(where, {})
             instance = self.running.create_instance(
-                subject, statement.epoch, self.me, now, statement, held
+                record=subject,
+                epoch=statement.epoch,
+                opener=self.me,
+                now=now,
+                said=statement,
+                held=held,
             )
             instance.mark_inputs_stored(held)
             if statement.epoch <= subject.settled:

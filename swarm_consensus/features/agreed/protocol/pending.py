@@ -22,8 +22,15 @@ class PendingEffects:
     """
 
     __slots__ = (
-        *('_drop', '_drop_now', '_keep', '_send'),
-        *('caught_up', 'contradictions', 'decided', 'forgotten', 'opened'),
+        '_drop',
+        '_drop_now',
+        '_keep',
+        '_send',
+        'caught_up',
+        'contradictions',
+        'decided',
+        'forgotten',
+        'opened',
     )
 
     def __init__(self) -> None:
@@ -84,15 +91,15 @@ class PendingEffects:
         if not self._keep and not any(lists):
             return None
         effects = AgreementEffects(
-            tuple(self._keep.items()),
-            tuple(self._send),
-            tuple(self.forgotten),
-            tuple(self.opened),
-            tuple(self.caught_up),
-            tuple(self.decided),
-            tuple(self.contradictions),
+            keep=tuple(self._keep.items()),
+            send=tuple(self._send),
+            forgotten=tuple(self.forgotten),
+            opened=tuple(self.opened),
+            caught_up=tuple(self.caught_up),
+            decided=tuple(self.decided),
+            contradictions=tuple(self.contradictions),
         )
         self._keep.clear()
-        for each in lists:
-            each.clear()
+        for queue in lists:
+            queue.clear()
         return effects

@@ -80,19 +80,21 @@ class CatchUpResponder:
             return
         self._paged.add(place)
         page, more = self._subjects.page(wanted.after, STANDINGS_MAX)
-        standings = tuple((each.name, each.outcome_epoch, each.newest_epoch) for each in page)
+        standings = tuple(
+            (record.name, record.outcome_epoch, record.newest_epoch) for record in page
+        )
         self._post((self._robots[place],), Standings(wanted.after, standings, more))
 
     def send_outcome(self, place: int, record: SubjectEpochs, now: int) -> None:
         """Send a subject's latest outcome to a lagging robot."""
-        told = self._next_outcome_at.setdefault(place, {})
-        if not record.outcome_epoch or now < told.get(record.name, 0):
+        next_at = self._next_outcome_at.setdefault(place, {})
+        if not record.outcome_epoch or now < next_at.get(record.name, 0):
             return
         if not self._try_spend_bytes(place, len(record.outcome)):
             return
-        if len(told) >= TRACKED_SUBJECTS_MAX:
-            told.clear()
-        told[record.name] = now + self._pause_ticks
+        if len(next_at) >= TRACKED_SUBJECTS_MAX:
+            next_at.clear()
+        next_at[record.name] = now + self._pause_ticks
         message = OutcomeNotification(record.name, record.recent, record.outcome)
         self._post((self._robots[place],), message)
 

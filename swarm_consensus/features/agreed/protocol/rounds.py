@@ -32,7 +32,8 @@ class Rounds(ABC, Generic[RoundT]):
 
     :param me: index of this robot.
     :param proposer: index of the proposer whose value is voted on; identifies the agreement.
-    :param statements: sends this robot's votes; `_recall` restores those from before a reboot.
+    :param statements: sends this robot's votes; `_restore_votes` restores those from before a
+        reboot.
     :param round_type: factory for the per-round state.
     :ivar decision: 0 or 1 once decided.
     :ivar is_finished: whether all honest robots are sure to decide without further help from this
@@ -107,10 +108,11 @@ class Rounds(ABC, Generic[RoundT]):
     # -- received votes ----------------------------------------------------------------------------
 
     def _round_state(self, round_: int) -> RoundT:
-        at = self._rounds.get(round_)
-        if at is None:
-            at = self._rounds[round_] = self._round_type()
-        return at
+        state = self._rounds.get(round_)
+        if state is None:
+            state = self._round_type()
+            self._rounds[round_] = state
+        return state
 
     def _record_vote(self, sender: int, kind: StatementKind, round_: int, value: int) -> bool:
         """Record a robot's vote; return False if it contradicts an earlier one."""

@@ -151,10 +151,19 @@ def judge(
     votes = [
         vote
         for robot, ballot in cast.items()
-        if (vote := _valid_vote(policy, fault_model, robot, ballot, not objections[robot], before))
+        if (
+            vote := _valid_vote(
+                policy,
+                fault_model,
+                robot,
+                ballot=ballot,
+                proposed=not objections[robot],
+                before=before,
+            )
+        )
     ]
     late = sum(ballot.late for ballot in cast.values()) >= fault_model.one_honest
-    tally = _tally_votes(policy, fault_model, votes, late, before, epoch)
+    tally = _tally_votes(policy, fault_model, votes, late=late, before=before, epoch=epoch)
     if not tally.voters and (refused := sum(map(bool, objections.values()))):
         plus = f'{tally.reason}; the proposals of {refused} more do not count'
         tally = replace(tally, reason=plus)
@@ -164,7 +173,9 @@ def judge(
         RequestEnd(
             robot,
             ballot.request_id,
-            *_request_result(policy, robot, ballot, objections[robot], tally, after),
+            *_request_result(
+                policy, robot, ballot, objection=objections[robot], tally=tally, after=after
+            ),
         )
         for robot, ballot in cast.items()
         if ballot.request_id
@@ -254,7 +265,7 @@ def _tally_votes(
     if len(votes) < need:
         return _Tally(_too_few_reason(policy, before, len(votes), need))
     if is_entry_point(policy.fusion):
-        return _apply_user_rule(policy, fault_model, votes, late, before, epoch)
+        return _apply_user_rule(policy, fault_model, votes, late=late, before=before, epoch=epoch)
     if policy.labels:
         return _pool_votes(policy, fault_model, votes, late)
     return _middle_of_numbers(policy, fault_model, votes)
@@ -292,12 +303,12 @@ def _count_proposals(policy: Policy, fault_model: FaultModel, votes: list[_Vote]
     if not backed:
         most = max(map(len, behind.values()))
         return _Tally(f'{_robots(most, "stands", "stand")} behind the same proposal, {need} must')
-    winner = min(backed, key=lambda what: (-weight(backed[what]), what))
-    group = backed[winner]
+    choice, proposed_value = min(backed, key=lambda what: (-weight(backed[what]), what))
+    group = backed[choice, proposed_value]
     return _Tally(
         status=Status.DECIDED,
-        choice=winner[0],
-        value=winner[1],
+        choice=choice,
+        value=proposed_value,
         confidence=weight(group) / weight(votes),
         proposer=group[0].robot,
         voters=_names(group),

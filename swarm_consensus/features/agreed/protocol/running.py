@@ -97,7 +97,17 @@ class RunningInstances(dict[tuple[str, int], Instance]):
         :param held: inputs held before the reboot, by proposer index.
         """
         random = Random(self._random.getrandbits(64))
-        subset = CommonSubset(self._rules, record.name, epoch, random, said, held)
-        instance = Instance(self._rules, subset, record.name, epoch, opener, self._config, now)
+        subset = CommonSubset(
+            rules=self._rules, subject=record.name, epoch=epoch, random=random, said=said, held=held
+        )
+        instance = Instance(
+            rules=self._rules,
+            subset=subset,
+            subject=record.name,
+            epoch=epoch,
+            opener=opener,
+            config=self._config,
+            now=now,
+        )
         record.live[epoch] = instance
         return instance

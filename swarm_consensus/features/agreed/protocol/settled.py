@@ -93,7 +93,7 @@ class SettledInstances:
         """Send new statements and retransmit old ones."""
         for where, instance in tuple(self._instances.items()):
             instance.flush(self._pending, now, end=True)
-            self.remove_if_unneeded(self._subjects[where[0]], instance)
+            self.remove_if_unneeded(self._subjects[instance.subject], instance)
             if where not in self._instances:
                 continue
             if instance.repetitions < SETTLED_REPETITIONS_MAX and instance.poll_retransmission(now):

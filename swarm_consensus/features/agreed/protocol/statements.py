@@ -163,14 +163,14 @@ class OwnStatements:
         """
         settled = b'' if self._completion_sent or not end else self._settled
         statement = Statement(
-            self._subject,
-            self._epoch,
-            False,
-            tuple(self._new_echoes),
-            tuple(self._new_readies),
-            _grouped(self._new_votes),
-            tuple(self._new_shares),
-            settled,
+            subject=self._subject,
+            epoch=self._epoch,
+            again=False,
+            echoes=tuple(self._new_echoes),
+            readies=tuple(self._new_readies),
+            votes=_grouped(self._new_votes),
+            shares=tuple(self._new_shares),
+            settled=settled,
         )
         self._new_echoes = []
         self._new_readies = []
@@ -188,31 +188,31 @@ class OwnStatements:
         :param again: whether to ask the peers to retransmit theirs too.
         """
         return Statement(
-            self._subject,
-            self._epoch,
-            again,
-            tuple(sorted(self._echoes.items())),
-            tuple(sorted(self._readies.items())),
-            _grouped(
+            subject=self._subject,
+            epoch=self._epoch,
+            again=again,
+            echoes=tuple(sorted(self._echoes.items())),
+            readies=tuple(sorted(self._readies.items())),
+            votes=_grouped(
                 [
                     (kind, about, round_, value)
                     for (kind, about, round_, _), value in self._votes.items()
                 ]
             ),
-            tuple((about, round_, share) for (about, round_), share in self._shares.items()),
-            self._settled,
+            shares=tuple((about, round_, share) for (about, round_), share in self._shares.items()),
+            settled=self._settled,
         )
 
 
 def members(mask: bytes) -> list[int]:
     """Return the robots in a bit mask, lowest first."""
     bits = int.from_bytes(mask, 'little')
-    found = []
+    indexes = []
     while bits:
         low = bits & -bits
-        found.append(low.bit_length() - 1)
+        indexes.append(low.bit_length() - 1)
         bits ^= low
-    return found
+    return indexes
 
 
 def mask_of(robots: Iterable[int]) -> bytes:

@@ -151,7 +151,8 @@ class SubjectTable:
         """Return a subject, creating it if necessary."""
         record = self._by_name.get(name)
         if record is None:
-            record = self._by_name[name] = SubjectEpochs(name, self.base_epoch(name))
+            record = SubjectEpochs(name, self.base_epoch(name))
+            self._by_name[name] = record
             insort(self._names, name)
             self.count += not is_census(name)
             if census := census_of(name):

@@ -188,13 +188,13 @@ class CommonSubset:
 
     def missing_pieces(self) -> list[tuple[int, bytes, tuple[int, ...], int]]:
         """Return (proposer, hash, missing pieces, mask of holders) of values that are missing."""
-        found = []
+        requests = []
         for proposer, broadcast in enumerate(self._broadcasts):
             if self._binaries[proposer].decision != 0:
                 missing = broadcast.missing_pieces()
                 if missing is not None:
-                    found.append((proposer, *missing))
-        return found
+                    requests.append((proposer, *missing))
+        return requests
 
     def pieces(self, proposer: int, root: bytes, indexes: tuple[int, ...]) -> tuple[Piece, ...]:
         """Return the available pieces of a value; all of them if `indexes` is ()."""

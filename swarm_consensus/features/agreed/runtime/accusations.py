@@ -93,10 +93,10 @@ class Accusations:
         """Restore a persisted proof without verifying it again."""
         self._store_proof(accusation)
 
-    def proof_of(self, found: Contradiction) -> Accusation | None:
+    def proof_of(self, detected: Contradiction) -> Accusation | None:
         """Return the proof for a contradiction that the agreement detected."""
-        first = found.first[1]
-        second = found.second[1]
+        _, first = detected.first
+        _, second = detected.second
         if not isinstance(first, Frame) or not isinstance(second, Frame):
             return None
         return Accusation(SignedFrame.of(first), SignedFrame.of(second))
@@ -113,10 +113,10 @@ class Accusations:
         robot = accusation.first.sender
         if accuser in self._discredited or robot in self._proofs or robot == self._config.robot:
             return None
-        found = self.accuse(accusation, outputs)
-        if found is None:
+        proven = self.accuse(accusation, outputs)
+        if proven is None:
             self._discredited.add(accuser)
-        return found
+        return proven
 
     def accuse(
         self, accusation: Accusation, outputs: list[Output]
@@ -155,7 +155,7 @@ class Accusations:
     def _describe_contradiction(self, accusation: Accusation) -> str | None:
         """Describe the contradiction between two frames, or return None if there is none."""
         frames = accusation.first, accusation.second
-        robot = frames[0].sender
+        robot = accusation.first.sender
         if self._verifier is None or robot not in self._config.robots:
             return None
         for frame in frames:
@@ -164,16 +164,18 @@ class Accusations:
             if not self._verifier.holds(frame):
                 return None
         try:
-            said = [self._messages.decode_batch(frame.batch) for frame in frames]
+            first_batch, second_batch = [
+                self._messages.decode_batch(frame.batch) for frame in frames
+            ]
         except MalformedError:
             return None
         place = self._agreement.robots.index(robot)
         rules = self._agreement.config.pieces
         by_instance: dict[tuple[str, int], list[Statement | Piece]] = {}
-        for message in said[0]:
+        for message in first_batch:
             if isinstance(message, (Statement, Piece)):
                 by_instance.setdefault((message.subject, message.epoch), []).append(message)
-        for message in said[1]:
+        for message in second_batch:
             if isinstance(message, (Statement, Piece)):
                 for first in by_instance.get((message.subject, message.epoch), ()):
                     what = contradiction(first, message, place, rules)

@@ -123,13 +123,13 @@ class AgreedFeature(AgreedLevel):
         ages: list[AgesKept] = []
         for record in MANIFEST.own_records(core.boot.records):
             if record.data is not None:
-                found = RECORDS.decode(record.data)
-                if isinstance(found, KEPT_TYPES):
-                    kept.append(found)
-                elif isinstance(found, Accusation):
-                    proofs.append(found)
-                elif isinstance(found, AgesKept):
-                    ages.append(found)
+                stored = RECORDS.decode(record.data)
+                if isinstance(stored, KEPT_TYPES):
+                    kept.append(stored)
+                elif isinstance(stored, Accusation):
+                    proofs.append(stored)
+                elif isinstance(stored, AgesKept):
+                    ages.append(stored)
         self._tick_ns = config.tick_ns
         self._raft = core.raft
         self._sender = core.sender
@@ -298,9 +298,9 @@ class AgreedFeature(AgreedLevel):
         else:
             self.agreement.receive(sender, message, frame)
 
-    def _note_proof(self, found: tuple[Record, Accusation] | None) -> None:
-        if found is not None:
-            record, proof = found
+    def _note_proof(self, proven: tuple[Record, Accusation] | None) -> None:
+        if proven is not None:
+            record, proof = proven
             self._records.append(record)
             self._proofs_to_send.append((proof, ()))
 
@@ -345,7 +345,7 @@ class AgreedFeature(AgreedLevel):
         news = subjects.take_changed()
         looked_at: Collection[str] = subjects.open if ticked else news
         waited_for = [
-            each for each in self._requests.awaited_subjects() if subjects.is_agreed_subject(each)
+            name for name in self._requests.awaited_subjects() if subjects.is_agreed_subject(name)
         ]
         if not looked_at and not waited_for:
             return
@@ -408,8 +408,8 @@ class AgreedFeature(AgreedLevel):
             for decided in effects.decided:
                 self.subjects.on_decided(decided, now_ns, outputs)
             self._answer_waiting_requests(outputs, before)
-            for found in effects.contradictions:
-                proof = self.accusations.proof_of(found)
+            for contradiction in effects.contradictions:
+                proof = self.accusations.proof_of(contradiction)
                 if proof is not None:
                     self._note_proof(self.accusations.accuse(proof, outputs))
 

@@ -55,7 +55,7 @@ def majority_result(
             foreign += count
         else:
             results[result(policy)] += count
-    best, support = max(results.items(), key=lambda each: each[1], default=(split, 0))
+    best, support = max(results.items(), key=lambda entry: entry[1], default=(split, 0))
     if voters.is_enough_support(support):
         return best
     return None if voters.may_become_enough(support + foreign) else split
@@ -112,7 +112,16 @@ class BallotJudge:
     def provisional_outcome(self, policy: Policy, ballots: Mapping[str, Ballot]) -> EpochOutcome:
         """Return the provisional outcome of some ballots, ignoring the quorum."""
         easy = replace(policy, quorum=1, confidence=0.0, support=1)
-        return judge(easy, self._robots, self._weights, 0, False, dict(ballots), None, 1)
+        return judge(
+            policy=easy,
+            robots=self._robots,
+            weights=self._weights,
+            faults=0,
+            lies=False,
+            ballots=dict(ballots),
+            before=None,
+            epoch=1,
+        )
 
     def epoch_outcome(
         self, policy: Policy, ballots: dict[str, Ballot | None], before: EpochOutcome, epoch: int
@@ -121,13 +130,13 @@ class BallotJudge:
         thresholds = self._thresholds
         return judge(
             policy,
-            self._robots,
-            self._weights,
-            thresholds.faults,
-            thresholds.lies,
-            ballots,
-            before,
-            epoch,
+            robots=self._robots,
+            weights=self._weights,
+            faults=thresholds.faults,
+            lies=thresholds.lies,
+            ballots=ballots,
+            before=before,
+            epoch=epoch,
         )
 
     def weight(self, robot: str) -> float | None:
@@ -178,5 +187,5 @@ class BallotJudge:
         """
         if policy.revise or outcome.decided_status is not Status.LOW_CONFIDENCE:
             return ''
-        found = self.epoch_outcome(replace(policy, revise=True), ballots, before, outcome.epoch)
-        return found.choice if found.decided_status is Status.DECIDED else ''
+        revised = self.epoch_outcome(replace(policy, revise=True), ballots, before, outcome.epoch)
+        return revised.choice if revised.decided_status is Status.DECIDED else ''

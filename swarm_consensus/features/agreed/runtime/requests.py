@@ -97,18 +97,19 @@ class AgreedRequests:
 
     def _answer_if_duplicate(self, request: ProposeRequest, outputs: list[Output]) -> bool:
         """Respond if the request id has already finished or belongs to another subject."""
-        ended = self._answers.get(request.request_id)
-        subject = self._in_flight.get(request.request_id) if ended is None else ended[0]
+        subject, response = self._answers.get(request.request_id, (None, None))
+        if response is None:
+            subject = self._in_flight.get(request.request_id)
         if subject not in (None, request.subject):
             reason = 'the request id was used for another subject; give each request its own'
             _refuse(request, reason, outputs)
             return True
-        if ended is None:
+        if response is None:
             expired = subject is None and position_of(request.request_id) in self._finished
             if expired:
                 _refuse(request, EXPIRED, outputs)
             return expired
-        outputs.append(ProposeResponse(request.key, ended[1]))
+        outputs.append(ProposeResponse(request.key, response))
         return True
 
     def on_epoch_ended(
@@ -153,10 +154,12 @@ class AgreedRequests:
             request_id = agreed.own_ballots.pop(epoch).request_id
             if not request_id:
                 continue
-            found = in_force(subject, outcome)
-            if found is None or not _is_its_decision(agreed.proposals[request_id].ballot, found):
-                found = _MISSED
-            self._finish_request(agreed, request_id, found, now_ns, outputs)
+            current = in_force(subject, outcome)
+            if current is None or not _is_its_decision(
+                agreed.proposals[request_id].ballot, current
+            ):
+                current = _MISSED
+            self._finish_request(agreed, request_id, current, now_ns, outputs)
         for epoch in [epoch for epoch in agreed.opened if epoch <= outcome.epoch]:
             del agreed.opened[epoch]
 
@@ -187,7 +190,14 @@ class AgreedRequests:
             self._forget(agreed, request_id)
         for read in agreed.reads:
             outputs.append(
-                DecisionReadResponse(read.request.key, Status.REFUSED, reason, 0, '', ())
+                DecisionReadResponse(
+                    key=read.request.key,
+                    status=Status.REFUSED,
+                    reason=reason,
+                    applied_index=0,
+                    applied_digest='',
+                    decisions=(),
+                )
             )
         self._waiting -= len(agreed.reads)
         agreed.reads.clear()
@@ -237,26 +247,35 @@ class AgreedRequests:
         """Accept or refuse a linearizable read; see `propose` for `subject_of`."""
         agreed = None if self._waiting >= WAITING_MAX else subject_of()
         if agreed is None:
-            outputs.append(DecisionReadResponse(request.key, Status.REFUSED, TOO_MANY, 0, '', ()))
+            outputs.append(
+                DecisionReadResponse(
+                    key=request.key,
+                    status=Status.REFUSED,
+                    reason=TOO_MANY,
+                    applied_index=0,
+                    applied_digest='',
+                    decisions=(),
+                )
+            )
             return
         agreed.reads.append(Read(request, now_ns + request.timeout_ns, agreed.ballots))
         self._waiting += 1
 
     def confirm_reads(
-        self, agreed: AgreedSubject, number: int, found: Decision | None, outputs: list[Output]
+        self, agreed: AgreedSubject, number: int, current: Decision | None, outputs: list[Output]
     ) -> None:
         """
         Answer the reads that started before we submitted a ballot that an epoch included.
 
         :param number: sequence number of the ballot.
-        :param found: the current decision after that epoch.
+        :param current: the current decision after that epoch.
         """
         waiting = agreed.reads
         agreed.reads = []
         for read in waiting:
             if read.after < number:
                 self._waiting -= 1
-                outputs.append(read_answer(read.request, found))
+                outputs.append(read_answer(read.request, current))
             else:
                 agreed.reads.append(read)
 
@@ -289,13 +308,29 @@ class AgreedRequests:
                 agreed.reads.append(read)
             else:
                 self._waiting -= 1
-                outputs.append(DecisionReadResponse(read.request.key, status, reason, 0, '', ()))
+                outputs.append(
+                    DecisionReadResponse(
+                        key=read.request.key,
+                        status=status,
+                        reason=reason,
+                        applied_index=0,
+                        applied_digest='',
+                        decisions=(),
+                    )
+                )
 
 
-def read_answer(request: DecisionReadRequest, found: Decision | None) -> DecisionReadResponse:
+def read_answer(request: DecisionReadRequest, current: Decision | None) -> DecisionReadResponse:
     """Build the response to a read, with or without a decision."""
-    decisions = () if found is None else (found,)
-    return DecisionReadResponse(request.key, Status.DECIDED, '', 0, '', decisions)
+    decisions = () if current is None else (current,)
+    return DecisionReadResponse(
+        key=request.key,
+        status=Status.DECIDED,
+        reason='',
+        applied_index=0,
+        applied_digest='',
+        decisions=decisions,
+    )
 
 
 def _refuse(request: ProposeRequest, reason: str, outputs: list[Output]) -> None:
@@ -337,9 +372,9 @@ def _timeout_response(proposal: Proposal, lacking: str) -> Decision:
     return no_answer('', Level.AGREED, Status.UNDECIDED, reason)
 
 
-def _is_its_decision(ballot: Ballot, found: Decision) -> bool:
+def _is_its_decision(ballot: Ballot, current: Decision) -> bool:
     """Return whether the current decision matches a ballot and its expected revision."""
     before = ballot.expected_revision
-    return (ballot.choice, ballot.value) == (found.choice, found.value) and (
-        before in (ANY_REVISION, found.revision - 1)
+    return (ballot.choice, ballot.value) == (current.choice, current.value) and (
+        before in (ANY_REVISION, current.revision - 1)
     )

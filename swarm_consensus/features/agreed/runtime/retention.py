@@ -169,7 +169,7 @@ class Retention:
 
     def _ages_record(self, census: str, shard: _Shard, now_ns: int) -> AgesKept:
         ages = [
-            (use.key, self._agreement.latest_outcome(subject)[0], (now_ns - use.used_ns) // SECOND)
+            (use.key, self._agreement.settled_epoch(subject), (now_ns - use.used_ns) // SECOND)
             for subject, use in shard.uses.items()
             if now_ns - use.used_ns >= SECOND
         ]

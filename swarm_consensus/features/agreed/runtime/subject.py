@@ -220,7 +220,9 @@ class AgreedSubject:
 
     def latency_ns(self, now_ns: int) -> int:
         """Return the age of the oldest pending evidence, proposal or epoch; 0 if there is none."""
-        begun = [asked_ns for each in self.proposals.values() for _, asked_ns in each.waiting]
+        begun = [
+            asked_ns for proposal in self.proposals.values() for _, asked_ns in proposal.waiting
+        ]
         begun += self.opened.values()
         if self.first_ns is not None:
             begun.append(min(self.first_ns, self.born_ns))

@@ -180,7 +180,8 @@ class AgreedSubjects:
         self._changed[subject] = None
         agreed = self._subjects.get(subject)
         if agreed is None:
-            agreed = self._subjects[subject] = AgreedSubject(policy, self._beliefs.get(subject))
+            agreed = AgreedSubject(policy, self._beliefs.get(subject))
+            self._subjects[subject] = agreed
         return agreed
 
     # -- ballots -----------------------------------------------------------------------------------
@@ -231,8 +232,7 @@ class AgreedSubjects:
         deferred = self._deferred
         self._deferred = {}
         for ended in deferred.values():
-            settled_epoch, _ = self._agreement.latest_outcome(ended.subject)
-            if settled_epoch < ended.epoch:
+            if self._agreement.settled_epoch(ended.subject) < ended.epoch:
                 self.on_decided(ended, now_ns, outputs)
 
     def on_decided(self, ended: Decided, now_ns: int, outputs: list[Output]) -> None:
@@ -251,15 +251,15 @@ class AgreedSubjects:
         )
         split = split_outcome(ballots, before, ended.epoch)
         if cast.is_trusted:
-            found = majority_result(
+            result = majority_result(
                 ended.subject, policy, voters, lambda p: judged(tuned(p)), split
             )
         else:
-            found = split_outcome(ballots, before, ended.epoch, SWITCHING)
-        if found is None:
+            result = split_outcome(ballots, before, ended.epoch, SWITCHING)
+        if result is None:
             self._deferred[ended.subject] = ended
             return
-        outcome = within_bounds(found, before, self._config.value_bytes_max)
+        outcome = within_bounds(result, before, self._config.value_bytes_max)
         data = encode_outcome(outcome, self._agreement.config.outcome_bytes_max)
         self._agreement.settle(ended.subject, ended.epoch, data)
         included = ended.vector[self._robots.index(self._config.robot)] is not None
@@ -319,7 +319,7 @@ class AgreedSubjects:
 
     def on_forgotten(self, subject: str, now_ns: int, outputs: list[Output]) -> None:
         """Drop a subject that a census has removed."""
-        epoch, _ = self._agreement.latest_outcome(subject)
+        epoch = self._agreement.settled_epoch(subject)
         self._forget_lives_before(life_of(epoch), subject, now_ns, outputs)
 
     def _forget_lives_before(
@@ -370,18 +370,24 @@ class AgreedSubjects:
         if agreed is None:
             return
         self._changed[subject] = None
-        mine = agreed.own_ballots.pop(outcome.epoch, None)
+        own_ballot = agreed.own_ballots.pop(outcome.epoch, None)
         agreed.opened.pop(outcome.epoch, None)
         retry_ns = now_ns + self._config.belief_resend_ns
-        if mine is not None:
-            if mine.request_id:
+        if own_ballot is not None:
+            if own_ballot.request_id:
                 self._requests.on_epoch_ended(
-                    subject, agreed, mine.request_id, outcome, now_ns, retry_ns, outputs
+                    subject,
+                    agreed,
+                    request_id=own_ballot.request_id,
+                    outcome=outcome,
+                    now_ns=now_ns,
+                    retry_ns=retry_ns,
+                    outputs=outputs,
                 )
             if included:
-                found = self._coordinator.answer(subject, now_ns)
-                self._requests.confirm_reads(agreed, mine.number, found, outputs)
-        agreed.on_epoch_ended(outcome, retry_ns, was_counted=mine is not None and included)
+                current = self._coordinator.answer(subject, now_ns)
+                self._requests.confirm_reads(agreed, own_ballot.number, current, outputs)
+        agreed.on_epoch_ended(outcome, retry_ns, was_counted=own_ballot is not None and included)
         if agreed.is_idle:
             del self._subjects[subject]
 
@@ -409,8 +415,8 @@ class AgreedSubjects:
 
     def answers_at_boot(self) -> list[Decision]:
         """Return the answers at boot, when no evidence supports them yet, sorted by subject."""
-        found = (self._coordinator.answer(subject, 0) for subject in sorted(self._outcomes))
-        return [decision for decision in found if decision is not None]
+        answers = (self._coordinator.answer(subject, 0) for subject in sorted(self._outcomes))
+        return [decision for decision in answers if decision is not None]
 
     @property
     def open(self) -> Collection[str]:

@@ -87,16 +87,16 @@ class BallotCaster:
     def _cast_ballot(
         self, subject: str, agreed: AgreedSubject, epoch: int, outcome: EpochOutcome, now_ns: int
     ) -> None:
-        ballot, mine = agreed.next_ballot(now_ns, outcome)
+        ballot, own_ballot = agreed.next_ballot(now_ns, outcome)
         if agreed.policy.labels and self._format_in_force() >= LIVE_FORMAT:
             ballot = ballot.with_contradiction_check()
         tuning = self._policies.tunings.get(agreed.policy.name)
         cast = ballot if tuning is None else TunedBallot(ballot, tuning)
         self._agreement.propose(subject, epoch, BALLOTS.encode(cast))
-        agreed.own_ballots[epoch] = replace(mine, begun_ns=agreed.opened.pop(epoch, now_ns))
+        agreed.own_ballots[epoch] = replace(own_ballot, begun_ns=agreed.opened.pop(epoch, now_ns))
         agreed.put_ns = now_ns
-        if mine.request_id:
-            agreed.proposals[mine.request_id].epoch = epoch
+        if own_ballot.request_id:
+            agreed.proposals[own_ballot.request_id].epoch = epoch
 
     def check_deadline(
         self,
@@ -112,7 +112,9 @@ class BallotCaster:
         if agreed.first_ns is None:
             return
         evidence = agreed.valid_evidence(now_ns, outcome)
-        if any(mine.evidence for mine in agreed.own_ballots.values()) or (no_quorum and evidence):
+        if any(own_ballot.evidence for own_ballot in agreed.own_ballots.values()) or (
+            no_quorum and evidence
+        ):
             waited_ns = now_ns - agreed.first_ns - agreed.policy.settle_ns
             if no_quorum and waited_ns >= self._config.proposal_timeout_ns:
                 self._report_no_quorum(subject, agreed, no_quorum, outputs)

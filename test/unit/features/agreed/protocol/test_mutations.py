@@ -279,9 +279,9 @@ def who_has_no_input_yet_leaves_a_round_without_a_word(monkeypatch: Patch) -> No
     original = GradedAgreement._first_half_result
 
     def first_half(node: GradedAgreement, half: object) -> int | None:
-        if node._thresholds.lies or half.spoke >> node._me & 1:
+        if node._thresholds.lies or half.voters >> node._me & 1:
             return original(node, half)
-        if half.spoke.bit_count() < node._thresholds.responsive:
+        if half.voters.bit_count() < node._thresholds.responsive:
             return None
         majority = node._thresholds.majority
         sides = [side for side in (0, 1) if half.held[side].bit_count() >= majority]
