@@ -30,6 +30,8 @@ from swarm_consensus.core.decisions.types import ANY_REVISION, Level, Status
 from swarm_consensus.core.raft.status import Role
 from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.core.runtime_types.events import RobotStatus
+
+# The rest of this file is generated from the manifests by tools/generate_client.py.
 from swarm_consensus.features.controls.client import ControlOutcome
 from swarm_consensus.features.controls.listing import (
     AwaitedSignals,

@@ -2,35 +2,10 @@
 
 from __future__ import annotations
 
-from swarm_consensus.core.client.asyncio_base_client import AsyncioBaseClient
-from swarm_consensus.features.access.client import AsyncioKeyMethods
-from swarm_consensus.features.controls.client import AsyncioControlMethods
-from swarm_consensus.features.dispatch.client import AsyncioDispatchMethods
-from swarm_consensus.features.event_log.client.methods import AsyncioEventLog
-from swarm_consensus.features.findings.client import AsyncioFindingMethods
-from swarm_consensus.features.keyvalue.client.methods import AsyncioKeyValueMethods
-from swarm_consensus.features.missions.client.methods import AsyncioMissionMethods
-from swarm_consensus.features.models.client import AsyncioModelMethods
-from swarm_consensus.features.objects.client import AsyncioObjects
-from swarm_consensus.features.recall.client import AsyncioMemories
-from swarm_consensus.features.rollout.client import AsyncioRolloutMethods
-from swarm_consensus.features.routes.client import AsyncioRouteMethods
-from swarm_consensus.features.schedules.client import AsyncioScheduleMethods
-from swarm_consensus.features.search.client import AsyncioSearchMethods
-from swarm_consensus.features.shared_state.client.methods import AsyncioSharedState
-from swarm_consensus.features.site.client import AsyncioSiteMethods
-from swarm_consensus.features.stop.client import AsyncioFleet
-from swarm_consensus.features.tasks.client.methods import AsyncioTasks
-from swarm_consensus.features.tuning.client import AsyncioPolicyMethods
+from swarm_consensus.client.robot_client import AsyncioRobotClient
 
 
-class AsyncioSwarmClient(
-    AsyncioBaseClient,
-    AsyncioKeyValueMethods,
-    AsyncioMissionMethods,
-    AsyncioModelMethods,
-    AsyncioFindingMethods,
-):
+class AsyncioSwarmClient(AsyncioRobotClient):
     """
     Asyncio client that accesses the swarm through one robot's consensus_node.
 
@@ -44,20 +19,3 @@ class AsyncioSwarmClient(
     :param ros_arguments: ROS arguments of the node, such as `['-r', 'decision:=verdicts']`.
     :raises ValueError: neither or both of robot and namespace are given.
     """
-
-    # For editors and type checkers only; the manifests create these attributes.
-    fleet: AsyncioFleet
-    keys: AsyncioKeyMethods
-    shared: AsyncioSharedState
-    tasks: AsyncioTasks
-    objects: AsyncioObjects
-    log: AsyncioEventLog
-    memory: AsyncioMemories
-    site: AsyncioSiteMethods
-    routes: AsyncioRouteMethods
-    schedules: AsyncioScheduleMethods
-    controls: AsyncioControlMethods
-    dispatch: AsyncioDispatchMethods
-    rollout: AsyncioRolloutMethods
-    policies: AsyncioPolicyMethods
-    search: AsyncioSearchMethods

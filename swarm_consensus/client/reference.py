@@ -17,27 +17,8 @@ from typing import Any
 from swarm_consensus import client
 from swarm_consensus.core.client.administration import AdministrationMethods
 from swarm_consensus.core.client.decisions import DecisionMethods
-from swarm_consensus.features.access.client import KeyMethods
-from swarm_consensus.features.controls.client import ControlMethods
-from swarm_consensus.features.dispatch.client import DispatchMethods
-from swarm_consensus.features.event_log.client.methods import EventLog
-from swarm_consensus.features.event_log.client.shared_log import SharedLog
-from swarm_consensus.features.findings.client import FindingMethods
-from swarm_consensus.features.keyvalue.client.locks import Election, Lock
-from swarm_consensus.features.keyvalue.client.methods import KeyValueMethods
-from swarm_consensus.features.missions.client.methods import MissionMethods
-from swarm_consensus.features.models.client import ModelMethods
-from swarm_consensus.features.objects.client import Objects
-from swarm_consensus.features.recall.client import Memories
-from swarm_consensus.features.rollout.client import RolloutMethods
-from swarm_consensus.features.routes.client import RouteMethods
-from swarm_consensus.features.schedules.client import ScheduleMethods
-from swarm_consensus.features.search.client import SearchMethods
-from swarm_consensus.features.shared_state.client.methods import SharedState
-from swarm_consensus.features.site.client import SiteMethods
-from swarm_consensus.features.stop.client import Fleet
-from swarm_consensus.features.tasks.client.methods import Tasks
-from swarm_consensus.features.tuning.client import PolicyMethods
+from swarm_consensus.core.client.methods import ClientMethods
+from swarm_consensus.core.manifest import manifests
 
 HEAD = (
     '[python.md](python.md) shows how to use the client. The methods are written here as in an '
@@ -50,34 +31,20 @@ CONSTRUCTORS = (
     ('AsyncioSwarmClient', client.AsyncioSwarmClient),
     ('SwarmClient', client.SwarmClient),
 )
-GROUPS: tuple[tuple[str, str, type], ...] = (
-    ('Subjects and decisions', 'swarm', DecisionMethods),
-    ('Key-value store', 'swarm', KeyValueMethods),
-    ('Locks', 'lock', Lock),
-    ('Elections', 'election', Election),
-    ('Shared state', 'swarm.shared', SharedState),
-    ('Tasks', 'swarm.tasks', Tasks),
-    ('Site', 'swarm.site', SiteMethods),
-    ('Right of way', 'swarm.routes', RouteMethods),
-    ('Schedules', 'swarm.schedules', ScheduleMethods),
-    ('Controls', 'swarm.controls', ControlMethods),
-    ('Dispatch', 'swarm.dispatch', DispatchMethods),
-    ('Rollout', 'swarm.rollout', RolloutMethods),
-    ('Policies', 'swarm.policies', PolicyMethods),
-    ('Stops', 'swarm.fleet', Fleet),
-    ('Map of objects', 'swarm.objects', Objects),
-    ('Searches and questions', 'swarm.search', SearchMethods),
-    ('Event log', 'swarm.log', EventLog),
-    ('Shared streams', 'shared', SharedLog),
-    ('Memories', 'swarm.memory', Memories),
-    ('Missions', 'swarm', MissionMethods),
-    ('Findings', 'swarm', FindingMethods),
-    ('Members', 'swarm', AdministrationMethods),
-    ('Keys', 'swarm.keys', KeyMethods),
-    ('Shared models', 'swarm', ModelMethods),
-)
 _FIELD = re.compile(r'^:(param|ivar|returns|raises) ?([\w]*): ?', re.MULTILINE)
 _WIDTH = 116
+
+
+def method_groups() -> Iterator[tuple[str, str, type]]:
+    """Yield the title of each class with client methods, how a program names it, and the class."""
+    yield 'Subjects and decisions', 'swarm', DecisionMethods
+    yield 'Members', 'swarm', AdministrationMethods
+    for manifest in manifests():
+        if declared := manifest.client:
+            owner = f'swarm.{declared.name}' if declared.name else 'swarm'
+            yield declared.title, owner, manifest.load(declared.methods)
+            for handle in declared.handles:
+                yield handle.title, handle.variable, manifest.load(handle.methods)
 
 
 def reference() -> str:
@@ -86,9 +53,9 @@ def reference() -> str:
     for name, subject in CONSTRUCTORS:
         parts.append(f'### `{name}({_arguments(subject, skipped=0)})`\n')
         parts += _described(subject)
-    for title, owner, group in GROUPS:
+    for title, owner, group in method_groups():
         parts.append(f'## {title}\n')
-        if group in (Lock, Election, SharedLog):
+        if not issubclass(group, ClientMethods):
             parts += _described(group)
         for name, method in vars(group).items():
             called = name == '__call__'

@@ -25,6 +25,7 @@ class SwarmClient(RobotClient):
         node's namespace is used.
     :param discovery_timeout: time that a call waits for the robot to be found, s.
     :raises ValueError: both robot and namespace are given.
+    :ivar namespace: namespace of the robot currently in use.
     """
 
     @staticmethod

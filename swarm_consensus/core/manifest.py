@@ -30,6 +30,15 @@ class Verb:
 
 
 @dataclass(frozen=True)
+class ClientHandle:
+    """An object with methods that a client returns; the reference calls an instance `variable`."""
+
+    variable: str
+    methods: str
+    title: str
+
+
+@dataclass(frozen=True)
 class ClientAttribute:
     """
     The attribute `client.<name>` of both Python clients.
@@ -37,11 +46,16 @@ class ClientAttribute:
     :param name: '' makes the methods those of the client itself.
     :param methods: a subclass of `ClientMethods`, for `SwarmClient`.
     :param twin: its `Twin`, for `AsyncioSwarmClient`.
+    :param title: the heading of its methods in the client's reference.
+    :param exports: the types that `swarm_consensus.client` exports, as `module:First,Second`.
     """
 
     name: str
     methods: str
     twin: str
+    title: str
+    exports: tuple[str, ...] = ()
+    handles: tuple[ClientHandle, ...] = ()
 
 
 @dataclass(frozen=True)

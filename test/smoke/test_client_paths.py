@@ -2,14 +2,13 @@
 The contract of the client's two paths: the local channel and the ROS services give equal results.
 
 The same calls go to two new robots, one on each path. Every other test can therefore use the
-default path. A new service of the channel, or a new method of its feature, needs a call here.
+default path. A method of the channel that has no call here is called with example arguments.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass
-import inspect
 from operator import attrgetter
 from pathlib import Path
 from random import Random
@@ -17,15 +16,14 @@ import re
 import reprlib
 from typing import Any
 
+from swarm_testing.client_methods import ALL_METHODS, example_arguments, recorded_requests
 from swarm_testing.client_paths import CHANNEL, PATHS, SERVICES, only_path, start_channel_robot
 from swarm_testing.patience import WAIT_S
 from swarm_testing.unicode_texts import texts
 
 from swarm_consensus.client import LoadResolution, Status, SwarmClient
-from swarm_consensus.client.reference import GROUPS
 from swarm_consensus.core.channel.endpoint import channel_endpoints
 from swarm_consensus.core.client import calls as client_calls
-from swarm_consensus.core.manifest import manifests
 from swarm_consensus.features.access.history.messages import KeyringChange
 
 # These depend on the time, or on the entries that a robot writes by itself.
@@ -35,15 +33,6 @@ VARYING = {
 }
 # The numbers of boots and of leases.
 LONG_NUMBER = re.compile(r'\d{10,}')
-# These methods use an action, a topic or a service that the channel does not carry.
-WITHOUT_CHANNEL = {
-    'decide',
-    'status',
-    'run_mission',
-    'tasks.wait',
-    'tasks.confirm',
-    'dispatch.read',
-}
 
 
 @dataclass(frozen=True)
@@ -221,9 +210,21 @@ def text_calls(text: str) -> list[Call]:
     ]
 
 
+def example_calls(written: Sequence[Call]) -> list[Call]:
+    """Return a call of each method that can use the channel, and is not among the written calls."""
+    covered = {f'swarm.{written_call.method}' for written_call in written}
+    return [
+        call(name.removeprefix('swarm.'), **example_arguments(method))
+        for name, (_, method) in ALL_METHODS.items()
+        if name not in covered
+        if any(request.can_use_channel for request in recorded_requests(name))
+    ]
+
+
 def all_calls(directory: Path) -> list[Call]:
     with_texts = [each for text in texts(Random(0)) for each in text_calls(text)]
-    return [*request_calls(directory), *with_texts, call('log.read', 'notes')]
+    written = [*request_calls(directory), *with_texts, call('log.read', 'notes')]
+    return written + example_calls(written)
 
 
 def comparable(result: Any) -> Any:
@@ -273,15 +274,6 @@ async def test_local_channel_and_ros_services_give_identical_results(
         assert on_channel == on_services, str(each)
 
 
-def test_the_contract_calls_every_request_method_that_can_use_the_channel(tmp_path) -> None:
-    features = [x.module_name('') for x in manifests() if any(name.channel for name in x.names)]
-    packages = ('swarm_consensus.core.', *features)
-    # A method with a timeout makes a request; the others watch topics or wrap requests.
-    methods = {
-        f'{owner}.{name}'.removeprefix('swarm.')
-        for _, owner, group in GROUPS
-        if owner.startswith('swarm') and group.__module__.startswith(packages)
-        for name, method in inspect.getmembers(group, inspect.isfunction)
-        if not name.startswith('_') and 'timeout' in inspect.signature(method).parameters
-    }
-    assert {each.method for each in all_calls(tmp_path)} == methods - WITHOUT_CHANNEL
+def test_a_method_of_the_channel_without_a_written_call_gets_an_example(tmp_path) -> None:
+    others = [written for written in all_calls(tmp_path) if written.method != 'shared.put']
+    assert example_calls(others) == [call('shared.put', key='example', value='example')]

@@ -45,7 +45,7 @@ MANIFEST = Manifest(
     records=(RecordKind(RECORD_PREFIX, 1, 'history.messages:KeyringChange'),),
     part=Part('node:KeyServices', enabled_by=('keys_folder',)),
     diagnostics=(Diagnostic('keys', 'key_problems', separator='; '),),
-    client=ClientAttribute('keys', 'client:KeyMethods', 'client:AsyncioKeyMethods'),
+    client=ClientAttribute('keys', 'client:KeyMethods', 'client:AsyncioKeyMethods', title='Keys'),
     schema='checks:SCHEMA',
     reserved=(ReservedName(NameSpace.KEY, 'swarm_consensus/keys/...', None),),
     names=(

@@ -36,7 +36,16 @@ MANIFEST = Manifest(
         ),
     ),
     part=Part('node:ControlServices'),
-    client=ClientAttribute('controls', 'client:ControlMethods', 'client:AsyncioControlMethods'),
+    client=ClientAttribute(
+        'controls',
+        'client:ControlMethods',
+        'client:AsyncioControlMethods',
+        title='Controls',
+        exports=(
+            'client:ControlOutcome',
+            'listing:AwaitedSignals,FleetListing,RobotSummary,TaskOutlook',
+        ),
+    ),
     verbs=(
         Verb('robots', 'cli.robots'),
         Verb('park', 'cli.park'),

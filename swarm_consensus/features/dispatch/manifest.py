@@ -27,7 +27,13 @@ MANIFEST = Manifest(
     runtime=(RuntimePart('runtime:DispatchFeature', requests=('messages:DispatchInput',)),),
     commands=(LogCommandKind(23, 'protocol.table:DispatchTable', format=FORMAT),),
     part=Part('node:DispatchServices'),
-    client=ClientAttribute('dispatch', 'client:DispatchMethods', 'client:AsyncioDispatchMethods'),
+    client=ClientAttribute(
+        'dispatch',
+        'client:DispatchMethods',
+        'client:AsyncioDispatchMethods',
+        title='Dispatch',
+        exports=('client:DispatchOutcome,WorkReading', 'messages:PageKind'),
+    ),
     names=(
         service(
             'dispatch_work',

@@ -7,6 +7,7 @@ from swarm_consensus.core.graph.name import ChannelValues, service
 from swarm_consensus.core.graph.reserved import ReservedName
 from swarm_consensus.core.manifest import (
     ClientAttribute,
+    ClientHandle,
     Manifest,
     MessageKind,
     NodeSettings,
@@ -56,7 +57,14 @@ MANIFEST = Manifest(
         _message(90, 'protocol.messages:StreamPiece'),
     ),
     verbs=(Verb('log', 'cli.log'),),
-    client=ClientAttribute('log', 'client.methods:EventLog', 'client.methods:AsyncioEventLog'),
+    client=ClientAttribute(
+        'log',
+        'client.methods:EventLog',
+        'client.methods:AsyncioEventLog',
+        title='Event log',
+        exports=('client.values:AppendedRecords,LogPage,LogRecord,RecordsGoneError,StreamList',),
+        handles=(ClientHandle('shared', 'client.shared_log:SharedLog', title='Shared streams'),),
+    ),
     part=Part('node.interface:StreamInterface', validator='node.validation:validate', taps=True),
     schema='checks:SCHEMA',
     reserved=(

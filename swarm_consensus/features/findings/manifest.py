@@ -12,7 +12,13 @@ MANIFEST = Manifest(
     requires=('keyvalue',),
     runtime=(RuntimePart('runtime:Acknowledgements', requests=('messages:AcknowledgeRequest',)),),
     part=Part('node:FindingServices'),
-    client=ClientAttribute('', 'client:FindingMethods', 'client:AsyncioFindingMethods'),
+    client=ClientAttribute(
+        '',
+        'client:FindingMethods',
+        'client:AsyncioFindingMethods',
+        title='Findings',
+        exports=('client:FindingOutcome',),
+    ),
     verbs=(Verb('acknowledge', 'cli'),),
     reserved=(ReservedName(NameSpace.KEY, 'swarm_consensus/acknowledged/...', None),),
     names=(

@@ -7,6 +7,7 @@ from swarm_consensus.core.graph.name import OUT, ChannelValues, service, topic
 from swarm_consensus.core.graph.reserved import ReservedName
 from swarm_consensus.core.manifest import (
     ClientAttribute,
+    ClientHandle,
     Manifest,
     NodeSettings,
     Part,
@@ -37,7 +38,18 @@ MANIFEST = Manifest(
     name='keyvalue',
     consensus_settings=NodeSettings('settings:KeyValueSettings', rank=4, before='record'),
     client=ClientAttribute(
-        '', 'client.methods:KeyValueMethods', 'client.methods:AsyncioKeyValueMethods'
+        '',
+        'client.methods:KeyValueMethods',
+        'client.methods:AsyncioKeyValueMethods',
+        title='Key-value store',
+        exports=(
+            'client.values:KeyChange,KeyEvent,KeyEventKind,KeyRange',
+            'protocol.operations:Item,ResultStatus',
+        ),
+        handles=(
+            ClientHandle('lock', 'client.locks:Lock', title='Locks'),
+            ClientHandle('election', 'client.locks:Election', title='Elections'),
+        ),
     ),
     runtime=(
         RuntimePart(

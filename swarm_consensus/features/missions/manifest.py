@@ -29,7 +29,16 @@ MANIFEST = Manifest(
     findings='finding_kinds',
     consensus_settings=NodeSettings('settings:MissionSettings', rank=8),
     client=ClientAttribute(
-        '', 'client.methods:MissionMethods', 'client.methods:AsyncioMissionMethods'
+        '',
+        'client.methods:MissionMethods',
+        'client.methods:AsyncioMissionMethods',
+        title='Missions',
+        exports=(
+            'client.values:MissionAnswer,MissionChange,MissionEntry,MissionList,MissionReport',
+            'client.values:MissionRun',
+            'protocol.events:MissionStatus',
+            'protocol.operations:MissionResultStatus',
+        ),
     ),
     runtime=(
         RuntimePart(

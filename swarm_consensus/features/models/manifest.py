@@ -23,7 +23,13 @@ _CHANGE = Right('change_models', Use.CHANGE, 'Contribute to shared models and me
 MANIFEST = Manifest(
     name='models',
     consensus_settings=NodeSettings('settings:ModelSettings', rank=2, before='tick'),
-    client=ClientAttribute('', 'client:ModelMethods', 'client:AsyncioModelMethods'),
+    client=ClientAttribute(
+        '',
+        'client:ModelMethods',
+        'client:AsyncioModelMethods',
+        title='Shared models',
+        exports=('client:Contribution,Merged,ModelParameters',),
+    ),
     runtime=(
         RuntimePart(
             'runtime.feature:ModelFeature',

@@ -35,7 +35,13 @@ MANIFEST = Manifest(
         ),
     ),
     verbs=(Verb('objects', 'cli.objects'),),
-    client=ClientAttribute('objects', 'client:Objects', 'client:AsyncioObjects'),
+    client=ClientAttribute(
+        'objects',
+        'client:Objects',
+        'client:AsyncioObjects',
+        title='Map of objects',
+        exports=('client:MapObject,ObjectChange,ObjectChangeKind,ObjectList',),
+    ),
     part=Part(
         'node.part:ObjectPart',
         enabled_by=('tracks', 'objects', 'map_from_objects'),

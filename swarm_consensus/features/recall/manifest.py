@@ -46,7 +46,13 @@ MANIFEST = Manifest(
         _message(126, 'protocol.messages:SketchAck'),
     ),
     verbs=(Verb('recall', 'cli.recall'), Verb('remember', 'cli.remember')),
-    client=ClientAttribute('memory', 'client:Memories', 'client:AsyncioMemories'),
+    client=ClientAttribute(
+        'memory',
+        'client:Memories',
+        'client:AsyncioMemories',
+        title='Memories',
+        exports=('client:MemoryList,RecalledMemory,RememberOutcome',),
+    ),
     part=Part(
         'node.services:MemoryServices',
         enabled_by=('memory',),

@@ -59,7 +59,17 @@ MANIFEST = Manifest(
     commands=(LogCommandKind(COMMAND, 'protocol.table:RolloutTable', format=FORMAT),),
     part=Part('node.interface:RolloutInterface'),
     schema='checks:SCHEMA',
-    client=ClientAttribute('rollout', 'client:RolloutMethods', 'client:AsyncioRolloutMethods'),
+    client=ClientAttribute(
+        'rollout',
+        'client:RolloutMethods',
+        'client:AsyncioRolloutMethods',
+        title='Rollout',
+        exports=(
+            'client:PushProgress,RolloutOutcome',
+            'messages:ModelChoice,ModelListing',
+            'protocol.values:ModelRunner',
+        ),
+    ),
     verbs=(Verb('models', 'cli'),),
     names=(
         topic(

@@ -99,7 +99,18 @@ MANIFEST = Manifest(
         ),
     ),
     part=Part('node:RouteServices'),
-    client=ClientAttribute('routes', 'client:RouteMethods', 'client:AsyncioRouteMethods'),
+    client=ClientAttribute(
+        'routes',
+        'client:RouteMethods',
+        'client:AsyncioRouteMethods',
+        title='Right of way',
+        exports=(
+            'client:FloorOutcome,RouteList',
+            'listing:ClosedArea,RouteState',
+            'messages:HeldPath',
+            'protocol.phase:RoutePhase',
+        ),
+    ),
     verbs=(Verb('routes', 'cli'),),
     schema='checks:SCHEMA',
     executables=(

@@ -39,7 +39,11 @@ MANIFEST = manifest.Manifest(
     ),
     part=manifest.Part('node:ScheduleServices'),
     client=manifest.ClientAttribute(
-        'schedules', 'client:ScheduleMethods', 'client:AsyncioScheduleMethods'
+        'schedules',
+        'client:ScheduleMethods',
+        'client:AsyncioScheduleMethods',
+        title='Schedules',
+        exports=('client:ScheduleChange,ScheduleList', 'listing:ScheduleState'),
     ),
     verbs=(manifest.Verb('schedules', 'cli'),),
     schema='checks:SCHEMA',

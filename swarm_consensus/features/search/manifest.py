@@ -36,7 +36,15 @@ MANIFEST = manifest.Manifest(
     ),
     part=manifest.Part('node.services:SearchServices'),
     client=manifest.ClientAttribute(
-        'search', 'client:SearchMethods', 'client:AsyncioSearchMethods'
+        'search',
+        'client:SearchMethods',
+        'client:AsyncioSearchMethods',
+        title='Searches and questions',
+        exports=(
+            'client:SearchChange,SearchList,SearchRun',
+            'listing:QuestionState,SearchGap,SearchState',
+            'protocol.rows:QuestionImage,QuestionPhase,SearchGrid,SearchPhase,SeenObject',
+        ),
     ),
     verbs=(manifest.Verb('search', 'cli.search'), manifest.Verb('questions', 'cli.questions')),
     schema='checks:SCHEMA',

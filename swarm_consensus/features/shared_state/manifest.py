@@ -48,7 +48,15 @@ MANIFEST = Manifest(
     ),
     verbs=(Verb('state', 'cli'),),
     client=ClientAttribute(
-        'shared', 'client.methods:SharedState', 'client.methods:AsyncioSharedState'
+        'shared',
+        'client.methods:SharedState',
+        'client.methods:AsyncioSharedState',
+        title='Shared state',
+        exports=(
+            'client.values:SharedEvent,SharedOutcome,SharedReading',
+            'protocol.kinds:SharedKind',
+            'protocol.operations:SharedItem',
+        ),
     ),
     part=Part('node.interface:SharedInterface'),
     reserved=(ReservedName(NameSpace.KEY, 'swarm_consensus/shared_state/settled', None),),

@@ -10,7 +10,13 @@ MANIFEST = Manifest(
     name='site',
     consensus_settings=NodeSettings('settings:SiteSettings'),
     part=Part('node:SiteServices'),
-    client=ClientAttribute('site', 'client:SiteMethods', 'client:AsyncioSiteMethods'),
+    client=ClientAttribute(
+        'site',
+        'client:SiteMethods',
+        'client:AsyncioSiteMethods',
+        title='Site',
+        exports=('client:SiteLocations', 'locations:Location'),
+    ),
     verbs=(Verb('site', 'cli'),),
     schema='checks:SCHEMA',
     names=(

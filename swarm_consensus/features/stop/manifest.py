@@ -50,7 +50,13 @@ MANIFEST = Manifest(
     commands=(LogCommandKind(16, 'protocol.releases:StopReleases', format=7),),
     records=(RecordKind('stops', 1, 'runtime.records:KeptStops'),),
     verbs=(Verb('stop', 'cli.stop'),),
-    client=ClientAttribute('fleet', 'client:Fleet', 'client:AsyncioFleet'),
+    client=ClientAttribute(
+        'fleet',
+        'client:Fleet',
+        'client:AsyncioFleet',
+        title='Stops',
+        exports=('client:FleetMotion,ReleasedStops', 'protocol.messages:Motion,RobotMotion'),
+    ),
     part=Part('node.services:StopServices'),
     schema='checks:SCHEMA',
     executables=(

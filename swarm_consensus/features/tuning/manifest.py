@@ -40,7 +40,13 @@ MANIFEST = Manifest(
     records=(RecordKind(RECORD_KEY, 1, 'protocol:AppliedTunings'),),
     part=Part('node:TuningServices'),
     schema='checks:SCHEMA',
-    client=ClientAttribute('policies', 'client:PolicyMethods', 'client:AsyncioPolicyMethods'),
+    client=ClientAttribute(
+        'policies',
+        'client:PolicyMethods',
+        'client:AsyncioPolicyMethods',
+        title='Policies',
+        exports=('client:TuningOutcome', 'listing:PolicyListing,SubjectPolicy'),
+    ),
     verbs=(Verb('tune', 'cli'),),
     names=(
         service(

@@ -1,4 +1,4 @@
-"""A call of each changing method of the client, for the tests of retries."""
+"""Calls of the client's changing methods, for the test of retries on a real robot."""
 
 from __future__ import annotations
 
@@ -9,35 +9,10 @@ from swarm_testing.patience import WAIT_S
 
 WAIT = {'timeout': WAIT_S}
 WEIGHTS = {'weights': np.full((4, 2), 2.0, np.float32)}
-READS = {
-    *('decide', 'read', 'read_log', 'status', 'get', 'range', 'list', 'data', 'motion', 'recall'),
-    *('decisions', 'statuses', 'key_events', 'changes', 'leader', 'leaders', 'read_model'),
-    *('mission', 'missions', 'mission_changes', 'query_mission', 'wait_mission', 'member_changes'),
-    *('of', 'shared', 'explain', 'location', 'locations', 'wait'),
-}
-# These only call other methods of the client.
-COMPOSED = {'swarm.lock', 'swarm.election', 'swarm.log.consume', 'shared.consume', 'shared.append'}
-# These need a worker or an operator's key; their retries are tested with their features.
-ELSEWHERE = {'swarm.tasks.serve', 'swarm.tasks.resolve', 'swarm.keys.commit'}
-# These need a site.
-ELSEWHERE |= {'swarm.routes.close', 'swarm.routes.reopen', 'swarm.routes.clear'}
-ELSEWHERE |= {f'swarm.routes.{x}' for x in ('set_manual', 'report_pose', 'set_goal', 'held_paths')}
-# test_real_schedules.py repeats these.
-ELSEWHERE |= {f'swarm.schedules.{x}' for x in ('create', 'delete', 'pause', 'resume', 'trigger')}
-# test_real_search.py repeats these.
-ELSEWHERE |= {f'swarm.search.{x}' for x in ('start', 'cancel', 'answer')}
-# The controls share one service. test_controls.py and test_control_commands.py repeat each kind.
-ELSEWHERE |= {f'swarm.controls.{x}' for x in ('out_of_service', 'in_service', 'charge', 'go_to')}
-ELSEWHERE |= {f'swarm.controls.{x}_location' for x in ('add', 'move', 'remove')}
-ELSEWHERE |= {'swarm.controls.park_all', 'swarm.controls.release', 'swarm.tasks.confirm'}
-# These share one service and need inference nodes. test_push.py repeats a request id.
-ELSEWHERE |= {f'swarm.rollout.{x}' for x in ('push', 'cancel', 'roll_back')}
-# These share one service. test_tuned_policies.py repeats a request id.
-ELSEWHERE |= {f'swarm.policies.{x}' for x in ('tune', 'undo', 'reset')}
 
 
 def changes(swarm, leases=(0, 0), steps=''):
-    """Return a call of each changing method. A second application would be refused or counted."""
+    """Return the calls by method. A second application would be refused or counted."""
     shared, tasks = swarm and swarm.shared, swarm and swarm.tasks
     return {
         'swarm.propose': lambda: swarm.propose('door', 'open', **WAIT),

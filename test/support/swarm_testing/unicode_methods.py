@@ -10,18 +10,13 @@ from types import SimpleNamespace
 from typing import Any
 
 from swarm_consensus.client import LoadResolution
-from swarm_consensus.client.reference import GROUPS
 from swarm_consensus.features.dispatch.messages import PageKind
 from swarm_consensus.features.recall.store.sharing import stored_kind
+from swarm_testing.client_methods import ALL_METHODS, example_arguments
 from swarm_testing.unicode_robot import ARRAYS, MODEL, ROBOT, STREAM
 
 NEW = object()  # Replaced by a name that no earlier call has used.
 Check = Callable[[Any, SimpleNamespace, Any], Awaitable[None]]
-
-
-def public_methods(kind: type) -> dict[str, Any]:
-    found = inspect.getmembers(kind, inspect.isfunction)
-    return {name: each for name, each in found if name == '__call__' or name[0] != '_'}
 
 
 def text_arguments(method: Any) -> dict[str, str]:
@@ -33,12 +28,7 @@ def text_arguments(method: Any) -> dict[str, str]:
     }
 
 
-METHODS = {
-    f'{owner}.{name}': method
-    for _, owner, group in GROUPS
-    for name, method in public_methods(group).items()
-    if text_arguments(method)
-}
+METHODS = {name: method for name, (_, method) in ALL_METHODS.items() if text_arguments(method)}
 
 
 async def proposed(swarm, given, _):
@@ -149,43 +139,28 @@ def case(check: Check | None = None, **valid: object) -> tuple[Check | None, dic
 
 
 APPEND = {'stream': STREAM, 'data': 'd', 'key': ''}
+CASES = {name: case(**example_arguments(method, NEW)) for name, method in METHODS.items()}
+# These methods have a check, or need particular arguments.
 # An argument that is a function creates an object under a new name, and that name is passed.
-CASES = {
+CASES |= {
     'swarm.propose': case(proposed, subject=NEW, choice='c', value='v'),
     'swarm.decide': case(subject='animal', timeout=0.02),
-    'swarm.read': case(),
-    'swarm.on_decision': case(callback=id),
-    'swarm.decisions': case(),
     'swarm.put': case(was_put, key=NEW, value='v'),
-    'swarm.delete': case(key=NEW),
     'swarm.grant': case(ttl=60.0),
     'swarm.keep_alive': case(lease=1),
     'swarm.revoke': case(lease=1),
     'swarm.transaction': case(were_put, put={}),
-    'swarm.get': case(),
-    'swarm.range': case(),
     'swarm.lock': case(is_locked, key=NEW, owner='o'),
     'swarm.election': case(is_elected, key=NEW, candidate='c'),
-    'swarm.on_key_event': case(callback=id),
-    'swarm.key_events': case(),
     'swarm.shared.put': case(is_shared, key=NEW, value='v'),
     'swarm.shared.assign': case(is_shared, key=NEW, value='v'),
     'swarm.shared.add': case(is_shared, key=NEW, element='e'),
     'swarm.shared.grow': case(is_shared, key=NEW, element='e'),
     'swarm.shared.discard': case(key=NEW, element='e'),
     'swarm.shared.increment': case(was_counted, key=NEW),
-    'swarm.shared.remove': case(key=NEW),
-    'swarm.shared.get': case(),
-    'swarm.shared.list': case(),
-    'swarm.shared.on_change': case(callback=id),
-    'swarm.shared.changes': case(),
     'swarm.tasks.add': case(task_added, task=NEW, x=1.0, y=1.0, data='d'),
-    'swarm.tasks.data': case(),
     'swarm.tasks.cancel': case(task_cancelled, task=new_task, why='w'),
     'swarm.tasks.wait': case(timeout=0.02),
-    'swarm.tasks.list': case(),
-    'swarm.tasks.explain': case(),
-    'swarm.tasks.changes': case(),
     'swarm.tasks.serve': case(handler=asyncio.sleep, position=(0.0, 0.0)),
     'swarm.tasks.resolve': case(task=new_task, load=LoadResolution.GIVE_UP),
     'swarm.tasks.confirm': case(task=new_task),
@@ -193,54 +168,29 @@ CASES = {
     **{
         f'swarm.controls.{x}': case(robot=ROBOT) for x in ('out_of_service', 'charge', 'in_service')
     },
-    **{f'swarm.controls.{x}_location': case(name=NEW) for x in ('add', 'move', 'remove')},
     'swarm.dispatch.add': case(name=NEW, content={'at': {'x': 1, 'y': 2}}),
     'swarm.dispatch.read': case(kind=PageKind.TASKS),
-    'swarm.rollout.push': case(model=NEW, file=NEW),
-    'swarm.rollout.cancel': case(model=NEW),
-    'swarm.rollout.roll_back': case(model=NEW),
     'swarm.policies.tune': case(subjects={'animal': {}}),
-    'swarm.policies.undo': case(),
-    'swarm.policies.reset': case(),
-    'swarm.controls.park_all': case(),
-    'swarm.controls.release': case(),
-    'swarm.site.location': case(),
     'swarm.routes.close': case(area=NEW, place=(0.0, 0.0, 1.0, 1.0)),
-    'swarm.routes.reopen': case(area=NEW),
     'swarm.routes.clear': case(robot='robot_2'),
     'swarm.routes.set_manual': case(robot='robot_2'),
     'swarm.schedules.create': case(name=NEW, definition={}),
-    **{f'swarm.schedules.{x}': case(name=NEW) for x in ('delete', 'pause', 'resume', 'trigger')},
-    **{f'swarm.search.{x}': case(name=NEW) for x in ('start', 'list', 'cancel')},
     'swarm.search.answer': case(question=NEW, label='cup'),
     'swarm.search.wait': case(timeout=0.02),
-    'swarm.fleet.release': case(),
     'swarm.log.__call__': case(follow=False),
     'swarm.log.consume': case(stream=STREAM, name=NEW, robots=[ROBOT]),
-    'swarm.log.shared': case(),
-    'swarm.log.of': case(),
     'swarm.log.append': case(appended(lambda swarm: swarm.log), **APPEND),
-    'swarm.log.read': case(),
     'shared.__call__': case(follow=False),
     'shared.consume': case(stream=STREAM, name=NEW),
     'shared.append': case(appended(shared_log), **APPEND),
-    'shared.read': case(),
     'swarm.memory.remember': case(remembered, text=NEW, kind='note', about=NEW, relations=[]),
-    'swarm.memory.recall': case(),
     'swarm.begin_mission': case(mission_begun, mission=NEW, name='echo', input='i'),
     'swarm.run_mission': case(mission_begun, mission=NEW, name='echo', input='i', timeout=0.05),
     'swarm.wait_mission': case(timeout=0.02),
     'swarm.signal_mission': case(signalled, mission=new_mission, name='go', payload='p'),
     'swarm.cancel_mission': case(mission=new_mission),
-    'swarm.forget_mission': case(),
     'swarm.acknowledge': case(code='tasks-failed'),
     'swarm.query_mission': case(answered, mission=new_mission, query='echo', argument='a'),
-    'swarm.missions': case(),
-    'swarm.mission': case(),
-    'swarm.mission_changes': case(),
-    'swarm.transfer_leadership': case(),
     'swarm.change_membership': case(voters=[ROBOT]),
-    'swarm.read_model': case(),
     'swarm.contribute': case(model=MODEL, arrays=ARRAYS),
-    'swarm.merge': case(),
 }

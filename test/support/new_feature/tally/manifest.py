@@ -35,6 +35,12 @@ MANIFEST = Manifest(
             stations=offer(Right('add_to_tally', Use.CHANGE, 'Add to the tally.')),
         ),
     ),
-    client=ClientAttribute('tally', 'client:TallyMethods', 'client:AsyncioTallyMethods'),
+    client=ClientAttribute(
+        'tally',
+        'client:TallyMethods',
+        'client:AsyncioTallyMethods',
+        title='Tally',
+        exports=('client:TallyChange',),
+    ),
     verbs=(Verb('tally', 'cli'),),
 )

@@ -57,7 +57,7 @@ def test_an_attribute_cannot_replace_a_method(monkeypatch) -> None:
         attributes.with_feature_attributes(type('Client', (SwarmClient,), {}))
 
 
-@pytest.mark.parametrize('name', ['fleet', 'shared', 'tasks', 'objects', 'log', 'memory', 'keys'])
+@pytest.mark.parametrize('name', attribute_classes())
 def test_static_types_match_the_manifests(name: str) -> None:
     annotated = (get_type_hints(SwarmClient)[name], get_type_hints(AsyncioSwarmClient)[name])
     assert annotated == attribute_classes()[name]

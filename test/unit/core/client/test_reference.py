@@ -8,7 +8,7 @@ from swarm_consensus.client.reference import reference
 
 
 def test_client_reference_page_is_up_to_date(repository: Path) -> None:
-    """If this fails, run `python -m swarm_consensus.client.reference > docs/client.md`."""
+    """If this fails, run `python tools/generate_client.py`."""
     assert (repository / 'docs' / 'client.md').read_text() == reference()
 
 
