@@ -24,6 +24,16 @@ class Parser(argparse.ArgumentParser):
         # An argument without a type is text.
         self.register('type', None, _text)
         self.register('type', Path, lambda text: Path(file_name(text)))
+        # `VerbActions` sets this to the parser of the action on the command line.
+        self.help_parser: argparse.ArgumentParser | None = None
+
+    def format_help(self) -> str:
+        """Return the help of `help_parser`, if there is one."""
+        return (self.help_parser or super()).format_help()
+
+    def format_usage(self) -> str:
+        """Return the usage of `help_parser`, if there is one."""
+        return (self.help_parser or super()).format_usage()
 
 
 def _text(text: str) -> str:

@@ -12,8 +12,9 @@ import sys
 import time
 from typing import TYPE_CHECKING, Any
 
-from swarm_consensus.core.cli.arguments import seconds
-from swarm_consensus.core.cli.asking import add_robot_arguments, ask, exit_code
+from swarm_consensus.core.cli.actions import VerbActions
+from swarm_consensus.core.cli.arguments import Parser, seconds
+from swarm_consensus.core.cli.asking import ask, exit_code
 from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.inference.labels import read_label_file
 from swarm_consensus.inference.pushed.offers import FILE_SETTINGS
@@ -24,48 +25,63 @@ if TYPE_CHECKING:
     from swarm_consensus.features.rollout.protocol.values import ModelRunner
 
 GROUP = 'operate'
+MANUAL = 'rollout.md'
+_ACTIONS = {
+    'list': 'Show which model files the robots run.',
+    'push': 'Roll out a new file of a model.',
+    'rollback': 'Return to the previous file of a model.',
+    'cancel': 'Cancel a push that is in progress.',
+}
 HASH_SHOWN = 12
 # How long the command waits for the robots that are up to switch.
 SWITCH_S = 60.0
 POLL_S = 0.5
 
 
-def add_arguments(parser: argparse.ArgumentParser) -> None:
+def add_arguments(parser: Parser) -> None:
     """Declare the arguments of the verb."""
-    add = parser.add_argument
-    add('action', nargs='?', default='list', choices=('list', 'push', 'rollback', 'cancel'))
+    add = VerbActions(parser, _ACTIONS, timeout=30.0).add_argument
     add(
         'name',
-        nargs='?',
+        required_by=['push'],
+        used_by=['list', 'rollback', 'cancel'],
         default='',
         help='the model; rollback and cancel need none if there is one',
     )
-    add('onnx', nargs='?', type=Path, metavar='FILE', help='push: the new ONNX file')
-    add('--labels', type=Path, metavar='FILE', help='push: its labels, one per line or as JSON')
+    add('onnx', required_by=['push'], type=Path, metavar='FILE', help='the new ONNX file')
+    add(
+        '--labels',
+        used_by=['push'],
+        type=Path,
+        metavar='FILE',
+        help='its labels, one per line or as JSON',
+    )
     add(
         '--set',
+        used_by=['push'],
         action='append',
         default=[],
         type=_setting,
         metavar='KEY=VALUE',
-        help=f'push: a setting of this file; repeatable. Keys: {", ".join(FILE_SETTINGS)}',
+        help=f'a setting of this file; repeatable. Keys: {", ".join(FILE_SETTINGS)}',
     )
     add(
         '--time-max',
+        used_by=['push'],
         type=seconds,
         default=0.0,
         metavar='SECONDS',
-        help='push: limit per image (default: twice the present time, and at least 0.1 s)',
+        help='limit per image (default: twice the present time, and at least 0.1 s)',
     )
     add(
         '--deadline',
+        used_by=['push'],
         type=seconds,
         default=1800.0,
         metavar='SECONDS',
-        help='push: time for the transfer and the trials (default: %(default)s)',
+        help='time for the transfer and the trials (default: %(default)s)',
     )
-    add('--original', action='store_true', help='rollback: to the file of swarm.yaml')
-    add_robot_arguments(parser, timeout=30.0)
+    add('--original', used_by=['rollback'], action='store_true', help='use the file of swarm.yaml')
 
 
 def _setting(text: str) -> tuple[str, object]:

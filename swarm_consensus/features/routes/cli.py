@@ -7,8 +7,9 @@ import math
 import sys
 from typing import TYPE_CHECKING
 
-from swarm_consensus.core.cli.arguments import metres
-from swarm_consensus.core.cli.asking import add_robot_arguments, ask
+from swarm_consensus.core.cli.actions import VerbActions
+from swarm_consensus.core.cli.arguments import Parser, metres
+from swarm_consensus.core.cli.asking import ask
 from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.charging.protocol.board import HOLDERS
@@ -19,7 +20,15 @@ if TYPE_CHECKING:
     from swarm_consensus.features.routes.client import AsyncioRouteMethods
 
 GROUP = 'operate'
-ACTIONS = 'list', 'close', 'reopen', 'clear', 'manual', 'auto'
+MANUAL = 'routes.md#see-who-waits'
+_ACTIONS = {
+    'list': 'Show the routes, the waiting robots and the closed areas.',
+    'close': 'Close an area to new routes.',
+    'reopen': 'Reopen a closed area.',
+    'clear': 'Free the floor that a lost robot holds.',
+    'manual': 'Let a person drive a robot.',
+    'auto': 'Let a robot drive on routes again.',
+}
 _DEFAULT_RADIUS_M = 1.0
 _DONE = {
     'reopen': 'Reopened {}.',
@@ -33,21 +42,25 @@ def _place(text: str) -> str | tuple[float, ...]:
     return tuple(map(metres, text.split(','))) if ',' in text else text
 
 
-def add_arguments(parser: argparse.ArgumentParser) -> None:
+def add_arguments(parser: Parser) -> None:
     """Declare the arguments of the verb."""
-    add = parser.add_argument
-    add('action', nargs='?', default='list', choices=ACTIONS)
+    add = VerbActions(parser, _ACTIONS, timeout=5.0).add_argument
+    add('name', required_by=_ACTIONS.keys() - {'list'}, default='', help='the area or robot')
     add(
-        'name',
-        nargs='?',
+        '--at',
+        required_by=['close'],
+        type=_place,
         default='',
-        help='the area (close, reopen) or robot (clear, manual, auto)',
+        help='a location, or the corners x,y,x,y in metres',
     )
-    add('--at', type=_place, default='', help='close: a location, or the corners x,y,x,y in metres')
-    add('--radius', type=metres, help='close: from the location to each side (default: 1 m)')
-    add('--why', default='', help='close: reason to record')
-    add('--yes', action='store_true', help='clear: confirm that the robot has been removed')
-    add_robot_arguments(parser, timeout=5.0)
+    add(
+        '--radius',
+        used_by=['close'],
+        type=metres,
+        help='from the location to each side (default: 1 m)',
+    )
+    add('--why', used_by=['close'], default='', help='reason to record')
+    add('--yes', used_by=['clear'], action='store_true', help='confirm that the robot is removed')
 
 
 def route_row(route: RouteState) -> str:

@@ -7,7 +7,9 @@ from datetime import datetime
 import sys
 from typing import Any
 
-from swarm_consensus.core.cli.asking import add_robot_arguments, ask, exit_code
+from swarm_consensus.core.cli.actions import VerbActions
+from swarm_consensus.core.cli.arguments import Parser
+from swarm_consensus.core.cli.asking import ask, exit_code
 from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.schedules.cron import surprises
@@ -15,19 +17,26 @@ from swarm_consensus.features.schedules.entry import ScheduleSettings
 from swarm_consensus.features.schedules.listing import ScheduleState
 
 GROUP = 'operate'
-ACTIONS = 'list', 'create', 'delete', 'pause', 'resume', 'trigger'
+MANUAL = 'schedules.md'
+_ACTIONS = {
+    'list': 'List the schedules.',
+    'create': 'Create a schedule.',
+    'delete': 'Delete a schedule.',
+    'pause': 'Pause a schedule.',
+    'resume': 'Resume a paused schedule.',
+    'trigger': 'Start a run of a schedule now.',
+}
 _KEYS = ScheduleSettings.parameters()
 
 
-def add_arguments(parser: argparse.ArgumentParser) -> None:
+def add_arguments(parser: Parser) -> None:
     """Declare the arguments of the verb."""
-    parser.add_argument('action', nargs='?', default='list', choices=ACTIONS)
-    parser.add_argument('name', nargs='?', default='', help='the schedule')
+    add = VerbActions(parser, _ACTIONS, timeout=5.0).add_argument
+    add('name', required_by=_ACTIONS.keys() - {'list'}, default='', help='the schedule')
     for key in _KEYS:
         flag = '--' + key.name.replace('_', '-')
         count = '+' if key.default == [] else None
-        parser.add_argument(flag, nargs=count, help=f'create: {key.description}')
-    add_robot_arguments(parser, timeout=5.0)
+        add(flag, used_by=['create'], nargs=count, help=key.description)
 
 
 def schedule_row(schedule: ScheduleState) -> str:

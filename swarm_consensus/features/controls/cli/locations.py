@@ -6,12 +6,20 @@ import argparse
 import sys
 from typing import Any
 
-from swarm_consensus.core.cli.arguments import place_or_name
-from swarm_consensus.core.cli.asking import add_robot_arguments, ask, exit_code, use_robot
+from swarm_consensus.core.cli.actions import VerbActions
+from swarm_consensus.core.cli.arguments import Parser, place_or_name
+from swarm_consensus.core.cli.asking import ask, exit_code, use_robot
 from swarm_consensus.features.controls.locations_yaml import locations_yaml
 from swarm_consensus.features.site.checks import heading_from
 
 GROUP = 'operate'
+MANUAL = 'controls.md#locations'
+_ACTIONS = {
+    'list': 'Print the locations as YAML.',
+    'add': 'Add a location.',
+    'move': 'Move a location.',
+    'remove': 'Remove a location.',
+}
 _DONE = {'add': 'Added', 'move': 'Moved', 'remove': 'Removed'}
 
 
@@ -22,20 +30,23 @@ def _heading(text: str) -> float:
         raise argparse.ArgumentTypeError(str(error)) from None
 
 
-def add_arguments(parser: argparse.ArgumentParser) -> None:
+def add_arguments(parser: Parser) -> None:
     """Declare the arguments of the verb."""
-    add = parser.add_argument
-    add('action', nargs='?', default='list', choices=('list', *_DONE))
-    add('name', nargs='?', default='', help='the location')
+    add = VerbActions(parser, _ACTIONS, timeout=5.0).add_argument
+    add('name', required_by=_ACTIONS.keys() - {'list'}, default='', help='the location')
     add(
         'at',
-        nargs='?',
+        required_by=['add', 'move'],
         type=place_or_name,
-        help='add, move: x,y in metres, or the robot that stands there',
+        help='x,y in metres, or the robot that stands there',
     )
-    add('--heading', type=_heading, help='with x,y: the direction to face, such as 90deg')
-    add('--force', action='store_true', help='move or remove it although work uses it')
-    add_robot_arguments(parser, timeout=5.0)
+    add(
+        '--heading',
+        used_by=['add', 'move'],
+        type=_heading,
+        help='with x,y: the direction to face, such as 90deg',
+    )
+    add('--force', used_by=['move', 'remove'], action='store_true', help='even if work uses it')
 
 
 def _misuse(arguments: argparse.Namespace) -> str:

@@ -6,11 +6,20 @@ import argparse
 import sys
 from typing import Any
 
-from swarm_consensus.core.cli.arguments import place_or_name
-from swarm_consensus.core.cli.asking import add_robot_arguments, ask, exit_code
+from swarm_consensus.core.cli.actions import VerbActions
+from swarm_consensus.core.cli.arguments import Parser, place_or_name
+from swarm_consensus.core.cli.asking import ask, exit_code
 from swarm_consensus.core.cli.printing import escaped
 
 GROUP = 'operate'
+MANUAL = 'controls.md#one-robot'
+_ACTIONS = {
+    'list': 'Show what the robots do.',
+    'out-of-service': 'Make a robot take no more tasks, and park.',
+    'in-service': 'Let a robot take tasks again.',
+    'charge': 'Send a robot to charge after its work.',
+    'go': 'Send a robot to a place, where it stays until it is put in service.',
+}
 _DONE = {
     'out-of-service': '{} takes no more tasks, and will park; `swarm robots` shows when it has.',
     'in-service': '{} is in service.',
@@ -19,15 +28,25 @@ _DONE = {
 }
 
 
-def add_arguments(parser: argparse.ArgumentParser) -> None:
+def add_arguments(parser: Parser) -> None:
     """Declare the arguments of the verb."""
-    add = parser.add_argument
-    add('action', nargs='?', default='list', choices=('list', *_DONE))
-    add('name', nargs='?', default='', help='the robot that gets the order')
-    add('place', nargs='?', type=place_or_name, default='', help='go: a location, or x,y in metres')
-    add('--hand-back', action='store_true', help='give up the task at once, unless it has a load')
-    add('--why', default='', help='out-of-service, go: reason to show')
-    add_robot_arguments(parser, timeout=5.0)
+    add = VerbActions(parser, _ACTIONS, timeout=5.0).add_argument
+    orders = _ACTIONS.keys() - {'list'}
+    add('name', required_by=orders, default='', metavar='ROBOT', help='the robot to order')
+    add(
+        'place',
+        required_by=['go'],
+        type=place_or_name,
+        default='',
+        help='a location, or x,y in metres',
+    )
+    add(
+        '--hand-back',
+        used_by=orders - {'in-service'},
+        action='store_true',
+        help='give up the task at once, unless it has a load',
+    )
+    add('--why', used_by=['out-of-service', 'go'], default='', help='reason to show')
 
 
 def _misuse(arguments: argparse.Namespace) -> str:
