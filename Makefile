@@ -47,7 +47,7 @@ SET_UP = python=$$(sh build_support/find_python.sh) && \
 	"$$python" build_support/set_up.py $(VENV)
 
 .PHONY: help demo demo-search demo-shift demo-gazebo gazebo test test-all test-downloads test-costs
-.PHONY: test-libraries check bench evaluation soak fuzz lint docs set-up clean
+.PHONY: test-libraries check bench evaluation soak fuzz lint generate docs set-up clean
 
 help:  ## this list
 	@echo 'make <target> [ROS=jazzy] [PYTHON=/path/to/python3]'
@@ -193,6 +193,10 @@ lint:  ## ruff (rules and format), and mypy --strict on the source
 	@$(BIN)/ruff format --check --quiet .
 	@echo 'mypy: checking types; the first run takes about two minutes'
 	@$(if $(filter test,$(MAKECMDGOALS)),$(COMPILE_TESTS) &) $(BIN)/mypy; status=$$?; wait; exit $$status
+
+generate:  ## write the files that are generated from declarations in the source
+	@$(SET_UP) demo sim view test
+	@$(BIN)/python tools/generated_files.py
 
 docs:  ## build the manual as a site in build/docs; a warning is an error
 	@$(SET_UP) docs

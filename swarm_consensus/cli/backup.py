@@ -16,6 +16,7 @@ from swarm_consensus.operations.backup.damage import damaged_files
 from swarm_consensus.operations.backup.description import INCOMPLETE, describe
 
 GROUP = 'operate'
+MANUAL = 'backup.md'
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

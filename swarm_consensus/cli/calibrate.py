@@ -31,6 +31,7 @@ from swarm_consensus.operations.calibration.study import Requirement, calibrate
 from swarm_consensus.operations.calibration.target import CalibrationTarget, KeyValues, target_of
 
 GROUP = 'set up'
+MANUAL = 'calibration.md'
 
 _COLUMNS = 100
 

@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     from swarm_consensus.views.live.access import Access
 
 GROUP = 'watch'
+MANUAL = 'dashboard.md'
 
 PORT = 8420
 TOKEN_VARIABLE = 'SWARM_DASHBOARD_TOKEN'

@@ -12,6 +12,7 @@ from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.operations.finding_kinds import FILE_INVALID
 
 GROUP = 'operate'
+MANUAL = 'doctor.md'
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from swarm_consensus.cli._feed.results import Results
 
 GROUP = 'try'
+MANUAL = 'feed.md'
 
 LABELS_SHOWN = 10
 # Maximum time for the --model robot to load its model. A failure is reported immediately.

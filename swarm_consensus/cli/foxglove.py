@@ -13,6 +13,7 @@ from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.views.foxglove import foxglove_json
 
 GROUP = 'watch'
+MANUAL = 'views.md#in-foxglove'
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

@@ -30,6 +30,7 @@ from swarm_consensus.features.access.cli.running import KeyOrder, change_keys, l
 from swarm_consensus.features.access.identity import station_keys
 
 GROUP = 'set up'
+MANUAL = 'keys.md'
 
 DEFAULT_FOLDER = 'keys'
 _CHANGES = ('admit', 'revoke', 'replace')

@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from swarm_consensus.views.values import RobotRow
 
 GROUP = 'operate'
+MANUAL = 'committed.md#who-votes'
 
 # Robots report their perception health once per second.
 LISTEN_S = 3.0

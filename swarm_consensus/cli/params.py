@@ -10,6 +10,7 @@ from swarm_consensus.core.settings.default_yaml import default_yaml
 from swarm_consensus.core.settings.parameter_tables import parameter_tables, replace_tables
 
 GROUP = 'set up'
+MANUAL = 'parameters.md'
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from swarm_consensus.core.runtime_types.events import FrameArrived
 
 GROUP = 'watch'
+MANUAL = 'views.md#recordings'
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

@@ -33,6 +33,7 @@ if TYPE_CHECKING:
     from swarm_consensus.core.storage.port import Recovered
 
 GROUP = 'operate'
+MANUAL = 'backup.md#recover-from-a-lost-majority'
 
 # Long enough for discovery, and for several campaigns of each voter.
 LISTEN_S, LISTEN_S_MAX = 8.0, 600.0

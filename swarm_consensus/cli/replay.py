@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from swarm_consensus.core.recording.replay import ReplayResult
 
 GROUP = 'develop'
+MANUAL = 'views.md#replay-a-robot'
 
 SHOWN_CHARACTERS_MAX = 1_000
 # Characters shown before the first difference.

@@ -21,6 +21,7 @@ from swarm_consensus.core.cli.silence import silence_hint
 from swarm_consensus.features.shift.protocol.figures import HOURS_DEFAULT, HOURS_KEPT
 
 GROUP = 'operate'
+MANUAL = 'doctor.md#report-a-bug'
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

@@ -19,6 +19,7 @@ from swarm_consensus.operations.backup.restore import left_out, restore
 from swarm_consensus.operations.setup.account import require_account
 
 GROUP = 'operate'
+MANUAL = 'backup.md#restore'
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

@@ -28,6 +28,7 @@ from swarm_consensus.operations.setup.unit import (
 )
 
 GROUP = 'set up'
+MANUAL = 'service.md'
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

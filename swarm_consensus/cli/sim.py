@@ -11,6 +11,7 @@ from swarm_consensus.cli._support.dashboard_flag import add_dashboard_flag
 from swarm_consensus.core.cli.arguments import file_name, seconds
 
 GROUP = 'try'
+MANUAL = 'simulation.md'
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

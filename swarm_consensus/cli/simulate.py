@@ -28,6 +28,7 @@ from swarm_consensus.simulation.soak import (
 from swarm_consensus.simulation.storm import run_seed
 
 GROUP = 'develop'
+MANUAL = 'development.md#simulation'
 
 TRACE_LINES_MAX = 10_000_000
 

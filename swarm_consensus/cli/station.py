@@ -16,6 +16,7 @@ from swarm_consensus.features.stations.station_spec import compose_station, stat
 from swarm_consensus.views.view_spec import compose_view
 
 GROUP = 'set up'
+MANUAL = 'stations.md'
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

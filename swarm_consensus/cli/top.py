@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from swarm_consensus.views.live.listener import Listener
 
 GROUP = 'watch'
+MANUAL = 'views.md'
 
 # Minimum and maximum time to listen; robots report their status once per second.
 LISTEN_S, LISTEN_MAX_S = 3.0, 10.0

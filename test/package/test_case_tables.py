@@ -10,8 +10,8 @@ from swarm_consensus.client import SwarmClient
 from swarm_consensus.core.client.attempts import Resend
 
 
-def test_every_verb_has_a_unicode_case() -> None:
-    assert unicode_verbs.COMMANDS.keys() == unicode_verbs.arguments_by_command().keys()
+def test_every_unicode_case_names_a_command() -> None:
+    assert unicode_verbs.COMMANDS.keys() <= unicode_verbs.arguments_by_command().keys()
 
 
 def test_every_client_method_with_a_text_argument_has_a_unicode_case() -> None:

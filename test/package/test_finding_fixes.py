@@ -1,12 +1,10 @@
-"""The commands that findings suggest run as printed, and findings about work have a button."""
+"""The commands that findings suggest run as printed."""
 
 import ast
 import importlib
 from pathlib import Path
 import re
 import shlex
-
-from swarm_testing.finding_codes import WITH_BUTTON
 
 from swarm_consensus.cli._support.verbs import verb_modules
 from swarm_consensus.core.cli.arguments import Parser
@@ -18,23 +16,6 @@ PLAIN = {
     **dict.fromkeys(
         ('robot', 'self._robot', 'unlocated[0]', 'names[0]', 'min(status.learners)'), 'robot_1'
     ),
-}
-FLEET = ('tasks', 'missions', 'routes', 'charging', 'controls', 'schedules', 'search')
-# These are acknowledged, which every finding with an event offers.
-ACKNOWLEDGED = {'tasks-failed', 'load-unknown', 'transport-may-repeat'}
-# These are fixed in a file or on a machine, where a page cannot act.
-ELSEWHERE = {
-    'alarm-pending',
-    'battery-range-differs',
-    'follow-path-missing',
-    'map-differs',
-    'nav2-assumption',
-    'nav2-plugin-unknown',
-    'nav2-slow',
-    'right-of-way-inactive',
-    'schedule-clock',
-    'schedules-inactive',
-    'second-look-inactive',
 }
 
 
@@ -73,12 +54,3 @@ def test_each_suggested_command_is_complete(capsys):
             assert end.code == 0, f'{command}: {capsys.readouterr().err}'
         else:
             assert not getattr(module, '_misuse', lambda _: '')(arguments), command
-
-
-def test_each_finding_of_the_fleet_has_a_button_or_a_reason():
-    """test_dashboard_frame.py makes a browser show the buttons."""
-    files = [file for feature in FLEET for file in (SOURCE / 'features' / feature).rglob('*.py')]
-    source = ''.join(file.read_text() for file in files)
-    codes = set(re.findall(r"Finding\(\s*'([a-z0-9-]+)'", source))
-    assert 'robot-lost' in codes
-    assert codes <= WITH_BUTTON | ACKNOWLEDGED | ELSEWHERE

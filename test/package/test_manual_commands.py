@@ -103,7 +103,7 @@ def check_swarm_span(span: str) -> None:
     given = {word.partition('=')[0] for word in arguments if word.startswith('-')}
     assert given <= set(options_of(parser))
     if arguments and (actions := actions_of(parser)):
-        assert arguments[0] in actions
+        assert set(arguments[0].split(r'\|')) <= actions
 
 
 @pytest.mark.parametrize('span', cases(swarm_spans))
@@ -128,11 +128,6 @@ def check_option(option: str) -> None:
 @pytest.mark.parametrize('option', cases(lone_options))
 def test_option_in_the_text_exists(option: str) -> None:
     check_option(option)
-
-
-def test_every_verb_is_documented() -> None:
-    rows = re.findall(r'^\| `swarm ([\w-]+)', (ROOT / 'docs' / 'commands.md').read_text(), re.M)
-    assert set(rows) == set(verb_modules())
 
 
 def make_targets(page: Path) -> list[str]:

@@ -8,6 +8,7 @@ from typing import Any
 from swarm_consensus.core.cli.asking import add_robot_arguments, ask, exit_code
 
 GROUP = 'operate'
+MANUAL = 'doctor.md#work'
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from swarm_consensus.features.keyvalue.client.values import KeyChange, KeyEvent
     from swarm_consensus.features.keyvalue.protocol.operations import Item
 
+MANUAL = 'key-value.md'
 PAGE = 1000
 
 

@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from swarm_consensus.features.shared_state.client.values import SharedEvent, SharedOutcome
     from swarm_consensus.features.shared_state.protocol.operations import SharedItem
 
+MANUAL = 'shared-state.md'
 PAGE = 1000
 
 

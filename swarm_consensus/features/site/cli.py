@@ -12,6 +12,7 @@ from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.features.site.checks import site_settings
 
 GROUP = 'set up'
+MANUAL = 'site.md#check-it'
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from swarm_consensus.features.tasks.client.methods import AsyncioTasks
     from swarm_consensus.features.tasks.client.state import TaskState
 
+MANUAL = 'tasks.md'
 # Exit codes, besides 0 for success.
 _EXIT_FAILED = 1
 _EXIT_MISUSE = 2

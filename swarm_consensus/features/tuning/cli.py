@@ -22,6 +22,7 @@ from swarm_consensus.features.tuning.differences import (
 from swarm_consensus.features.tuning.listing import PolicyListing
 
 GROUP = 'operate'
+MANUAL = 'tuning.md'
 RETRY_S = 0.2
 
 

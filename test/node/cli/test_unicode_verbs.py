@@ -20,7 +20,7 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.seeds import BASE, TIMES
 from swarm_testing.unicode_robot import ROBOT, STREAM, unicode_robot
 from swarm_testing.unicode_texts import blank_texts, invalid_texts, mixed_text
-from swarm_testing.unicode_verbs import COMMANDS, NEW, arguments_by_command
+from swarm_testing.unicode_verbs import COMMANDS, NEW, arguments_by_command, valid_arguments
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.core.cli.printing import escaped
@@ -143,7 +143,7 @@ def attempt(command: str, actions: list[argparse.Action], dest: str, text: str) 
     """Run a command with a text, and check its refusal or what it has stored."""
     given = {
         name: f'name_{next(NUMBERS)}' if value == NEW else value
-        for name, value in COMMANDS[command].items()
+        for name, value in valid_arguments(command, actions).items()
     } | {dest: text}
     code, out, errors = swarm(*words_of(command, actions, given))
     assert not UNCLEAR.search(errors), errors

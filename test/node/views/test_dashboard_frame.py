@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import quote, urlsplit
 
+from generated_files import finding_kinds
 import pytest
 from swarm_testing.browser import (
     PHONE,
@@ -17,7 +18,6 @@ from swarm_testing.browser import (
     keep_screenshot,
 )
 from swarm_testing.dashboard import EVIL, Served
-from swarm_testing.finding_codes import WITH_BUTTON, documented_codes
 from swarm_testing.polling import wait_until
 from swarm_testing.processes import ProcessGroup
 from swarm_testing.robot_processes import RobotProcesses
@@ -140,7 +140,9 @@ def test_each_finding_that_needs_an_operator_has_a_button(console: Console) -> N
     with console_page(console.served.url, token=console.served.token) as page:
         wait_until_live(page)
         wait_until(lambda: page.evaluate("import('/page/api.js').then((api) => api.mayChange())"))
-        assert set(page.evaluate(script, sorted(documented_codes()))) == WITH_BUTTON
+        kinds = finding_kinds()
+        shown = page.evaluate(script, [*kinds, 'of-a-later-release', 'constructor'])
+        assert shown == [code for code, kind in kinds.items() if kind.button]
 
 
 def test_the_keyboard_opens_and_closes_a_sheet_and_updates_keep_the_focus(console: Console) -> None:

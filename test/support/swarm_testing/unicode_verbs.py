@@ -11,6 +11,7 @@ from swarm_consensus.cli.main import verbs
 from swarm_testing.unicode_robot import ROBOT, STREAM
 
 # Valid arguments by their `dest`. NEW becomes a name that no earlier command has used.
+# An entry is optional. A command without one gets only invalid text, since it might run for ever.
 NEW = 'NEW'
 COMMANDS: dict[str, dict[str, str]] = {
     'acknowledge': {'code': 'tasks-failed'},
@@ -91,6 +92,15 @@ COMMANDS: dict[str, dict[str, str]] = {
     'tune': {'swarm_file': 'missing.yaml'},
     'up': {'file': 'swarm.yaml'},
 }
+
+
+def valid_arguments(command: str, actions: list[argparse.Action]) -> dict[str, str]:
+    """Return the command's entry, or else a value for each required argument."""
+    if command in COMMANDS:
+        return COMMANDS[command]
+    return {
+        action.dest: str(next(iter(action.choices or '1'))) for action in actions if action.required
+    }
 
 
 def parsers(parser: argparse.ArgumentParser, name: str) -> Iterator[tuple[str, list]]:

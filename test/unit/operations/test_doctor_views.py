@@ -10,6 +10,7 @@ from functools import cache
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+from generated_files import finding_kinds
 import pytest
 from swarm_testing import doctor_network_verdicts, doctor_swarm_verdicts
 from swarm_testing.commands import swarm
@@ -17,7 +18,7 @@ from swarm_testing.declarations import passed_to
 from swarm_testing.doctor import DoctorOutput
 from swarm_testing.doctor_verdict import Verdict
 from swarm_testing.doctor_views import VIEWS, decode, read_view
-from swarm_testing.finding_codes import documented_codes, produces
+from swarm_testing.finding_codes import produces
 from swarm_testing.zenoh_network import expire, make_certificates
 
 VERDICTS = {
@@ -47,9 +48,9 @@ def test_verdict_on_a_recorded_view(name: str) -> None:
     VERDICTS[name].check(output)
 
 
-def test_each_documented_code_is_produced_from_a_view_or_in_another_test() -> None:
+def test_each_declared_code_is_produced_from_a_view_or_in_another_test() -> None:
     from_views = {code for name in VERDICTS for code in judged(name).codes}
-    assert from_views | passed_to(produces) == documented_codes()
+    assert from_views | passed_to(produces) == set(finding_kinds())
 
 
 def test_each_recorded_view_has_a_verdict() -> None:

@@ -9,6 +9,7 @@ from swarm_testing import finding_codes, readme
 from swarm_testing.declarations import passed_to
 
 from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.health.finding_kinds import NO_QUORUM
 
 MODULE = """
 @pytest.mark.slow
@@ -33,6 +34,7 @@ def test_only_calls_in_regular_tests_count(tmp_path: Path) -> None:
 def test_finding_that_a_test_constructs_is_not_produced() -> None:
     with pytest.raises(AssertionError, match='no-quorum'), finding_codes.produces('no-quorum'):
         Finding('no-quorum', 'text')
+        NO_QUORUM.finding('text')
 
 
 def test_command_that_the_readme_lacks_is_refused() -> None:

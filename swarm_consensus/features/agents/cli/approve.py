@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from swarm_consensus.features.agents.assistant.approvals import PendingApproval
     from swarm_consensus.features.keyvalue.client.methods import AsyncioKeyValueMethods
 
+MANUAL = 'agents.md#changing'
 HOW = 'type `yes` or `no`, and the number of the question'
 BELL = '\a'
 

@@ -11,6 +11,7 @@ from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.core.settings.swarm_checks import rule_warnings
 from swarm_consensus.features.agents.settings import AssistantSettings
 
+MANUAL = 'agents.md'
 MISSING = 'swarm mcp needs the MCP SDK: pip install mcp~=2.4'
 
 

@@ -34,6 +34,8 @@ if TYPE_CHECKING:
     from swarm_consensus.features.event_log.client.shared_log import SharedLog
     from swarm_consensus.features.event_log.client.values import LogRecord
 
+MANUAL = 'event-log.md'
+
 
 def kafka_target(address: str, file: Path | None) -> tuple[dict[str, str], str]:
     """

@@ -18,6 +18,7 @@ from swarm_consensus.features.metrics.cli.grafana import dashboard
 from swarm_consensus.features.metrics.listener import host_and_port, parse_address
 
 GROUP = 'watch'
+MANUAL = 'monitoring.md'
 RULES = Path(__file__).with_name('alerts.yml')
 
 

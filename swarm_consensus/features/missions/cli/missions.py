@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from swarm_consensus.features.missions.client.methods import AsyncioMissionMethods
     from swarm_consensus.features.missions.client.values import MissionChange, MissionReport
 
+MANUAL = 'missions.md'
 POLL_S = 0.2
 
 

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
         ObjectList,
     )
 
+MANUAL = 'objects.md'
 HEAD = ('id', 'label', 'p', 'x', 'y', 'z', 'm/s', 'seen by', 'was')
 
 

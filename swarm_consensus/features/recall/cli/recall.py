@@ -19,6 +19,8 @@ from swarm_consensus.core.cli.printing import escaped
 if TYPE_CHECKING:
     from swarm_consensus.features.recall.client import AsyncioMemories, MemoryList, RecalledMemory
 
+MANUAL = 'recall.md'
+
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""

@@ -15,6 +15,7 @@ from swarm_consensus.features.search.listing import QuestionState
 from swarm_consensus.features.search.protocol.rows import QuestionImage
 
 GROUP = 'operate'
+MANUAL = 'search.md'
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

@@ -17,6 +17,7 @@ from swarm_consensus.features.search.listing import SearchState
 from swarm_consensus.features.search.protocol.rows import LIKELY_ABOVE, SearchPhase, SeenObject
 
 GROUP = 'operate'
+MANUAL = 'search.md'
 # Exit codes.
 NOTHING_FOUND = 3
 NOT_FINISHED = 4

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from swarm_consensus.features.stop.client import FleetMotion
 
 GROUP = 'operate'
+MANUAL = 'stop.md'
 
 FIND_S = 5.0
 # A station may have to start first.

@@ -1,6 +1,7 @@
 // The buttons of the findings on which an operator can act. The others are about machines and files.
 
 import { button } from './elements.js';
+import { BUTTON_OF_CODE } from './finding_buttons.js';
 import { floorButton } from './map_floor_forms.js';
 import { releaseParked } from './park.js';
 import { chargeButton, manualButton, serviceButton } from './robot_actions.js';
@@ -23,46 +24,33 @@ const freeButton = (charger) => changeButton(`Free ${charger}`, () => formDialog
   body: () => ({ charger }),
 }));
 
-// These take the task, mission, robot, area or charger that the finding is about.
-const ON_SUBJECT = {
-  'load-waiting': (task) => [resolveButton(task), sheetButton('task', task)],
-  'confirmation-overdue': (task) => [confirmButton(task), resolveButton(task)],
-  'task-impossible': (task) => cancelButton('task', task),
-  'tasks-stalled': (task) => cancelButton('task', task),
-  'mission-failed': (mission) => sheetButton('mission', mission),
-  'mission-stalled': (mission) => cancelButton('mission', mission),
-  'schedule-stuck': (name) => cancelButton(collection('tasks').has(name) ? 'task' : 'mission', name),
-  'charger-held': freeButton,
-  'robot-lost': clearButton,
-  'robot-replaced': reopenButton,
-  'floor-conflict': manualButton,
-  'order-failed': (robot) => [manualButton(robot), sheetButton('robot', robot)],
+// `about` is a task, mission, robot, area or charger. Robots of older releases do not name it.
+const onSubject = (buttons, otherwise = () => null) => ({ about }) => (about ? buttons(about) : otherwise());
+const onReporter = (buttons) => ({ robots }) => buttons(robots[0]);
+
+// The values of `FindingKind.button`. Each function takes a finding.
+const BUTTONS = {
+  resolveLoad: onSubject((task) => [resolveButton(task), sheetButton('task', task)], () => pageButton('Show the tasks', 'tasks')),
+  confirmStep: onSubject((task) => [confirmButton(task), resolveButton(task)]),
+  cancelTask: onSubject((task) => cancelButton('task', task)),
+  showMission: onSubject((mission) => sheetButton('mission', mission)),
+  cancelMission: onSubject((mission) => cancelButton('mission', mission)),
+  cancelRun: onSubject((name) => cancelButton(collection('tasks').has(name) ? 'task' : 'mission', name)),
+  freeCharger: onSubject(freeButton),
+  clearRobot: onSubject(clearButton),
+  reopenArea: onSubject(reopenButton),
+  driveRobot: onSubject(manualButton),
+  driveOrShowRobot: onSubject((robot) => [manualButton(robot), sheetButton('robot', robot)]),
+  serviceReporter: onReporter(serviceButton),
+  chargeReporter: onReporter(chargeButton),
+  driveReporter: onReporter(manualButton),
+  releaseRobots: () => changeButton('Release the robots', releaseParked),
+  showQuestions: () => pageButton('Show the questions', 'searches'),
+  showSearches: () => pageButton('Show the searches', 'searches'),
+  showSchedules: () => pageButton('Show the schedules', 'schedules'),
+  reopenAnyArea: () => [...collection('areas').keys()].slice(0, AREAS_OFFERED).map(reopenButton),
 };
 
-// These take the robot that reports the finding, if there is one.
-const ON_REPORTER = {
-  'fleet-parked': () => changeButton('Release the robots', releaseParked),
-  'question-waiting': () => pageButton('Show the questions', 'searches'),
-  'search-stalled': () => pageButton('Show the searches', 'searches'),
-  'schedule-failed': () => pageButton('Show the schedules', 'schedules'),
-  'goal-closed-off': () => [...collection('areas').keys()].slice(0, AREAS_OFFERED).map(reopenButton),
-  'worker-silent': serviceButton,
-  'worker-suspect': serviceButton,
-  'worker-paused': serviceButton,
-  'robot-stuck': serviceButton,
-  'robot-stranded': serviceButton,
-  'robot-in-the-way': serviceButton,
-  'charger-faulty': chargeButton,
-  'charger-blocked': chargeButton,
-  'long-wait': manualButton,
-  'floor-too-narrow': manualButton,
-  'localization-poor': manualButton,
-  'robot-off-map': manualButton,
-};
-
-export function findingButtons({ code, about, robots }) {
-  if (Object.hasOwn(ON_REPORTER, code)) return ON_REPORTER[code](robots[0]);
-  if (!Object.hasOwn(ON_SUBJECT, code)) return null;
-  // Robots of older releases do not name the subject.
-  return about ? ON_SUBJECT[code](about) : code === 'load-waiting' && pageButton('Show the tasks', 'tasks');
+export function findingButtons(finding) {
+  return Object.hasOwn(BUTTON_OF_CODE, finding.code) ? BUTTONS[BUTTON_OF_CODE[finding.code]](finding) : null;
 }

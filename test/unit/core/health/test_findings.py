@@ -1,13 +1,10 @@
-"""Findings of robots and swarms, and their codes in the manual."""
+"""Findings of robots and swarms."""
 
 from __future__ import annotations
 
-import ast
 from dataclasses import replace
-from pathlib import Path
 
 import pytest
-from swarm_testing.finding_codes import documented_codes
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.health.finding import (
@@ -19,8 +16,6 @@ from swarm_consensus.core.health.finding import (
 )
 from swarm_consensus.core.runtime_types.robot_findings import robot_findings
 from swarm_consensus.views.findings import ALARMS_PER_CODE, alarm_lines
-
-ROOT = Path(__file__).resolve().parents[4]
 
 
 @pytest.mark.slow
@@ -71,17 +66,3 @@ def test_invalid_findings_are_rejected(text):
 def test_alarms_report_number_of_omitted_findings():
     lines = alarm_lines(Finding('a', 'slow', robots=(f'r{n}',)) for n in range(ALARMS_PER_CODE + 2))
     assert len(lines) == ALARMS_PER_CODE + 1 and lines[-1] == 'and 2 more of the kind a'
-
-
-def test_the_manual_explains_every_code():
-    texts = (each.read_text() for each in (ROOT / 'swarm_consensus').rglob('*.py'))
-    codes = {
-        value.value
-        for text in texts
-        if 'Finding(' in text
-        for call in ast.walk(ast.parse(text))
-        if isinstance(call, ast.Call) and getattr(call.func, 'id', '') == 'Finding' and call.args
-        if isinstance(value := call.args[0], ast.Constant)
-    }
-    assert 'no-quorum' in codes
-    assert codes <= documented_codes()

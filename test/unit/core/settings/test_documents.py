@@ -25,11 +25,6 @@ SECTIONS = sections().values()
 CONSENSUS, INFERENCE, JUDGE = (sections()[key] for key in ('consensus', 'inference', 'judges'))
 
 
-def test_default_swarm_yaml_is_up_to_date(repository: Path) -> None:
-    """If this fails: `swarm params --write-yaml config/swarm.yaml`."""
-    assert (repository / 'config' / 'swarm.yaml').read_text() == default_yaml()
-
-
 def test_every_file_in_config_directory_is_valid(repository: Path) -> None:
     files = sorted((repository / 'config').glob('*.yaml'))
     assert files
@@ -108,12 +103,6 @@ def test_every_name_in_the_ros_graph_is_documented(repository: Path) -> None:
     text = (repository / 'docs' / 'interfaces.md').read_text()
     named = re.findall(r'^\| `([^`]+)` \| `(\w+/(?:msg|srv|action)/\w+)`', text, re.MULTILINE)
     assert dict(named) == {name.name.replace('~', INFERENCE_NODE): name.type for name in NAMES}
-
-
-def test_parameter_reference_page_is_up_to_date(repository: Path) -> None:
-    """If this fails: `swarm params --write-readme docs/parameters.md`."""
-    text = (repository / 'docs' / 'parameters.md').read_text()
-    assert replace_tables(text) == text
 
 
 def test_tables_replace_only_what_is_between_the_markers() -> None:
