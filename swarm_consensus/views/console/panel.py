@@ -109,11 +109,14 @@ class PanelContext:
         return {**fields, 'timeout': CHANGE_S}
 
     async def change(
-        self, question: Callable[[AsyncioSwarmClient], Awaitable[Any]]
+        self, question: Callable[[AsyncioSwarmClient], Awaitable[Any]], robot: str = ''
     ) -> web.Response:
-        """Send a change with `ask_any`, and return its status and reason."""
+        """Send a change to the given robot or else to any, and return its status and reason."""
         try:
-            outcome = await self.ask_any(question)
+            if robot:
+                _, outcome = await self.ask(robot, question)
+            else:
+                outcome = await self.ask_any(question)
         except OverflowError as error:
             raise refusal(web.HTTPBadRequest, f'a number is out of range: {error}') from None
         return json_response({'status': outcome.status.name, 'reason': outcome.reason})

@@ -33,6 +33,18 @@ def refuse_reserved(right: str, name: str) -> None:
         raise refusal(web.HTTPForbidden, f"the swarm uses '{name}' internally; choose another name")
 
 
+def json_value(text: str, what: str) -> object:
+    """Parse a field that holds JSON as text; an empty text is null."""
+    try:
+        parsed: object = json.loads(text.strip() or 'null')
+        # Python also reads NaN and Infinity, which are not JSON.
+        json.dumps(parsed, allow_nan=False)
+    except (ValueError, RecursionError) as error:
+        reason = f'the {what} is not valid JSON (text needs double quotes): {error}'
+        raise refusal(web.HTTPBadRequest, reason) from None
+    return parsed
+
+
 async def request_fields(request: web.Request, **kinds: type) -> dict[str, Any]:
     """
     Return the fields of the JSON object in a request.

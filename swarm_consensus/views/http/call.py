@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable, Collection
 from dataclasses import dataclass
 from http import HTTPStatus
 import time
-from typing import Annotated, Any
+from typing import Annotated, Any, Protocol
 
 from aiohttp import web
 from msgspec import Meta, Struct
@@ -41,6 +41,18 @@ class AppliedChange(Struct):
     """The change is in the swarm's log. That does not say that a robot has moved."""
 
     warning: str
+
+
+class ChangeCall(Protocol):
+    """A request for one change. An operation that needs no more can also serve a route of /api/."""
+
+    async def apply(
+        self,
+        method_of: Callable[[AsyncioSwarmClient], Callable[..., Awaitable[Any]]],
+        *arguments: Any,
+        **options: Any,
+    ) -> AppliedChange:
+        """Call a method of the Python client that changes something."""
 
 
 @dataclass

@@ -48,8 +48,17 @@ from swarm_consensus.views.live.listener import Listener
 from swarm_consensus.views.values import SwarmView
 
 PANELS = (
-    *(OverviewPanel, MapPanel, RoutesPanel, RobotPanel, WorkPanel, SchedulesPanel),
-    *(ControlsPanel, SearchesPanel, ShiftPanel, EvidencePanel, HistoryPanel),
+    OverviewPanel,
+    MapPanel,
+    RoutesPanel,
+    RobotPanel,
+    WorkPanel,
+    SchedulesPanel,
+    ControlsPanel,
+    SearchesPanel,
+    ShiftPanel,
+    EvidencePanel,
+    HistoryPanel,
 )
 PAGE = Path(__file__).parent / 'page'
 LOOPBACK_HOSTS = frozenset({'localhost', '127.0.0.1', '[::1]'})

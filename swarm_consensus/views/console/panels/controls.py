@@ -4,27 +4,45 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 import math
-from typing import Any
 
 from aiohttp import web
 
-from swarm_consensus.core.cli.arguments import place_or_name
 from swarm_consensus.features.charging.finding_kinds import CHARGER_HELD
 from swarm_consensus.features.charging.protocol.board import HOLDERS
 from swarm_consensus.features.controls.listing import TaskOutlook
 from swarm_consensus.features.controls.locations_yaml import locations_yaml
+from swarm_consensus.views.console.operation_adapter import OperationAdapter
 from swarm_consensus.views.console.panel import Collections, Panel
 from swarm_consensus.views.console.web_requests import refusal
 from swarm_consensus.views.fleet import FleetView
+from swarm_consensus.views.http.resources import locations, robots
+from swarm_consensus.views.http.resources.fleet import park_all, release_parked
 from swarm_consensus.views.values import SwarmView
 
-# The fields of each order, besides the robot.
-_ORDERS: dict[str, dict[str, type]] = {
-    'out_of_service': {'hand_back': bool, 'why': str},
-    'in_service': {},
-    'charge': {'hand_back': bool},
-    'go_to': {'at': str, 'hand_back': bool, 'why': str},
-}
+_LOCATION = ('name', 'x', 'y', 'heading')
+_ADAPTERS = (
+    # The orders share the released route /api/robot/{order}.
+    OperationAdapter(
+        '/api/robot/{order:out_of_service}',
+        robots.take_out_of_service,
+        ('robot=name', 'hand_back', 'why=reason'),
+    ),
+    OperationAdapter('/api/robot/{order:in_service}', robots.put_in_service, ('robot=name',)),
+    OperationAdapter(
+        '/api/robot/{order:charge}', robots.send_to_charge, ('robot=name', 'hand_back')
+    ),
+    OperationAdapter(
+        '/api/robot/{order:go_to}',
+        robots.send_to_place,
+        ('robot=name', 'at', 'hand_back', 'why=reason'),
+        {'at': ''},
+    ),
+    OperationAdapter('/api/park', park_all, ('why=reason',)),
+    OperationAdapter('/api/park/release', release_parked),
+    OperationAdapter('/api/location/add', locations.add_location, _LOCATION),
+    OperationAdapter('/api/location/move', locations.move_location, (*_LOCATION, 'force')),
+    OperationAdapter('/api/location/remove', locations.remove_location, ('name', 'force')),
+)
 # Expected times are rounded to this, so that they are not sent again with each listing.
 ROUNDED_S = 5
 
@@ -51,49 +69,10 @@ class ControlsPanel(Panel):
 
     def routes(self) -> list[web.RouteDef]:
         return [
-            web.post(f'/api/robot/{{order:{"|".join(_ORDERS)}}}', self._order),
-            web.post('/api/park', self._park),
-            web.post('/api/park/release', self._release),
-            web.post('/api/location/add', self._add_location),
-            web.post('/api/location/move', self._move_location),
-            web.post('/api/location/remove', self._remove_location),
+            *(adapter.route(self.context) for adapter in _ADAPTERS),
             web.get('/api/locations.yaml', self._locations),
             web.post('/api/charger/free', self._free_charger),
         ]
-
-    async def _order(self, request: web.Request) -> web.StreamResponse:
-        order = request.match_info['order']
-        fields = await self.context.change_fields(request, ['robot'], robot=str, **_ORDERS[order])
-        if order == 'go_to':
-            fields['at'] = place_or_name(fields.get('at', ''))
-        return await self.context.change(lambda client: getattr(client.controls, order)(**fields))
-
-    async def _park(self, request: web.Request) -> web.StreamResponse:
-        fields = await self.context.change_fields(request, [], why=str)
-        return await self.context.change(lambda client: client.controls.park_all(**fields))
-
-    async def _release(self, request: web.Request) -> web.StreamResponse:
-        fields = await self.context.change_fields(request, [])
-        return await self.context.change(lambda client: client.controls.release(**fields))
-
-    async def _placed(self, request: web.Request, **kinds: type) -> dict[str, Any]:
-        fields = await self.context.change_fields(
-            request, ['name', 'x', 'y'], name=str, x=float, y=float, heading=float, **kinds
-        )
-        fields['at'] = fields.pop('x'), fields.pop('y')
-        return fields
-
-    async def _add_location(self, request: web.Request) -> web.StreamResponse:
-        fields = await self._placed(request)
-        return await self.context.change(lambda client: client.controls.add_location(**fields))
-
-    async def _move_location(self, request: web.Request) -> web.StreamResponse:
-        fields = await self._placed(request, force=bool)
-        return await self.context.change(lambda client: client.controls.move_location(**fields))
-
-    async def _remove_location(self, request: web.Request) -> web.StreamResponse:
-        fields = await self.context.change_fields(request, ['name'], name=str, force=bool)
-        return await self.context.change(lambda client: client.controls.remove_location(**fields))
 
     async def _locations(self, request: web.Request) -> web.StreamResponse:
         work = (await self.context.look()).work

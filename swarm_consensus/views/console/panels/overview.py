@@ -3,20 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any
 import uuid
 
 from aiohttp import web
 
-from swarm_consensus.views.console.panel import Collections, Panel
-from swarm_consensus.views.console.web_requests import json_response, request_fields
+from swarm_consensus.views.console.operation_adapter import DashboardCall
+from swarm_consensus.views.console.panel import CHANGE_S, Collections, Panel
+from swarm_consensus.views.console.web_requests import request_fields
 from swarm_consensus.views.evidence.ids import decision_id
 from swarm_consensus.views.findings import alarm_lines, missing_diagnostics
+from swarm_consensus.views.http.resources.fleet import acknowledge_finding
 from swarm_consensus.views.text import network
 from swarm_consensus.views.values import DecisionLine, RobotRow, SwarmView
 
 DECISIONS_MAX = 20
-ANSWER_S = 10.0
 _STOPPED = ' must not move: stopped: '
 # Fields of `RobotRow` that stay the same while nothing happens.
 ROBOT_FIELDS = (
@@ -47,14 +47,9 @@ class OverviewPanel(Panel):
 
     async def _acknowledge(self, request: web.Request) -> web.StreamResponse:
         await self.context.authorize(request)
-        # The same id goes to each robot that is tried.
-        fields: dict[str, Any] = {'code': '', 'request_id': uuid.uuid4().hex, 'timeout': ANSWER_S}
-        fields |= await request_fields(request, code=str, event=int, robot=str)
-        if robot := fields.pop('robot', ''):
-            _, outcome = await self.context.ask(robot, lambda client: client.acknowledge(**fields))
-        else:
-            outcome = await self.context.ask_any(lambda client: client.acknowledge(**fields))
-        return json_response({'status': outcome.status.name, 'reason': outcome.reason})
+        fields = await request_fields(request, code=str, event=int, robot=str)
+        call = DashboardCall(self.context, uuid.uuid4().hex, CHANGE_S, fields.pop('robot', ''))
+        return await call.run(acknowledge_finding, {'code': '', **fields})
 
     async def _check_token(self, request: web.Request) -> web.StreamResponse:
         await self.context.authorize(request)

@@ -6,10 +6,14 @@ from typing import Any
 
 from aiohttp import web
 
+from swarm_consensus.views.console.operation_adapter import OperationAdapter
 from swarm_consensus.views.console.panel import Collections, Panel
 from swarm_consensus.views.console.web_requests import refusal
+from swarm_consensus.views.http.resources.robots import set_manual
 from swarm_consensus.views.right_of_way import route_words
 from swarm_consensus.views.values import SwarmView
+
+_MANUAL = OperationAdapter('/api/robot/manual', set_manual, ('robot=name', 'manual'))
 
 
 class RoutesPanel(Panel):
@@ -45,7 +49,7 @@ class RoutesPanel(Panel):
             web.post('/api/area/close', self._close_area),
             web.post('/api/area/reopen', self._reopen_area),
             web.post('/api/robot/clear', self._clear_robot),
-            web.post('/api/robot/manual', self._set_manual),
+            _MANUAL.route(self.context),
         ]
 
     async def _fields(
@@ -74,9 +78,3 @@ class RoutesPanel(Panel):
         if not fields.pop('removed', False):
             raise refusal(web.HTTPBadRequest, "confirm with 'removed' that the robot is gone")
         return await self.context.change(lambda client: client.routes.clear(**fields))
-
-    async def _set_manual(self, request: web.Request) -> web.StreamResponse:
-        fields = await self.context.change_fields(
-            request, ['robot', 'manual'], robot=str, manual=bool
-        )
-        return await self.context.change(lambda client: client.routes.set_manual(**fields))

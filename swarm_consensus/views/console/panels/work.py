@@ -11,7 +11,6 @@ import asyncio
 from collections import Counter
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from itertools import islice, takewhile
-import json
 from typing import Any
 
 from aiohttp import web
@@ -24,13 +23,21 @@ from swarm_consensus.client import (
     TaskStatus,
 )
 from swarm_consensus.core.cli.arguments import place_or_name
-from swarm_consensus.features.tasks.protocol.itinerary import LoadResolution
+from swarm_consensus.views.console.operation_adapter import OperationAdapter
 from swarm_consensus.views.console.panel import Collections, Panel, PanelContext
 from swarm_consensus.views.console.web_requests import (
     json_response,
+    json_value,
     refusal,
     refusal_reason,
     refuse_reserved,
+)
+from swarm_consensus.views.http.resources.work import (
+    cancel_mission,
+    cancel_task,
+    confirm_task,
+    resolve_task,
+    signal_mission,
 )
 from swarm_consensus.views.live.work_follower import mission_line, task_line
 from swarm_consensus.views.mission_timeline import timeline
@@ -44,7 +51,16 @@ PAGE_SIZE = 50
 # Number of missions whose history is cached, so that only new events are read.
 HISTORIES_MAX = 8
 ANSWER_S = 10.0
-CANCEL_REASON = 'cancelled in the dashboard'
+_CANCELLED = {'reason': 'cancelled in the dashboard'}
+_ADAPTERS = (
+    OperationAdapter('/api/task/cancel', cancel_task, ('task=name', 'reason'), _CANCELLED),
+    OperationAdapter('/api/task/confirm', confirm_task, ('task=name', 'step'), {'step': ''}),
+    OperationAdapter('/api/task/resolve', resolve_task, ('task=name', 'load', 'at')),
+    OperationAdapter(
+        '/api/mission/signal', signal_mission, ('mission=name', 'name=signal', 'payload')
+    ),
+    OperationAdapter('/api/mission/cancel', cancel_mission, ('mission=name', 'reason'), _CANCELLED),
+)
 
 
 class WorkPanel(Panel):
@@ -99,13 +115,10 @@ class WorkPanel(Panel):
             web.get('/api/task', self._task),
             web.get('/api/missions', self._missions),
             web.get('/api/mission', self._mission),
+            *(adapter.route(self.context) for adapter in _ADAPTERS),
+            # Unlike the PUT of /v1/, these two refuse a repeated name, and work with older robots.
             web.post('/api/task/add', self._add_task),
-            web.post('/api/task/cancel', self._cancel_task),
-            web.post('/api/task/confirm', self._confirm_task),
-            web.post('/api/task/resolve', self._resolve_task),
             web.post('/api/mission/begin', self._begin_mission),
-            web.post('/api/mission/signal', self._signal_mission),
-            web.post('/api/mission/cancel', self._cancel_mission),
         ]
 
     # -- reading -----------------------------------------------------------------------------------
@@ -222,50 +235,12 @@ class WorkPanel(Panel):
         fields['to'] = place_or_name(fields.get('to', ''))
         return await self.context.change(lambda client: client.tasks.add(at=at, **fields))
 
-    async def _confirm_task(self, request: web.Request) -> web.StreamResponse:
-        fields = await self.context.change_fields(request, ['task'], task=str, step=str)
-        return await self.context.change(lambda client: client.tasks.confirm(**fields))
-
-    async def _resolve_task(self, request: web.Request) -> web.StreamResponse:
-        fields = await self.context.change_fields(
-            request, ['task', 'load'], task=str, load=str, at=str
-        )
-        refuse_reserved('resolve_transport', fields['task'])
-        loads = LoadResolution.__members__
-        if fields['load'] not in loads:
-            raise refusal(web.HTTPBadRequest, f"'load' must be one of {', '.join(loads)}")
-        fields['load'] = loads[fields['load']]
-        fields['at'] = place_or_name(fields.get('at', ''))
-        return await self.context.change(lambda client: client.tasks.resolve(**fields))
-
-    async def _cancel_task(self, request: web.Request) -> web.StreamResponse:
-        fields = await self.context.change_fields(request, ['task'], task=str, reason=str)
-        refuse_reserved('cancel_task', fields['task'])
-        why = fields.pop('reason', '') or CANCEL_REASON
-        return await self.context.change(lambda client: client.tasks.cancel(why=why, **fields))
-
     async def _begin_mission(self, request: web.Request) -> web.StreamResponse:
         fields = await self.context.change_fields(
             request, ['mission', 'name'], mission=str, name=str, input=str
         )
-        given = (
-            fields.pop('mission'),
-            fields.pop('name'),
-            _json_value(fields.pop('input', ''), 'input'),
-        )
-        return await self.context.change(lambda client: client.begin_mission(*given, **fields))
-
-    async def _signal_mission(self, request: web.Request) -> web.StreamResponse:
-        fields = await self.context.change_fields(
-            request, ['mission', 'name'], mission=str, name=str, payload=str
-        )
-        fields['payload'] = _json_value(fields.get('payload', ''), 'payload')
-        return await self.context.change(lambda client: client.signal_mission(**fields))
-
-    async def _cancel_mission(self, request: web.Request) -> web.StreamResponse:
-        fields = await self.context.change_fields(request, ['mission'], mission=str, reason=str)
-        fields['reason'] = fields.get('reason') or CANCEL_REASON
-        return await self.context.change(lambda client: client.cancel_mission(**fields))
+        fields['input'] = json_value(fields.get('input', ''), 'input')
+        return await self.context.change(lambda client: client.begin_mission(**fields))
 
 
 def _unfinished(lines: Sequence[Line], count_max: int) -> list[Line]:
@@ -323,14 +298,3 @@ def _list_response(
     counts = dict(Counter(line.status for line in lines))
     source = {'robot': work.robot, 'problem': work.problem, 'total': len(lines), 'counts': counts}
     return json_response({**source, **_page(found, _page_number(request))})
-
-
-def _json_value(text: str, what: str) -> object:
-    try:
-        parsed: object = json.loads(text.strip() or 'null')
-        # Python also reads NaN and Infinity, which are not JSON.
-        json.dumps(parsed, allow_nan=False)
-    except (ValueError, RecursionError) as error:
-        reason = f'the {what} is not valid JSON (text needs double quotes): {error}'
-        raise refusal(web.HTTPBadRequest, reason) from None
-    return parsed

@@ -20,6 +20,7 @@ from swarm_consensus.views.http.call import (
     AllowStale,
     ApiCall,
     AppliedChange,
+    ChangeCall,
     LongName,
     ReasonInput,
 )
@@ -92,13 +93,13 @@ async def get_fleet(call: ApiCall, stale: AllowStale = False) -> FleetDocument:
 
 
 @operation('POST', '/fleet/park', 'park_all', takes_key=True)
-async def park_all(call: ApiCall, body: ReasonInput) -> AppliedChange:
+async def park_all(call: ChangeCall, body: ReasonInput) -> AppliedChange:
     """Send every robot to the nearest parking spot, with its load."""
     return await call.apply(lambda client: client.controls.park_all, body.reason)
 
 
 @operation('POST', '/fleet/park/release', 'release_parked', takes_key=True)
-async def release_parked(call: ApiCall) -> AppliedChange:
+async def release_parked(call: ChangeCall) -> AppliedChange:
     """Let the parked robots work again."""
     return await call.apply(lambda client: client.controls.release)
 
@@ -150,7 +151,7 @@ async def list_findings(call: ApiCall) -> FindingPage:
 
 @operation('POST', '/findings/{code}/acknowledge', 'acknowledge_finding', takes_key=True)
 async def acknowledge_finding(
-    call: ApiCall, code: WorkName, body: AcknowledgementInput
+    call: ChangeCall, code: WorkName, body: AcknowledgementInput
 ) -> AppliedChange:
     """Acknowledge a finding about past events."""
     return await call.apply(lambda client: client.acknowledge, code, event=body.event)

@@ -1,4 +1,6 @@
 // Requests to the dashboard, with the token that the user has entered.
+// The page uses /api, not /v1: only /api tries the other robots when the leader is unreachable, has no
+// rate limit that scripts share, and takes names such as `..`, which a browser removes from a path.
 
 import { collection } from './store.js';
 
