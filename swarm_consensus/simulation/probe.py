@@ -37,16 +37,16 @@ class Probe:
         '_raft',
         '_robots',
         '_state',
-        '_work',
+        '_log_writer',
     )
 
     def __init__(self, runtime: RobotRuntime) -> None:
-        self._raft = runtime._raft
-        self._members = runtime._members
-        self._policies = runtime._coordinator.policies
-        self._state = runtime._state
-        self._work = runtime._work
-        self._robots = len(runtime._config.robots) + runtime._config.guest
+        self._raft = runtime._core.raft
+        self._members = runtime._core.members
+        self._policies = runtime._core.coordinator.policies
+        self._state = runtime.state
+        self._log_writer = runtime._core.log_writer
+        self._robots = len(runtime._core.config.robots) + runtime._core.config.guest
         self._features = runtime.features
         self._agreed = runtime.features.loaded(AgreedFeature)
 
@@ -111,7 +111,11 @@ class Probe:
     def stands_still(self) -> bool:
         """Return whether any component is blocked by a full disk."""
         shared = self._features.loaded(SharedFeature)
-        return self._work.held or self.agreed_held or (shared is not None and shared.held)
+        return (
+            self._log_writer.paused_by_full_disk
+            or self.agreed_held
+            or (shared is not None and shared.held)
+        )
 
     @property
     def agrees(self) -> bool:

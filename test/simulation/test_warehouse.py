@@ -60,7 +60,7 @@ class Warehouse:
         """Retry the membership change until the robot has joined, despite crashes."""
         for asked in self.swarm.robots[:5]:
             runtime = self.swarm.world.runtime(asked)
-            membership = None if runtime is None else runtime._raft.membership
+            membership = None if runtime is None else runtime._core.raft.membership
             if membership is not None and robot in membership.robots:
                 return
             if membership is not None and not membership.joint:

@@ -22,7 +22,6 @@ from swarm_consensus.core.health.finding_kinds import SETTINGS_NOT_COMPARED
 from swarm_consensus.core.raft.quorum import majority
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import Feature, ticks_until
-from swarm_consensus.core.runtime.formats import Formats
 from swarm_consensus.core.runtime.membership_service import MembershipService
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.runtime_types.profile import (
@@ -76,13 +75,13 @@ class ProfileExchange(Feature):
     messages = (ProfileDigest, ProfileRequest, ProfilePart)
     needs_disk = False
 
-    def __init__(self, core: Core, formats: Formats, swim: MembershipService) -> None:
+    def __init__(self, core: Core, swim: MembershipService) -> None:
         self._config = config = core.config
         self._raft = core.raft
         self._members = core.members
         self._sender = core.sender
         self._coordinator = core.coordinator
-        self._formats = formats
+        self._formats = core.formats
         self._swim = swim
         policies = tuple(sorted(config.policies, key=lambda policy: policy.name))
         settings = dict(config.profile.settings)
@@ -98,7 +97,7 @@ class ProfileExchange(Feature):
         self._fetching: dict[str, _Peer] = {}
         self._due_ns: int | None = None
         self._now_ns = core.boot.time_ns
-        self.dormant = formats.known < PROFILE_FORMAT
+        self.dormant = core.formats.known < PROFILE_FORMAT
         if not self.dormant:
             core.coordinator.electorate = self.electorate
 

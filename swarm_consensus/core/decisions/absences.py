@@ -17,24 +17,30 @@ from swarm_consensus.core.decisions.policy import Policy
 
 
 class AbsentRobots:
-    """
-    The robots that missed the last round of a policy and have been silent since.
-
-    :ivar silence_ns: returns the time since a robot was last heard, given the current time. The
-        default makes no robot absent.
-    :ivar incarnation: returns the boot in which a robot was last heard directly, or 0.
-    """
+    """The robots that missed the last round of a policy and have been silent since."""
 
     def __init__(self) -> None:
-        self.silence_ns: Callable[[str, int], int] = lambda robot, now_ns: 0
-        self.incarnation: Callable[[str], int] = lambda robot: 0
+        self._silence_ns: Callable[[str, int], int] = lambda robot, now_ns: 0
+        self._incarnation: Callable[[str], int] = lambda robot: 0
         # For each policy and missing robot, the time at which the wait began, and its boot then.
         self._missed: dict[tuple[str, int], dict[str, tuple[int, int]]] = {}
+
+    def start_tracking(
+        self, *, silence_ns: Callable[[str, int], int], incarnation: Callable[[str], int]
+    ) -> None:
+        """
+        Start to track the robots; until then, none is absent.
+
+        :param silence_ns: returns the time since a robot was last heard, given the current time.
+        :param incarnation: returns the boot in which a robot was last heard directly, or 0.
+        """
+        self._silence_ns = silence_ns
+        self._incarnation = incarnation
 
     def on_round_missed(self, policy: Policy, robots: Iterable[str], since_ns: int) -> None:
         """Record the robots that a round has waited for since `since_ns`, without success."""
         self._missed[policy.name, policy.settle_ns] = {
-            robot: (since_ns, self.incarnation(robot)) for robot in robots
+            robot: (since_ns, self._incarnation(robot)) for robot in robots
         }
 
     def on_evidence(self, robot: str) -> None:
@@ -48,5 +54,5 @@ class AbsentRobots:
         if not missed or robot not in missed:
             return False
         since_ns, incarnation = missed[robot]
-        has_restarted = 0 < incarnation < self.incarnation(robot)
-        return has_restarted or self.silence_ns(robot, now_ns) > now_ns - since_ns
+        has_restarted = 0 < incarnation < self._incarnation(robot)
+        return has_restarted or self._silence_ns(robot, now_ns) > now_ns - since_ns

@@ -78,7 +78,7 @@ class ItemSigner:
     def __init__(self, core: Core, *, swarm: int, signer: Signer | None) -> None:
         self._robot = core.config.robot
         self._incarnation = core.boot.incarnation
-        self._verifier = core.verifier
+        self._verifier = core.credentials.verifier
         self._swarm = swarm
         self._signer = signer
         self._sequence = 0

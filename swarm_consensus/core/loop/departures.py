@@ -18,7 +18,6 @@ from swarm_consensus.core.membership.messages import (
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import NEVER, Feature
 from swarm_consensus.core.runtime.findings import first_seen
-from swarm_consensus.core.runtime.formats import Formats
 from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.transport.guard import Receipt
 
@@ -35,9 +34,9 @@ class Departures(Feature):
     requests_at_boot = (DepartureRequest,)
     messages = (Leaving,)
 
-    def __init__(self, core: Core, formats: Formats) -> None:
+    def __init__(self, core: Core) -> None:
         self._core = core
-        self._formats = formats
+        self._formats = core.formats
         # When each robot has last announced that it leaves.
         self._announced_ns: dict[str, int] = {}
         # On the leader: since when it has known of each voter that leaves.

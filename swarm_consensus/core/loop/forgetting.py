@@ -197,7 +197,7 @@ class Forgetting(Feature):
 
     def _propose(self, step: ForgetStep, rows: Sequence[ForgetRow]) -> None:
         core = self._core
-        if core.log_held():
+        if core.log_writer.paused_by_full_disk:
             return
         for batch in _batches(rows):
             command = ForgetCommand(core.request_ids.new_read(), core.raft.term, step, batch)

@@ -129,6 +129,10 @@ class Roaming(Feature):
 
     def _is_active(self, now_ns: int) -> bool:
         core = self._core
-        if not self._leader or core.state.format < RESYNC_FORMAT or core.log_held():
+        if (
+            not self._leader
+            or core.state.format < RESYNC_FORMAT
+            or core.log_writer.paused_by_full_disk
+        ):
             return False
         return core.sender.links.repair.allowed(now_ns)

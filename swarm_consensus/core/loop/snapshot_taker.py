@@ -33,16 +33,12 @@ MEASURE_PAUSE_NS = 10 * SECOND
 
 
 class SnapshotTaker(Feature):
-    """
-    Runtime feature that compacts the log.
+    """Runtime feature that compacts the log."""
 
-    :param in_steps: False if the robot behaves like an earlier release, which took no steps.
-    """
-
-    def __init__(self, core: Core, limits: StateLimits, *, in_steps: bool) -> None:
+    def __init__(self, core: Core, limits: StateLimits) -> None:
         self._core = core
         self._limits = limits
-        self._step_work = STEP_WORK if in_steps else math.inf
+        self._step_work = STEP_WORK if core.behaviour.encodes_state_in_steps else math.inf
         # The work in progress; its result is the reason for its failure, or ''.
         self._steps: Steps[str] | None = None
         self._compacts = False
@@ -66,7 +62,7 @@ class SnapshotTaker(Feature):
         ):
             self._compacts = False
             self._steps = self._snapshot_steps()
-        if self._steps is not None and not self._core.log_held():
+        if self._steps is not None and not self._core.log_writer.paused_by_full_disk:
             self._run_next_step(now_ns)
 
     def on_snapshot_installed(self, now_ns: int, outputs: list[Output]) -> None:

@@ -19,9 +19,11 @@ from swarm_consensus.core.health.finding_kinds import (
     STATE_FILLING,
     STATE_FULL,
 )
-from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import Feature
 from swarm_consensus.core.runtime.raft_settings import snapshot_bytes_max, state_bytes_max
+from swarm_consensus.core.state.commands import AnyCommand
+from swarm_consensus.core.state.replicated import ReplicatedState
+from swarm_consensus.core.transport.codec import Codec
 
 # Shares of the limits from which a finding warns.
 LEDGER_WARNING_SHARE = 0.5
@@ -33,15 +35,16 @@ class StateLimits(Feature):
     """
     Runtime feature that implements `RaftHost.objection`.
 
-    :ivar log_bytes: size of the entries that this boot has applied; the driver adds to it.
+    :param state_bytes: size of the restored snapshot.
+    :ivar log_bytes: size of the entries that this boot has applied; `LogApplier` adds to it.
     """
 
-    def __init__(self, core: Core) -> None:
-        self._state = core.state
-        self._codec = core.commands
+    def __init__(self, state: ReplicatedState, codec: Codec[AnyCommand], state_bytes: int) -> None:
+        self._state = state
+        self._codec = codec
         self.log_bytes = 0
         # The last measured size of the state, and `log_bytes` at that state.
-        self._state_bytes = core.raft.snapshot_bytes
+        self._state_bytes = state_bytes
         self._measured_at_bytes = 0
 
     def record_size(self, state_bytes: int, log_bytes: int) -> None:

@@ -15,6 +15,7 @@ from swarm_consensus.core.membership.admission import Admission
 from swarm_consensus.core.runtime.agreed_level import AgreedLevel, AgreedRequestHandler
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import Feature, ticks_until
+from swarm_consensus.core.runtime.log_writer import DISK_FULL
 from swarm_consensus.core.runtime.proposals import ID_USED
 from swarm_consensus.core.runtime.requests import REQUESTS_MAX
 from swarm_consensus.core.runtime_types.events import Output
@@ -30,6 +31,7 @@ from swarm_consensus.core.subjects.messages import (
     DecisionMade,
     DecisionReadRequest,
     DecisionReadResponse,
+    DecisionsRestored,
     InferenceUpdate,
     ProposeRequest,
     ProposeResponse,
@@ -44,7 +46,6 @@ READ_VALUE_BYTES_MAX = 1_000_000
 NO_QUORUM = 'this robot is not in contact with a quorum of the voters'
 
 # Enum member lookup is relatively slow, and this code runs for every proposal.
-_LOG = TrafficClass.LOG
 _AGREEMENT = TrafficClass.AGREEMENT
 
 
@@ -113,6 +114,7 @@ class SubjectRequests(Feature):
     :param evidence: sends this robot's beliefs to its peers.
     :param admission: explains why this robot is not a log member.
     :param flow: belief rate controller.
+    :ivar restored_decisions: the decisions of the robot's own snapshot, until they are published.
     """
 
     requests = (ProposeRequest, DecisionReadRequest, DecideRequest, DecideCancelled)
@@ -137,7 +139,6 @@ class SubjectRequests(Feature):
         self._proposals = core.proposals
         self._decisions = _Decisions(core.config.robot)
         self._request_ids = core.request_ids
-        self._robot_refusal_reason = core.refusal_reason
         self._touched = core.touched
         self._agreed_level = agreed
         self._evidence = evidence
@@ -156,6 +157,9 @@ class SubjectRequests(Feature):
             core.behaviour.skips_idle_work and min(timers_ns, default=0) >= 2 * core.config.tick_ns
         )
         self._first_tick = 2 if patient else 1
+        self.restored_decisions: Sequence[Decision] = ()
+        if core.behaviour.publishes_restored_decisions:
+            self.restored_decisions = core.state.ledger.newest_in_force()
         # Ticks since no subject was pending.
         self._pending_ticks = 0
 
@@ -237,6 +241,13 @@ class SubjectRequests(Feature):
             self._evidence.send_support_reports(subjects, now_ns)
         self._publish(coordinator.support.take_changes(now_ns), outputs)
 
+    def publish_restored_decisions(self, now_ns: int, outputs: list[Output]) -> None:
+        """Publish the decisions that were in force before this boot, once."""
+        with_age = self._coordinator.support.with_age_or_expired
+        answers = tuple(with_age(decision, now_ns) for decision in self.restored_decisions)
+        outputs.append(DecisionsRestored(answers))
+        self.restored_decisions = ()
+
     def _publish(self, decisions: Iterable[Decision], outputs: list[Output]) -> None:
         for decision in decisions:
             outputs.append(DecisionMade(decision))
@@ -305,7 +316,7 @@ class SubjectRequests(Feature):
         if reason := self._guest_refusal_reason(request.subject):
             return reason
         agreed = self._coordinator.level(request.subject) is Level.AGREED
-        if reason := self._robot_refusal_reason(_AGREEMENT if agreed else _LOG):
+        if reason := self._agreed_refusal_reason() if agreed else self._proposals.refusal_reason():
             return reason
         if reason := self._queue_refusal_reason(request.timeout_ns):
             return reason
@@ -322,6 +333,12 @@ class SubjectRequests(Feature):
                 f'({", ".join(policy.labels[:20])})'
             )
         return ''
+
+    def _agreed_refusal_reason(self) -> str:
+        """Return why this robot refuses all proposals at the level AGREED, or ''."""
+        if self._agreed_level and self._agreed_level.paused_by_full_disk:
+            return DISK_FULL
+        return self._sender.overload_reason(_AGREEMENT)
 
     def _voters_refusal_reason(self, request: ProposeRequest, now_ns: int) -> str:
         """Return why the voters would refuse a proposal that this robot accepts, or ''."""

@@ -52,14 +52,16 @@ class Raft:
     :param restored: state loaded from storage; `Restored()` for a new robot.
     :param random: source of election timeouts and read numbers. Its sequence must differ between
         robots and between boots.
-    :ivar host: callbacks that the caller may replace.
+    :param host: the caller's callbacks.
     :raises InvariantError: `restored` has gaps or decreasing terms.
     :raises ConfigError: the restored snapshot is larger than snapshot_bytes_max.
     """
 
-    def __init__(self, config: RaftConfig, restored: Restored, random: Random) -> None:
+    def __init__(
+        self, config: RaftConfig, restored: Restored, random: Random, host: RaftHost | None = None
+    ) -> None:
         self._state = state = RaftState(config, restored)
-        self.host = host = RaftHost()
+        self.host = host = host or RaftHost()
         self._conflicts = ConflictTracker(state)
         self._follower = LogFollower(state, host, self._conflicts)
         self._receiver = SnapshotReceiver(state, host, self._follower, self._conflicts)

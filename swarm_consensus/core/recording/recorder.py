@@ -10,8 +10,9 @@ import time
 from typing import Any
 
 from swarm_consensus.core.base.records import Record
+from swarm_consensus.core.loop.builder import input_types
 from swarm_consensus.core.loop.disk_wait import WatchedStorage
-from swarm_consensus.core.loop.robot import RobotRuntime, input_types
+from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.core.raft.entry import Restored
 from swarm_consensus.core.recording.former_names import FORMER_NAMES, FORMER_QUALIFIED_NAMES
 from swarm_consensus.core.recording.journal import JournalWriter

@@ -13,7 +13,9 @@ from swarm_consensus.core.membership.log_members import LogMembers
 from swarm_consensus.core.membership.peer_tracker import PeerTracker
 from swarm_consensus.core.raft.raft import Raft
 from swarm_consensus.core.runtime.carried_items import CarriedItems
+from swarm_consensus.core.runtime.formats import Formats
 from swarm_consensus.core.runtime.lease_clock import LeaseClock
+from swarm_consensus.core.runtime.log_writer import LogWriter
 from swarm_consensus.core.runtime.proposals import Proposals
 from swarm_consensus.core.runtime.requests import Requests
 from swarm_consensus.core.runtime.sender import Sender
@@ -25,12 +27,12 @@ from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.storage.port import Storage
 from swarm_consensus.core.subjects.coordinator import DecisionCoordinator
 from swarm_consensus.core.transport.codec import Codec
-from swarm_consensus.core.transport.frame import TrafficClass
 
 if TYPE_CHECKING:
     from swarm_consensus.core.transport.keyring import Keyring
     from swarm_consensus.core.transport.keys import Keys
-    from swarm_consensus.core.transport.signing import Verifier
+    from swarm_consensus.core.transport.macs import Macs
+    from swarm_consensus.core.transport.signing import Signer, Verifier
 
 SharedT = TypeVar('SharedT')
 
@@ -83,23 +85,33 @@ class BootInfo:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class RobotCredentials:
+    """
+    The means to authenticate frames and evidence; all are None if the swarm has no keys.
+
+    :param keys: this robot's keys.
+    :param keyring: the valid keys and their roles, which `verifier` and `macs` follow.
+    """
+
+    keys: Keys | None = None
+    keyring: Keyring | None = None
+    signer: Signer | None = None
+    verifier: Verifier | None = None
+    macs: Macs | None = None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Core:
     """
     Shared components on which a robot's features are built.
 
     :param random: shared random generator; `random_for` gives a feature its own.
     :param behaviour: that of this release, or of the recorded one in a replay.
-    :param keys: this robot's keys; None if the swarm has no keys.
-    :param keyring: the valid keys and their roles; None if the swarm has no keys.
-    :param verifier: signature verifier; None if the swarm has no keys.
     :param arguments: the keyword arguments of `RobotRuntime` that are meant for features.
     :param carried: feature items carried by the evidence relay.
     :param interlock: keeps mission steps from running during a stop.
     :param commands: codec for the commands in the log.
     :param touched: subjects that have changed since the last step.
-    :param log_held: returns whether the log is paused because the disk is full.
-    :param refusal_reason: returns why this robot refuses proposals for a traffic class, or '' if it
-        accepts them.
     """
 
     config: RuntimeConfig
@@ -107,32 +119,30 @@ class Core:
     random: Random
     storage: Storage
     behaviour: Behaviour
-    keys: Keys | None
-    keyring: Keyring | None
-    verifier: Verifier | None
+    credentials: RobotCredentials
     arguments: Mapping[str, Any]
     raft: Raft
+    log_writer: LogWriter
+    formats: Formats
     state: ReplicatedState
     members: PeerTracker
     log_members: LogMembers
     sender: Sender
     coordinator: DecisionCoordinator
-    requests: Requests
+    requests: Requests = field(default_factory=Requests)
     request_ids: RequestIds
     proposals: Proposals
-    carried: CarriedItems
+    carried: CarriedItems = field(default_factory=CarriedItems)
     lease_clock: LeaseClock
     interlock: StepInterlock = field(default_factory=StepInterlock)
     commands: Codec[AnyCommand]
-    touched: set[str]
-    log_held: Callable[[], bool]
-    refusal_reason: Callable[[TrafficClass], str]
+    touched: set[str] = field(default_factory=set)
     _shared: dict[type[Any], Any] = field(default_factory=dict)
 
     def shared(self, kind: type[SharedT]) -> SharedT:
         """Return this robot's only instance of a class through which features cooperate."""
-        found: SharedT = self._shared.setdefault(kind, kind())
-        return found
+        instance: SharedT = self._shared.setdefault(kind, kind())
+        return instance
 
     def random_for(self, feature: str) -> Random:
         """Return a random generator that is independent of other features."""

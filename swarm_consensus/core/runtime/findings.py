@@ -42,13 +42,19 @@ class FeatureFindings:
     """The results of `Feature.findings`, cached for `PERIOD_NS`; get it from `Core.shared`."""
 
     def __init__(self) -> None:
-        self.features: Sequence[Feature] = ()
-        self._found: list[Finding] = []
+        self._features: Sequence[Feature] = ()
+        self._cached: list[Finding] = []
         self._due_ns = 0
+
+    def collect_from(self, features: Sequence[Feature]) -> None:
+        """Follow a live list of features, which exists only after `Core`."""
+        self._features = features
 
     def current(self, now_ns: int, *, fresh: bool = False) -> Sequence[Finding]:
         """Return the findings; `fresh` bypasses the cache."""
         if fresh or now_ns >= self._due_ns:
             self._due_ns = now_ns + PERIOD_NS
-            self._found = [x for feature in self.features for x in feature.findings(now_ns)]
-        return self._found
+            self._cached = [
+                finding for feature in self._features for finding in feature.findings(now_ns)
+            ]
+        return self._cached

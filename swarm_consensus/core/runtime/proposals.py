@@ -156,7 +156,7 @@ class Proposals:
         self._raft = raft
         self._state = state
         self._request_ids = request_ids
-        self._refusal_reason = refusal_reason
+        self.refusal_reason = refusal_reason
         self._codec = commands
         self._admits_repeats = admits_repeats
         self._waiting: dict[str, _Waiting] = {}
@@ -201,7 +201,7 @@ class Proposals:
         """
         request_id = request.request_id
         if not refusal_reason:
-            refusal_reason = self._refusal_reason()
+            refusal_reason = self.refusal_reason()
             if not refusal_reason and request.timeout_ns <= 0:
                 refusal_reason = TIMEOUT_NEEDED
             elif not refusal_reason and self._user_counts[kind] >= WAITING_MAX:

@@ -93,7 +93,13 @@ class DecisionCoordinator:
     """
 
     def __init__(
-        self, config: RuntimeConfig, state: ReplicatedState, request_ids: RequestIds
+        self,
+        config: RuntimeConfig,
+        state: ReplicatedState,
+        request_ids: RequestIds,
+        *,
+        dropped: Counter[str],
+        peers_keep_tables: Callable[[], bool],
     ) -> None:
         self._config = config
         self._state = state
@@ -110,14 +116,14 @@ class DecisionCoordinator:
             decision=self.decision_in_force,
             describe=self._describe_evidence,
         )
-        self.dropped: Counter[str] = Counter()
+        self.dropped = dropped
         self.weight = config.weight
         self.has_partial_evidence = False
         self.belief_health = BeliefHealth(config, self.policies)
         self.on_evidence: EvidenceListener | None = None
         self.on_seen: Callable[[str, int], None] = lambda subject, now_ns: None
         self.in_use: Callable[[str], bool] = lambda subject: False
-        self.peers_keep_tables: Callable[[], bool] = lambda: True
+        self.peers_keep_tables = peers_keep_tables
         self.electorate: Callable[[Level, int], Electorate] = lambda level, now_ns: ALONE
         self.policies_differ = False
 

@@ -32,7 +32,7 @@ MANIFEST = Manifest(
             ),
             receives=True,
             # Revocations must hold before the first frame is read.
-            needed=lambda core: core.keyring is not None,
+            needed=lambda core: core.credentials.keyring is not None,
             on_demand=False,
         ),
     ),

@@ -76,7 +76,7 @@ class AccessFeature(Feature):
         records = sorted(MANIFEST.own_records(core.boot.records), key=lambda record: record.key)
         kept = [CHANGES.decode(record.data) for record in records if record.data is not None]
         # Stored changes load this feature even if swarm.yaml no longer has keys.
-        self._history = KeyHistory(config.swarm, core.keyring or Keyring(), kept)
+        self._history = KeyHistory(config.swarm, core.credentials.keyring or Keyring(), kept)
         self._gossip = KeyGossip(config.robot, self._history)
         self._reader = NewsReader()
         self._stored = self._enforced = self._history.count
@@ -165,7 +165,7 @@ class AccessFeature(Feature):
         return f'this robot lacks changes of keys; ask {ahead[0]}'
 
     def _attestation(self, number: int) -> bytes:
-        swarm, keys = self._config.swarm, self._core.keys
+        swarm, keys = self._config.swarm, self._core.credentials.keys
         if keys is None or not 0 < number <= self._history.count:
             return b''
         head = digest(swarm, self._history.changes[number - 1])
@@ -292,7 +292,7 @@ class AccessFeature(Feature):
                 self._stored = self._history.count
 
     def _find_problems(self, alive: dict[str, int]) -> tuple[str, ...]:
-        history, keys = self._history, self._core.keys
+        history, keys = self._history, self._core.credentials.keys
         found = [history.problem] if history.problem else []
         if differing := [boot[0] for boot in alive.items() if self._gossip.standing(*boot).differs]:
             found.append(f'the changes of keys differ from those of {", ".join(differing)}')

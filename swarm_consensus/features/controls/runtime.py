@@ -114,7 +114,7 @@ class ControlFeature(Feature):
         if now_ns < self._check_due_ns or format_refusal(self._core):
             return
         self._check_due_ns = now_ns + CHECK_NS
-        if self._has_alarm and not self._core.log_held():
+        if self._has_alarm and not self._core.log_writer.paused_by_full_disk:
             alarm = ParkAll(True, f'the topic park_all of {self._robot}')
             self._core.proposals.propose(CHANGE, alarm, self._on_alarm_ended)
         own = self._summary(self._robot, self._core.raft.has_quorum)

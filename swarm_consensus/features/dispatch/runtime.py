@@ -178,7 +178,9 @@ class DispatchFeature(Feature):
         self._pending[read_id] = _Pending(request, now_ns + request.timeout_ns)
         core.raft.read(read_id, max(1, request.timeout_ns // core.config.tick_ns))
         # A page names the event that follows it, so the journal must have started.
-        if not (self._table.journal.rows or self._starts_journal or core.log_held()):
+        if not (
+            self._table.journal.rows or self._starts_journal or core.log_writer.paused_by_full_disk
+        ):
             self._starts_journal = True
             core.proposals.propose(self._kind, None, self._on_start_ended)
 

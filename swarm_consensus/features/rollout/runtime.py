@@ -152,7 +152,9 @@ class RolloutFeature(Feature):
         if now_ns < self._check_due_ns:
             return
         self._check_due_ns = now_ns + CHECK_NS
-        if is_current and not (self._is_proposing or self._refusal() or core.log_held()):
+        if is_current and not (
+            self._is_proposing or self._refusal() or core.log_writer.paused_by_full_disk
+        ):
             if operation := self._new_report(now_ns) or self._end_of_trial(now_ns):
                 self._is_proposing = True
                 core.proposals.propose(ROLLOUT, operation, self._on_proposal_ended)

@@ -184,7 +184,7 @@ class SearchFeature(Feature):
             if self._site is not None and self._questions(QuestionPhase.ANSWERED):
                 outputs.append(replace(self._notification(leads=False), has_quorum=False))
             return
-        if self._proposing or core.log_held() or core.state.format < FORMAT:
+        if self._proposing or core.log_writer.paused_by_full_disk or core.state.format < FORMAT:
             return
         leads = core.raft.leader == core.config.robot
         follows_questions = self._settings.second_look or bool(self._table.questions)

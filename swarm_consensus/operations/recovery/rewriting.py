@@ -60,7 +60,7 @@ def _final_state(stored: Recovered) -> ReplicatedState:
 
 
 def _command(data: bytes, in_force: int) -> AnyCommand | None:
-    """Decode a command; return None for one that every robot skips (`RaftDriver`)."""
+    """Decode a command; return None for one that every robot skips (`LogDecoder`)."""
     try:
         command = COMMANDS.decode(data)
     except MalformedError:

@@ -34,5 +34,5 @@ def test_additions_are_replicated_once_and_survive_a_restart() -> None:
     swarm.run(5.0)
     for name in swarm.robots:
         runtime = swarm.world.runtime(name)
-        assert runtime is not None and runtime._raft.status().first_index > 1
-        assert runtime._state.of(TallyState).total == 12
+        assert runtime is not None and runtime._core.raft.status().first_index > 1
+        assert runtime.state.of(TallyState).total == 12

@@ -7,6 +7,7 @@ from random import Random
 
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.types import Decision, Level
+from swarm_consensus.core.runtime.agreed_level import AgreedLevel
 from swarm_consensus.core.transport.dealing import deal
 from swarm_consensus.core.transport.frame import TrafficClass
 from swarm_consensus.simulation.checks.invariant_checker import InvariantChecker
@@ -69,18 +70,18 @@ def agreement_frames(swarm: VirtualSwarm) -> list[SentFrame]:
 
 def settled_epoch(swarm: VirtualSwarm, robot: str, subject: str = 'goal') -> int:
     """Return the newest epoch that a robot has settled."""
-    return swarm.runtime(robot)._agreed.agreement.latest_outcome(subject)[0]
+    return swarm.runtime(robot).feature(AgreedLevel).agreement.latest_outcome(subject)[0]
 
 
 def in_force(swarm: VirtualSwarm, robot: str, subject: str = 'goal') -> tuple[int, str]:
     """Return the revision and choice of a robot's current decision."""
-    decision = swarm.runtime(robot)._agreed.subjects.decision_in_force(subject)
+    decision = swarm.runtime(robot).feature(AgreedLevel).subjects.decision_in_force(subject)
     return (0, '') if decision is None else (decision.revision, decision.choice)
 
 
 def is_quiet(swarm: VirtualSwarm, robot: str) -> bool:
     """Return whether a robot has no agreement in progress."""
-    return swarm.runtime(robot)._agreed.idle
+    return swarm.runtime(robot).feature(AgreedLevel).idle
 
 
 def published(swarm: VirtualSwarm, robot: str, subject: str = 'goal') -> list[Decision]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from swarm_consensus.core.runtime.agreed_level import AgreedLevel
 from swarm_consensus.core.runtime.wire import KINDS, MESSAGES
 from swarm_consensus.core.runtime_types.events import FrameArrived
 from swarm_consensus.core.transport.frame import VERSION, Frame, FrameHeader, TrafficClass
@@ -63,7 +64,7 @@ class Liar:
         self, choice: str, epoch: int = 1, subject: str = 'goal', value: bytes = b''
     ) -> Piece:
         """Return an agreement input in which this robot proposes `choice`."""
-        agreement = self._swarm.runtime('r1')._agreed.agreement
+        agreement = self._swarm.runtime('r1').feature(AgreedLevel).agreement
         place = agreement.robots.index(self.robot)
         data = BALLOTS.encode(Ballot(choice=choice, value=value))
         (piece,) = agreement.config.pieces.split(subject, epoch, place, data)

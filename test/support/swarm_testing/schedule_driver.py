@@ -31,7 +31,7 @@ class ScheduleDriver:
         self.simulation.run_until_led()
 
     def state(self, robot=''):
-        return self.swarm.world.runtime(robot or self.simulation.leader)._state
+        return self.swarm.world.runtime(robot or self.simulation.leader).state
 
     def row(self):
         return self.state().of(table.ScheduleTable).rows['round']
@@ -55,7 +55,7 @@ class ScheduleDriver:
     def findings(self, robot=''):
         runtime = self.swarm.world.runtime(robot or self.simulation.leader)
         feature = runtime.feature(ScheduleFeature)
-        return {x.code: str(x) for x in feature.findings(runtime._clock.now_ns())}
+        return {x.code: str(x) for x in feature.findings(runtime._parts.clock.now_ns())}
 
     def restart(self, down_s=0.0):
         for robot in ROBOTS:

@@ -140,7 +140,7 @@ class AgreedFeature(AgreedLevel):
         self._request_ids = core.request_ids
         coin = (
             ThresholdCoin(keys)
-            if (keys := core.keys) and keys.coin_holders(config.robots)
+            if (keys := core.credentials.keys) and keys.coin_holders(config.robots)
             else None
         )
         self.agreement = Agreement(
@@ -161,7 +161,7 @@ class AgreedFeature(AgreedLevel):
             format_in_force=lambda: core.state.format,
         )
         self.accusations = Accusations(
-            config, core.boot.swarm, self.agreement, MESSAGES, core.verifier
+            config, core.boot.swarm, self.agreement, MESSAGES, core.credentials.verifier
         )
         for proof in proofs:
             self.accusations.restore(proof)

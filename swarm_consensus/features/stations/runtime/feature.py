@@ -30,7 +30,7 @@ class StationsFeature(Feature):
         self._callee = Callee(core.boot.nonce, core.boot.time_ns)
         self._sender = core.sender
         self._sender.stations = self._callee.stations
-        self._keyring = core.keyring
+        self._keyring = core.credentials.keyring
         self._tick_ns = core.config.tick_ns
         # The key with which each station has signed, and the keyring's version at the last check.
         self._keys: dict[str, bytes | None] = {}

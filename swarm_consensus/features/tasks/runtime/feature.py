@@ -301,7 +301,7 @@ class TaskFeature(Feature):
         self._pages.step(now_ns, outputs)
         if self._work.held:
             self._watch_duty(now_ns, outputs)
-        if not self._core.log_held() and not self._can_rest(now_ns):
+        if not self._core.log_writer.paused_by_full_disk and not self._can_rest(now_ns):
             self._carry_out(ticked, now_ns, outputs)
             if ticked and self._work.held and self._state.format >= ROSTER_FORMAT:
                 self._rest_until_ns = now_ns + POLL_NS

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from functools import partial
+from functools import partial, partialmethod
 
 import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm, policy
@@ -119,7 +119,8 @@ def test_absence_is_tracked_per_policy() -> None:
 def test_replay_of_earlier_release_always_waits_settle_time(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setitem(RobotRuntime.__init__.__kwdefaults__, 'behaviour', RELEASE_0_2)
+    boot = partialmethod(RobotRuntime.__init__, behaviour=RELEASE_0_2)
+    monkeypatch.setattr(RobotRuntime, '__init__', boot)
     swarm = VirtualSwarm(3, policies=[policy(3, settle_ns=int(SETTLE_S * SECOND))], format_max=12)
     leader = swarm.elect()
     dead, other = (robot for robot in swarm.robots if robot != leader)

@@ -92,8 +92,8 @@ def test_robot_serves_requests_immediately_after_admission() -> None:
     swarm = with_another_file(*names(4))
     swarm.change_members(swarm.leader, ['r1', 'r2', 'r3'], ['r4'])
     runtime = swarm.world.runtime('r4')
-    assert runtime is not None and runtime._admission.outside
-    while not runtime._state.index:
+    assert runtime is not None and runtime._parts.subjects._admission.outside
+    while not runtime.state.index:
         swarm.run(0.001)
     key = swarm.change('r4', Put('a', b'2'))
     swarm.run(1.0)

@@ -15,8 +15,9 @@ from swarm_testing.virtual_swarm import VirtualSwarm
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.loop.builder import input_types
 from swarm_consensus.core.loop.feature_loader import request_types
-from swarm_consensus.core.loop.robot import RobotRuntime, input_types
+from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.runtime.features import Feature
 from swarm_consensus.core.runtime_types.events import Notice, Output, RobotStatus, StatusReport

@@ -46,7 +46,7 @@ def test_evidence_of_one_robot_keeps_a_final_decision(on_leader: bool, keep_s: i
 
 def test_use_by_a_feature_of_a_follower_keeps_an_instance() -> None:
     swarm = DecidingSwarm('keep: 2')
-    swarm.world.runtime(swarm.followers[0])._coordinator.in_use = {'sign/mapped'}.__contains__
+    swarm.world.runtime(swarm.followers[0])._core.coordinator.in_use = {'sign/mapped'}.__contains__
     swarm.propose('sign/mapped')
     swarm.propose('sign/gone')
     swarm.run(8)

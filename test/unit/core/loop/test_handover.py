@@ -74,7 +74,7 @@ def test_a_leader_that_leaves_without_a_transfer_causes_no_warning(monkeypatch):
     swarm, leader, others = settled(3)
     # As a leader of an earlier release does.
     monkeypatch.setattr(
-        'swarm_consensus.core.loop.raft_driver.RaftDriver.hand_over', lambda self: None
+        'swarm_consensus.core.loop.raft_driver.RaftDriver.hand_over_leadership', lambda self: None
     )
     swarm.world.leave(leader)
     swarm.run(8.0)

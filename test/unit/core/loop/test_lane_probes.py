@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import partialmethod
 from random import Random
 
 import pytest
@@ -42,7 +43,8 @@ def totals(**settings):
 def without_and_with_probes(monkeypatch, **settings):
     with_probes = totals(**settings)
     behaviour = Behaviour(probes_lossy_links=False)
-    monkeypatch.setitem(robot.RobotRuntime.__init__.__kwdefaults__, 'behaviour', behaviour)
+    boot = partialmethod(robot.RobotRuntime.__init__, behaviour=behaviour)
+    monkeypatch.setattr(robot.RobotRuntime, '__init__', boot)
     return totals(**settings), with_probes
 
 

@@ -76,7 +76,7 @@ def test_far_fewer_writes_of_a_follower_wait_for_a_heartbeat_at_one_percent_loss
     def late_writes(early_repair, seed):
         swarm = started(robots=3, seed=seed)
         for robot in swarm.robots:
-            swarm.runtime(robot)._sender.links.early_repair = early_repair
+            swarm.runtime(robot)._core.sender.links.early_repair = early_repair
         # Among the first few frames, a single loss would exceed any limit.
         swarm.run(20)
         set_radio(swarm, loss=0.01)

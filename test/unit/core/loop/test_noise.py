@@ -52,17 +52,17 @@ def test_frames_for_other_robots_are_counted_and_do_not_step_features(
     runtime = swarm.world.runtime('r1')
     before = swarm.status('r1').status.frames.not_for_us
     stepped: list[object] = []
-    features = runtime._stepping
+    features = list(runtime._parts.hooks.step)
     spy = SimpleNamespace(rounds_max=1, dormant=False, step=lambda *_: stepped.append(1))
-    runtime._stepping = [spy]
+    runtime._parts.hooks.step[:] = [spy]
     runtime.step([])
     assert stepped.pop()
     runtime.sleep_ns()
-    runtime._wake_ns = runtime._clock.now_ns() + due_in_ns
+    runtime._parts.timer._wake_ns = runtime._parts.clock.now_ns() + due_in_ns
     header = FrameHeader(VERSION, 0, swarm_hash('zoo'), 'r2', 'r3', 1, 1, 1)
     assert runtime.step([FrameArrived(header, presence())]) == []
     assert len(stepped) == steps
-    runtime._stepping = features
+    runtime._parts.hooks.step[:] = features
     swarm.run(2.0)
     assert swarm.status('r1').status.frames.not_for_us > before
 

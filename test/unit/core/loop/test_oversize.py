@@ -42,7 +42,7 @@ def test_a_proposal_too_large_is_refused_with_the_limit(
 def test_a_message_out_of_bounds_is_dropped_with_a_warning() -> None:
     swarm = VirtualSwarm(3)
     swarm.elect()
-    assert not swarm.world.runtime('r1')._sender.offer(Ping(2**63)).taken
+    assert not swarm.world.runtime('r1')._core.sender.offer(Ping(2**63)).taken
     swarm.run(2.0)
     assert any('a field is out of bounds' in text for text in warnings(swarm, 'r1'))
 

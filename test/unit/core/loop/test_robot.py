@@ -79,10 +79,10 @@ def test_followers_propose_decision_if_leader_does_not(monkeypatch) -> None:
     swarm = VirtualSwarm(3)
     leader = swarm.elect()
     runtime = swarm.world.runtime(leader)
-    monkeypatch.setattr(runtime._coordinator, 'evaluate', lambda *_: ([], []))
+    monkeypatch.setattr(runtime._core.coordinator, 'evaluate', lambda *_: ([], []))
     for robot in swarm.robots:
         swarm.believe(robot, 0.9, 0.05, 0.05, subject='animal/1')
-    config = runtime._config
+    config = runtime._core.config
     swarm.run(config.propose_patience_ns * 1e-9)
     assert not swarm.decisions(leader)
     # Allow one tick to evaluate the evidence, one to detect the timeout, and the radio delay.

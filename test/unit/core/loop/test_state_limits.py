@@ -217,7 +217,7 @@ def test_steps_encode_the_state_of_their_beginning() -> None:
 def test_large_state_is_compacted_sent_and_backed_up_while_the_log_goes_on() -> None:
     swarm = DecidingSwarm(consensus='snapshot_entries: 50, trailing_entries: 1')
     swarm.crash(swarm.followers[0])
-    raft = swarm.world.runtime(swarm.first_leader)._raft
+    raft = swarm.world.runtime(swarm.first_leader)._core.raft
     while swarm.state().index < 50:
         change(swarm, Put(f'key/{swarm.state().index}', bytes(32_000)))
     assert swarm.propose('sign').status.answered

@@ -222,7 +222,7 @@ def test_flush_that_only_queues_a_commit_notice_is_replayed(tmp_path, monkeypatc
     flush = RobotRuntime.flush
 
     def watched_flush(runtime: RobotRuntime) -> None:
-        sender = runtime._sender
+        sender = runtime._core.sender
         notice, sent = sender.commit_notice, len(sender._transport._tape.sent)
         flush(runtime)
         if notice and not sender.commit_notice and len(sender._transport._tape.sent) == sent:

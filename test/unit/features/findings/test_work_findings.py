@@ -233,7 +233,7 @@ def test_a_long_queue_a_late_task_a_patient_mission_and_a_stop_give_no_finding()
     fleet.states = dict.fromkeys(fleet.swarm.robots, 'stop')
     fleet.missions.begin('r1', 'held', 'step', 'r1')
     fleet.work(70)
-    assert 20 < len(fleet.swarm.world.runtime('r1')._state.tasks.live) < 80
+    assert 20 < len(fleet.swarm.world.runtime('r1').state.tasks.live) < 80
     assert not fleet.seen
 
 

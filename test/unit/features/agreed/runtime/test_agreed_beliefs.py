@@ -183,7 +183,7 @@ def test_single_liar_cannot_trigger_deadline_early() -> None:
 
 
 def _policies_of(swarm: VirtualSwarm) -> tuple:
-    return swarm.runtime('r1')._config.policies
+    return swarm.runtime('r1')._core.config.policies
 
 
 @pytest.mark.slow

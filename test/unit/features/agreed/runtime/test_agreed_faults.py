@@ -9,6 +9,7 @@ from swarm_testing.agreed_subjects import agreement_frames, in_force, settled_ep
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime.agreed_level import AgreedLevel
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.runtime_types.events import Misbehaved, Notice
 from swarm_consensus.core.transport.compression import Expander
@@ -53,7 +54,7 @@ def test_power_failure_at_any_point_causes_no_equivocation(point: CrashPoint, ke
     assert in_force(swarm, 'r2')[0] >= 12
     for robot in swarm.robots:
         assert not swarm.outputs(robot, Misbehaved)
-        assert swarm.runtime(robot)._agreed.agreement.dropped['CONTRADICTION'] == 0
+        assert swarm.runtime(robot).feature(AgreedLevel).agreement.dropped['CONTRADICTION'] == 0
 
 
 @pytest.mark.slow
@@ -164,13 +165,13 @@ def test_restart_after_completed_disk_recovery_needs_no_recovery() -> None:
     swarm.world.start('r4')
     swarm.world.network.heal()
     swarm.run(5)
-    assert not swarm.runtime('r4')._agreed.agreement.is_recovering
+    assert not swarm.runtime('r4').feature(AgreedLevel).agreement.is_recovering
     key = swarm.propose('r1', 'home', 'goal')
     swarm.run(0.3)
     assert swarm.decision_for(key) is not None
     swarm.world.crash('r4')
     swarm.world.start('r4')
-    assert not swarm.runtime('r4')._agreed.agreement.is_recovering
+    assert not swarm.runtime('r4').feature(AgreedLevel).agreement.is_recovering
 
 
 @pytest.mark.slow

@@ -10,6 +10,7 @@ from swarm_testing.liar import Liar, accusation
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime.agreed_level import AgreedLevel
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.runtime_types.events import Misbehaved, Notice
 from swarm_consensus.core.transport.frame import Frame, TrafficClass
@@ -130,15 +131,15 @@ def test_exclude_policy_mutes_liar_and_removes_it_from_voters() -> None:
         (told,) = proved(swarm, robot)
         assert told.excluded
         assert swarm.status(robot).status.voters == HONEST
-    before = swarm.runtime('r1')._agreed.agreement.dropped['MUTED']
+    before = swarm.runtime('r1').feature(AgreedLevel).agreement.dropped['MUTED']
     liar.say(liar.piece('north', 1))
-    assert swarm.runtime('r1')._agreed.agreement.dropped['MUTED'] == before + 1
+    assert swarm.runtime('r1').feature(AgreedLevel).agreement.dropped['MUTED'] == before + 1
     # The liar is still muted after a reboot.
     swarm.world.crash('r1')
     swarm.world.start('r1')
     swarm.run(1)
     liar.say(liar.piece('north', 2))
-    assert swarm.runtime('r1')._agreed.agreement.dropped['MUTED'] == 1
+    assert swarm.runtime('r1').feature(AgreedLevel).agreement.dropped['MUTED'] == 1
     key = swarm.propose('r1', 'charger', 'goal')
     swarm.run(1)
     decision = swarm.decision_for(key)
@@ -242,7 +243,7 @@ def test_votes_in_frames_too_large_for_a_proof_are_dropped() -> None:
     for value in (0, 1):
         liar.send(liar.frame(vote(value), as_class=TrafficClass.LOG))
     swarm.run(0.3)
-    assert swarm.runtime('r1')._agreed.agreement.dropped == {'WRONG_CLASS': 2}
+    assert swarm.runtime('r1').feature(AgreedLevel).agreement.dropped == {'WRONG_CLASS': 2}
     assert not proved(swarm, 'r1')
 
 
@@ -254,5 +255,5 @@ def test_contradiction_without_keys_is_counted_without_accusation() -> None:
     for value in (0, 1):
         liar.send(liar.frame(vote(value))._replace(signature=b''))
     swarm.run(0.3)
-    assert swarm.runtime('r1')._agreed.agreement.dropped['CONTRADICTION'] == 1
+    assert swarm.runtime('r1').feature(AgreedLevel).agreement.dropped['CONTRADICTION'] == 1
     assert not proved(swarm, 'r1')

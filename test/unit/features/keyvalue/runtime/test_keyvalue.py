@@ -482,7 +482,7 @@ def test_request_included_in_snapshot_is_not_proposed_again() -> None:
     assert done(swarm, mine).result == done(swarm, elsewhere).result
     runtime = swarm.world._hosts[cut].runtime
     assert runtime is not None
-    assert runtime._raft.status().proposals == 0
+    assert runtime._core.raft.status().proposals == 0
 
 
 @pytest.mark.slow

@@ -328,7 +328,7 @@ def test_frequent_heartbeats_cause_few_commits(heartbeat: float, most: int) -> N
     def index() -> int:
         runtime = swarm.world.runtime(robot)
         assert runtime is not None
-        return runtime._state.index
+        return runtime.state.index
 
     before = index()
     for beat in range(500):
@@ -397,7 +397,7 @@ def test_only_robots_with_active_missions_keep_a_lease() -> None:
     missions.begin('r1', 'm', 'listen')
     swarm.run(10)
     row = missions.row('m')
-    state = swarm.world.runtime('r1')._state  # type: ignore[union-attr]
+    state = swarm.world.runtime('r1').state  # type: ignore[union-attr]
     assert row is not None
     assert [lease for lease, _, _ in state.keyvalue.leases.rows()] == [row.lease]
     for _ in range(3):
@@ -437,7 +437,7 @@ def test_missions_continue_after_snapshot_catch_up() -> None:
         missions.signal(away, 'n', 'word', number)
     assert missions.finish('n') is COMPLETED
     swarm.run(10)
-    state = swarm.world.runtime(away)._state  # type: ignore[union-attr]
+    state = swarm.world.runtime(away).state  # type: ignore[union-attr]
     assert not len(state.keyvalue.leases)
 
 

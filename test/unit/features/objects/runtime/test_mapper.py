@@ -192,7 +192,7 @@ def test_keep_forgets_only_the_labels_of_objects_off_the_map(level: Level) -> No
     swarm = team.swarm
 
     def decided(numbers: set[int]) -> set[int]:
-        coordinator = swarm.runtime('r1')._coordinator
+        coordinator = swarm.runtime('r1')._core.coordinator
         return {
             number for number in numbers if coordinator.decision_in_force(f'animal/object_{number}')
         }

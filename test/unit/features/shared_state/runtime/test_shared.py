@@ -400,7 +400,7 @@ def test_unused_shared_state_stays_inactive(swarm: VirtualSwarm) -> None:
     swarm.run(30.0)
     report = swarm.outputs('r1', StatusReport)[-1].status
     assert not [name for name in report.evidence_dropped if name.startswith('SHARED')]
-    assert swarm.world.runtime('r1')._state.keyvalue.get(SETTLED_KEY) is None
+    assert swarm.world.runtime('r1').state.keyvalue.get(SETTLED_KEY) is None
     for robot in swarm.robots:
         assert not swarm.world.runtime(robot).feature(SharedFeature).replica.used
 

@@ -37,7 +37,7 @@ def data_of(swarm: VirtualSwarm, name: str) -> set[bytes | None]:
     for robot in swarm.robots:
         runtime = swarm.world.runtime(robot)
         assert runtime is not None
-        item = runtime._state.keyvalue.get(data_key(name))
+        item = runtime.state.keyvalue.get(data_key(name))
         found.add(None if item is None else item.value)
     return found
 

@@ -63,7 +63,7 @@ def record(swarm: VirtualSwarm, name: str) -> TaskRecord:
 
 def object_of(swarm: VirtualSwarm, name: str) -> str:
     """Return the id of the object that a task is attached to, according to r1."""
-    item = swarm.world.runtime('r1')._state.keyvalue.get(object_key(name))  # type: ignore[union-attr]
+    item = swarm.world.runtime('r1').state.keyvalue.get(object_key(name))  # type: ignore[union-attr]
     return '' if item is None else item.value.decode()
 
 

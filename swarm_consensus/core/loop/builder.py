@@ -1,0 +1,238 @@
+"""Creates the parts that the loop in robot.py steps, each from the parts before it."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from random import Random
+from typing import Any
+
+from swarm_consensus.core.comparison.exchange import ProfileExchange
+from swarm_consensus.core.decisions.belief_flow import BeliefFlow
+from swarm_consensus.core.fusion.evidence_exchange import EvidenceExchange
+from swarm_consensus.core.loop.announcer import Announcer
+from swarm_consensus.core.loop.core_builder import BootOptions, CoreBuilder
+from swarm_consensus.core.loop.departures import Departures
+from swarm_consensus.core.loop.disk_wait import WatchedStorage
+from swarm_consensus.core.loop.feature_loader import FeatureSet, request_types
+from swarm_consensus.core.loop.forgetting import Forgetting
+from swarm_consensus.core.loop.frame_receiver import FrameReceiver
+from swarm_consensus.core.loop.leadership_transfers import LeadershipTransfers
+from swarm_consensus.core.loop.log_applier import LogApplier
+from swarm_consensus.core.loop.log_results import LogResults
+from swarm_consensus.core.loop.quorum_advice import QuorumAdvice
+from swarm_consensus.core.loop.raft_driver import RaftDriver
+from swarm_consensus.core.loop.reporting import Reporter
+from swarm_consensus.core.loop.request_dispatcher import Handler, RequestDispatcher
+from swarm_consensus.core.loop.roaming import Roaming
+from swarm_consensus.core.loop.snapshot_taker import SnapshotTaker
+from swarm_consensus.core.loop.subject_requests import SubjectRequests
+from swarm_consensus.core.loop.timer import LoopTimer
+from swarm_consensus.core.loop.usual_voters import UsualVoters
+from swarm_consensus.core.loop.voter_changes import VoterChanges
+from swarm_consensus.core.manifest import manifests
+from swarm_consensus.core.membership.past import LossNotices, Past
+from swarm_consensus.core.membership.reach import Reach
+from swarm_consensus.core.runtime.agreed_level import AgreedLevel
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.features import Feature
+from swarm_consensus.core.runtime.membership_service import MembershipService
+from swarm_consensus.core.runtime.ports import Clock
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.core.runtime_types.events import (
+    FrameArrived,
+    FramesOutOfReach,
+    FrameUnreadable,
+    Output,
+    Tuned,
+)
+from swarm_consensus.core.transport.allowances import Allowances
+
+# Places of the core's own features in the step order (`RuntimePart.order`).
+SUBJECTS_ORDER = 0
+MEMBERSHIP_ORDER = 20
+
+
+@dataclass(frozen=True, slots=True)
+class FeatureHooks:
+    """Live lists of the features that override each hook of a step."""
+
+    on_tick: Sequence[Feature]
+    step: Sequence[Feature]
+    expire: Sequence[Feature]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class LoopParts:
+    """The parts that only the loop calls. Those that features share are in `Core`."""
+
+    clock: Clock
+    timer: LoopTimer
+    disk: WatchedStorage
+    # Input
+    allowances: Allowances
+    frame_receiver: FrameReceiver
+    request_dispatcher: RequestDispatcher
+    # Membership
+    boot_history: Past
+    swim: MembershipService
+    announcer: Announcer
+    # Decisions
+    evidence: EvidenceExchange
+    subjects: SubjectRequests
+    # The log and its leader
+    raft_driver: RaftDriver
+    reach: Reach
+    transfers: LeadershipTransfers
+    lost_logs: LossNotices
+    # Features and status
+    features: FeatureSet
+    hooks: FeatureHooks
+    reporter: Reporter
+
+
+def build_robot(config: RuntimeConfig, options: BootOptions) -> tuple[Core, LoopParts]:
+    """Create all parts of a robot. Features of equal order run in the order of their addition."""
+    base = CoreBuilder(config, options)
+    core, admission = base.build()
+    swim = _build_swim(core, base)
+    evidence = _build_evidence_exchange(core)
+    features = FeatureSet(core)
+    agreed = features.loaded(AgreedLevel)
+    flow = BeliefFlow(core.boot.time_ns)
+    subjects = SubjectRequests(core, agreed, evidence, admission, flow)
+    features.add(SUBJECTS_ORDER, subjects, evidence)
+
+    profiles = ProfileExchange(core, swim)
+    voter_changes = VoterChanges(core)
+    transfers = LeadershipTransfers(core)
+    roaming = Roaming(core, evidence, agreed)
+    usual_voters = UsualVoters(core, features.having('put_reserved'))
+    features.add(MEMBERSHIP_ORDER, profiles, voter_changes, transfers, roaming)
+    features.add(MEMBERSHIP_ORDER, Departures(core), QuorumAdvice(core), usual_voters)
+
+    reach = Reach(config, core.raft, core.members, base.nonce, core.sender.offer)
+    history = Past(config.robot, base.nonce, options.incarnation, options.before, base.restored)
+    raft_driver = _build_raft_driver(core, features, base, transfers, voter_changes)
+    reporter = Reporter(
+        core,
+        features,
+        flow=flow,
+        counters=base.guard.counters,
+        allowances=base.allowances,
+        swim=swim,
+        admission=admission,
+    )
+    receiver = FrameReceiver(
+        core,
+        features,
+        guard=base.guard,
+        boot_history=history,
+        swim=swim,
+        reach=reach,
+        roaming=roaming,
+        admission=admission,
+    )
+    handlers = _input_handlers(core, evidence, reporter, receiver)
+    return core, LoopParts(
+        clock=options.clock,
+        timer=LoopTimer(core, features, swim=swim, raft_driver=raft_driver, reporter=reporter),
+        disk=base.disk,
+        allowances=base.allowances,
+        frame_receiver=receiver,
+        request_dispatcher=RequestDispatcher(handlers, features, admission, core.members),
+        boot_history=history,
+        swim=swim,
+        announcer=Announcer(core, agreed, profiles),
+        evidence=evidence,
+        subjects=subjects,
+        raft_driver=raft_driver,
+        reach=reach,
+        transfers=transfers,
+        lost_logs=LossNotices(),
+        features=features,
+        hooks=FeatureHooks(
+            features.having('on_tick'), features.having('step'), features.having('expire')
+        ),
+        reporter=reporter,
+    )
+
+
+def _build_swim(core: Core, base: CoreBuilder) -> MembershipService:
+    return MembershipService(
+        core.config,
+        core.boot.incarnation,
+        core.members,
+        keyring=core.credentials.keyring,
+        random=Random(base.nonce),
+        forget=base.guard.forget,
+    )
+
+
+def _build_evidence_exchange(core: Core) -> EvidenceExchange:
+    evidence = EvidenceExchange(core, swarm=core.boot.swarm, signer=core.credentials.signer)
+    if core.behaviour.tracks_absences:
+        core.coordinator.subjects.absences.start_tracking(
+            silence_ns=evidence.present.silence_ns,
+            incarnation=lambda robot: core.members.silence(robot, 0)[1],
+        )
+    return evidence
+
+
+def _build_raft_driver(
+    core: Core,
+    features: FeatureSet,
+    base: CoreBuilder,
+    transfers: LeadershipTransfers,
+    voter_changes: VoterChanges,
+) -> RaftDriver:
+    snapshots = SnapshotTaker(core, base.limits)
+    forgetting = Forgetting(core)
+    features.add(MEMBERSHIP_ORDER, base.limits, snapshots, forgetting)
+    results = LogResults(core, features)
+    applier = LogApplier(
+        core,
+        features,
+        decoder=base.decoder,
+        results=results,
+        limits=base.limits,
+        snapshots=snapshots,
+        forgetting=forgetting,
+    )
+    return RaftDriver(
+        core,
+        features,
+        decoder=base.decoder,
+        applier=applier,
+        results=results,
+        transfers=transfers,
+        voter_changes=voter_changes,
+    )
+
+
+def _input_handlers(
+    core: Core, evidence: EvidenceExchange, reporter: Reporter, receiver: FrameReceiver
+) -> dict[type[Any], Handler]:
+    """Return the handlers of the inputs that belong to no feature."""
+
+    def on_tuned(settings: Tuned, now_ns: int, outputs: list[Output]) -> None:
+        core.coordinator.weight = settings.weight
+        evidence.set_resend_interval(settings.belief_resend_ns)
+        reporter.period_ns = settings.status_period_ns
+
+    return {
+        Tuned: on_tuned,
+        FrameUnreadable: receiver.count_unreadable,
+        FramesOutOfReach: receiver.count_unreadable,
+    }
+
+
+def input_types() -> list[type[Any]]:
+    """Import and return all input types of the runtime."""
+    types: list[type[Any]] = [FrameArrived, FrameUnreadable, FramesOutOfReach, Tuned]
+    for own in (SubjectRequests, VoterChanges, LeadershipTransfers, Departures):
+        types += own.requests + own.requests_at_boot
+    for manifest in manifests():
+        for part in manifest.runtime:
+            types += request_types(manifest, part.requests + part.requests_at_boot)
+    return types

@@ -1,0 +1,306 @@
+"""Restores a robot from its disk, and creates the `Core` that its features share."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, fields
+from random import Random
+from typing import TYPE_CHECKING, Any
+
+from swarm_consensus.core.base.behaviour import CURRENT, Behaviour
+from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record, has_generation
+from swarm_consensus.core.decisions.types import LIVE_FORMAT
+from swarm_consensus.core.loop.disk_wait import WatchedStorage
+from swarm_consensus.core.loop.log_applier import LogDecoder
+from swarm_consensus.core.loop.state_limits import StateLimits
+from swarm_consensus.core.loop.voter_changes import initialize_log
+from swarm_consensus.core.membership.admission import Admission
+from swarm_consensus.core.membership.log_members import LogMembers
+from swarm_consensus.core.membership.peer_tracker import PeerTracker
+from swarm_consensus.core.raft.entry import Restored
+from swarm_consensus.core.raft.raft import Raft
+from swarm_consensus.core.raft.state import RaftHost
+from swarm_consensus.core.runtime.core import BootInfo, Core, RobotCredentials
+from swarm_consensus.core.runtime.formats import NEWEST_FORMAT, Formats, known_format
+from swarm_consensus.core.runtime.lease_clock import LeaseClock
+from swarm_consensus.core.runtime.log_writer import DISK_FULL, LogWriter
+from swarm_consensus.core.runtime.ports import Clock, Transport
+from swarm_consensus.core.runtime.proposals import Proposals
+from swarm_consensus.core.runtime.raft_settings import raft_config
+from swarm_consensus.core.runtime.sender import Sender, open_outbox
+from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.core.runtime_types.request_ids import RequestIds
+from swarm_consensus.core.state.commands import COMMANDS, AnyCommand
+from swarm_consensus.core.state.replicated import ReplicatedState
+from swarm_consensus.core.state.snapshots import restore_state
+from swarm_consensus.core.storage.port import Storage
+from swarm_consensus.core.subjects.coordinator import DecisionCoordinator
+from swarm_consensus.core.transport.allowances import Allowances
+from swarm_consensus.core.transport.codec import Codec
+from swarm_consensus.core.transport.frame import (
+    DIRECT_BIT,
+    DIRECT_FORMAT,
+    FrameCounters,
+    TrafficClass,
+)
+from swarm_consensus.core.transport.guard import Guard
+from swarm_consensus.core.transport.hashes import swarm_hash
+
+if TYPE_CHECKING:
+    from swarm_consensus.core.recovery.generation import GenerationRecord
+    from swarm_consensus.core.transport.keyring import Keyring
+    from swarm_consensus.core.transport.keys import Keys
+
+# Enum member lookup is slow, and this one is needed for every request.
+_LOG = TrafficClass.LOG
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class BootOptions:
+    """
+    The ports, the stored state and the keys with which a robot starts.
+
+    :param storage: storage opened for this robot and swarm; the runtime closes it.
+    :param incarnation: number of this boot, from the storage.
+    :param restored: state restored from the storage.
+    :param before: number of the previous boot according to the storage; None if unknown.
+    :param random: random generator, seeded differently for every robot and boot.
+    :param records: restored records of this robot's agreement messages and of the shared state.
+    :param records_lost: whether some of the records were lost.
+    :param keys: this robot's keys; None if the swarm has no keys, so nothing is signed.
+    :param keyring: the keyring to keep up to date; by default a new one from `keys`.
+    :param codec: codec for the message batches in frames.
+    :param commands: codec for the commands in the log.
+    :param behaviour: a replay passes that of the recorded release.
+    :param arguments: arguments for features, as their manifests declare them.
+    """
+
+    clock: Clock
+    transport: Transport
+    storage: Storage
+    incarnation: int
+    restored: Restored
+    random: Random
+    records: Sequence[Record] = ()
+    records_lost: bool = False
+    before: int | None = None
+    keys: Keys | None = None
+    keyring: Keyring | None = None
+    codec: Codec[Any] = MESSAGES
+    commands: Codec[AnyCommand] = COMMANDS
+    behaviour: Behaviour = CURRENT
+    arguments: Mapping[str, Any]
+
+    @classmethod
+    def from_keywords(cls, keywords: Mapping[str, Any]) -> BootOptions:
+        """Create the options; a keyword that names no field is an argument for a feature."""
+        names = {field.name for field in fields(cls)}
+        own = {name: value for name, value in keywords.items() if name in names}
+        others = {name: value for name, value in keywords.items() if name not in names}
+        return cls(**own, arguments=others)
+
+
+class CoreBuilder:
+    """
+    Creates the core. The public attributes are the parts that only the loop may use.
+
+    :ivar nonce: the nonce in the header of this robot's frames.
+    :ivar restored: the state from which Raft starts.
+    :raises StorageFull: if the first membership cannot be written.
+    """
+
+    def __init__(self, config: RuntimeConfig, options: BootOptions) -> None:
+        now_ns = options.clock.now_ns()
+        self._config = config
+        self._options = options
+        self._behaviour = options.behaviour.limited_to(known_format(config))
+        self._generation = _load_generation(options.records)
+        self._credentials = _load_credentials(options)
+        self._dropped: Counter[str] = Counter()
+        self.disk = WatchedStorage(options.storage)
+        self.nonce = options.random.getrandbits(63)
+        if known_format(config) >= DIRECT_FORMAT:
+            self.nonce |= DIRECT_BIT
+
+        self.restored = initialize_log(config, self.disk, options.incarnation, options.restored)
+        if self._generation is not None:
+            self.restored = self._generation.start_from(self.restored, config.robot)
+        self._boot = self._record_boot(now_ns)
+        snapshot = self.restored.snapshot
+        self._state = ReplicatedState()
+        if snapshot is not None and snapshot.mark.index:
+            restore_state(self._state, snapshot.data)
+
+        self._formats = Formats(config, self._state, now_ns)
+        self.decoder = LogDecoder(self._state, options.commands, self._formats, self._dropped)
+        state_bytes = 0 if snapshot is None else len(snapshot.data)
+        self.limits = StateLimits(self._state, options.commands, state_bytes)
+        self.allowances = Allowances()
+        self.guard = self._build_guard()
+
+    def build(self) -> tuple[Core, Admission]:
+        """Return the core, and the part that knows whether the log admits this robot."""
+        config = self._config
+        state = self._state
+        formats = self._formats
+        members = self._build_peer_tracker()
+        sender = self._build_sender(members)
+        raft = self._build_raft(sender)
+        log_writer = LogWriter(self.disk)
+        log_members = LogMembers(config, raft)
+        admission = Admission(config, raft, members, log_members)
+        request_ids = RequestIds(config.robot, self._boot.incarnation)
+
+        def refusal_reason() -> str:
+            if reason := log_members.guest_reason or admission.outside:
+                return reason
+            return DISK_FULL if log_writer.paused_by_full_disk else sender.overload_reason(_LOG)
+
+        def peers_keep_tables() -> bool:
+            return formats.is_known_to_all(LIVE_FORMAT, members, sender.now_ns)
+
+        proposals = Proposals(
+            config,
+            raft,
+            state,
+            request_ids,
+            refusal_reason=refusal_reason,
+            commands=self._options.commands,
+            admits_repeats=self._behaviour.admits_repeated_requests,
+        )
+        coordinator = DecisionCoordinator(
+            config, state, request_ids, dropped=self._dropped, peers_keep_tables=peers_keep_tables
+        )
+        core = Core(
+            config=config,
+            behaviour=self._behaviour,
+            boot=self._boot,
+            credentials=self._credentials,
+            arguments=self._options.arguments,
+            random=self._options.random,
+            storage=self.disk,
+            raft=raft,
+            log_writer=log_writer,
+            state=state,
+            formats=formats,
+            members=members,
+            log_members=log_members,
+            sender=sender,
+            coordinator=coordinator,
+            request_ids=request_ids,
+            proposals=proposals,
+            commands=self._options.commands,
+            lease_clock=LeaseClock(config.time_period_ns, state.keyvalue.leases.time_ms),
+        )
+        return core, admission
+
+    def _record_boot(self, now_ns: int) -> BootInfo:
+        """Return the facts of this boot, and store that a rejoining robot has lost its records."""
+        options = self._options
+        is_empty = options.restored.snapshot is None and not options.restored.entries
+        records_lost = options.records_lost
+        if self._config.rejoin and is_empty and not records_lost:
+            # The disk is new, so the agreement records were lost along with the log.
+            records_lost = True
+            self.disk.write_records((Record(RECORDS_LOST_KEY, b''),))
+        generation_mark = self._generation.mark if self._generation else 0
+        return BootInfo(
+            swarm=swarm_hash(self._config.swarm) ^ generation_mark,
+            incarnation=options.incarnation,
+            nonce=self.nonce & ~DIRECT_BIT,
+            time_ns=now_ns,
+            records=options.records,
+            records_lost=records_lost,
+            disk_is_new=is_empty or bool(self.restored.hard_state.lost),
+        )
+
+    def _build_guard(self) -> Guard[object]:
+        config = self._config
+        behaviour = self._behaviour
+        is_fenced = self._generation is not None and self._generation.apart
+        return Guard(
+            robot=config.robot,
+            nonce=self.nonce,
+            swarm=None if is_fenced else self._boot.swarm,
+            robots=config.robots,
+            codec=self._options.codec,
+            frame_bytes_max=config.frame_bytes_max,
+            verifier=self._credentials.verifier,
+            counters=FrameCounters(),
+            guests_max=config.members_max if config.open_membership else 0,
+            format_max=behaviour.newest_format or NEWEST_FORMAT,
+            macs=self._credentials.macs if behaviour.checks_macs else None,
+            allowances=self.allowances if behaviour.limits_senders else None,
+            stations=bool(self._options.arguments.get('stations')),
+            station_swarm=swarm_hash(config.swarm),
+        )
+
+    def _build_peer_tracker(self) -> PeerTracker:
+        keys = self._credentials.keys
+        return PeerTracker(
+            self._config,
+            self._boot.incarnation,
+            self.nonce,
+            self._boot.time_ns,
+            signed=keys is not None,
+            liars=keys.public.faults_max if keys and keys.public else 0,
+        )
+
+    def _build_sender(self, members: PeerTracker) -> Sender:
+        state = self._state
+        outbox = open_outbox(
+            self._config,
+            swarm=self._boot.swarm,
+            incarnation=self._boot.incarnation,
+            nonce=self.nonce,
+            signer=self._credentials.signer,
+            counters=self.guard.counters,
+            now_ns=self._boot.time_ns,
+        )
+        outbox.framer.macs = self._credentials.macs
+        return Sender(
+            self._config,
+            outbox,
+            transport=self._options.transport,
+            peers=members,
+            dropped=self._dropped,
+            formats=self._formats,
+            applied=lambda: state.index,
+            now_ns=self._boot.time_ns,
+            behaviour=self._behaviour,
+        )
+
+    def _build_raft(self, sender: Sender) -> Raft:
+        links = sender.links
+
+        def is_in_transit(robot: str, is_snapshot: bool) -> bool:
+            return links.busy(robot, TrafficClass.BULK if is_snapshot else _LOG)
+
+        host = RaftHost(
+            in_transit=is_in_transit,
+            lossy=links.lossy,
+            continues=self.decoder.is_continuation,
+            objection=self.limits.objection,
+            skips_repeated_replies=self._behaviour.skips_repeated_replies,
+        )
+        return Raft(raft_config(self._config), self.restored, self._options.random, host)
+
+
+def _load_generation(records: Sequence[Record]) -> GenerationRecord | None:
+    if not has_generation(records):
+        return None
+    # Only a swarm that was recovered or restored needs this module.
+    from swarm_consensus.core.recovery.generation import stored_generation
+
+    return stored_generation(records)
+
+
+def _load_credentials(options: BootOptions) -> RobotCredentials:
+    keys = options.keys
+    if keys is None:
+        return RobotCredentials()
+    keyring = options.keyring or keys.keyring()
+    signer, verifier, macs = keys.authentication(keyring)
+    return RobotCredentials(keys=keys, keyring=keyring, signer=signer, verifier=verifier, macs=macs)

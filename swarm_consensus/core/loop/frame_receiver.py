@@ -1,0 +1,277 @@
+"""
+Checks each incoming frame, records that its sender is alive, and passes its messages on.
+
+A rejected frame reaches no protocol. It may still show an unlisted robot, a duplicate name or a
+newer generation of the swarm.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from swarm_consensus.core.base.records import has_generation
+from swarm_consensus.core.fusion.protocol.messages import Items
+from swarm_consensus.core.loop.feature_loader import FeatureSet
+from swarm_consensus.core.loop.message_dispatcher import MessageDispatcher
+from swarm_consensus.core.loop.roaming import Roaming
+from swarm_consensus.core.membership.admission import Admission, NotNamed
+from swarm_consensus.core.membership.past import Past, remembered
+from swarm_consensus.core.membership.peer_tracker import NameInUse, Presence
+from swarm_consensus.core.membership.reach import Reach
+from swarm_consensus.core.runtime.agreed_level import AgreedLevel
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.membership_service import MembershipService
+from swarm_consensus.core.runtime.wire import KINDS
+from swarm_consensus.core.runtime_types.events import (
+    FrameArrived,
+    FramesOutOfReach,
+    FrameUnreadable,
+    NameTaken,
+    Notice,
+    Output,
+)
+from swarm_consensus.core.transport.errors import MalformedError
+from swarm_consensus.core.transport.frame import (
+    DIRECT_BIT,
+    DIRECT_FORMAT,
+    FrameHeader,
+    TrafficClass,
+)
+from swarm_consensus.core.transport.guard import (
+    NAME_CHARACTERS_MAX,
+    Contact,
+    FrameVerdict,
+    Guard,
+    Receipt,
+)
+from swarm_consensus.core.transport.hashes import recovery_hash
+
+if TYPE_CHECKING:
+    from swarm_consensus.core.recovery.fence import Fence
+
+# Enum member lookup is slow, and this code runs for every frame.
+_ACCEPTED = FrameVerdict.ACCEPTED
+_NOT_FOR_US = FrameVerdict.NOT_FOR_US
+_REBOOTED = Contact.REBOOTED
+_SAME = Contact.SAME
+_UNPROVEN = (FrameVerdict.STRANGER, FrameVerdict.FORGED)
+# The fence takes no part in a step; it is a feature only to report its findings.
+_FENCE_ORDER = 0
+
+
+class FrameReceiver:
+    """
+    Entry point for a robot's incoming frames.
+
+    :ivar must_stop: whether this boot must end, because another robot has its name or a new
+        generation has replaced its own.
+    :ivar fence: None until this robot belongs to a later generation than the first or hears of one.
+    """
+
+    def __init__(
+        self,
+        core: Core,
+        features: FeatureSet,
+        *,
+        guard: Guard[object],
+        boot_history: Past,
+        swim: MembershipService,
+        reach: Reach,
+        roaming: Roaming,
+        admission: Admission,
+    ) -> None:
+        self._core = core
+        self._config = core.config
+        self._sender = core.sender
+        self._members = core.members
+        self._formats = core.formats
+        self._features = features
+        self._station_features = features.having('on_station_frame')
+        self._inspecting_features = features.having('on_frame_rejected')
+        self._guard = guard
+        self._boot_history = boot_history
+        self._swim = swim
+        self._roaming = roaming
+        self._admission = admission
+        self._recovery_hash = recovery_hash(core.config.swarm)
+        self._dispatcher = MessageDispatcher(
+            core,
+            features,
+            swim=swim,
+            reach=reach,
+            admission=admission,
+            on_name_taken=self._on_name_taken,
+        )
+        self.must_stop = False
+        self.fence = self._load_fence() if has_generation(core.boot.records) else None
+
+    def receive(self, frame: FrameArrived, now_ns: int, outputs: list[Output]) -> bool:
+        """Process a received frame and return whether it may require further work."""
+        receipt = self._guard.receive(frame.header, frame.batch, frame.signature)
+        if receipt.station:
+            # A station is no peer: its frames are no sign of contact, and reach no protocol.
+            if not self._members.probing:
+                for feature in self._station_features:
+                    feature.on_station_frame(frame.header, receipt, now_ns, outputs)
+            return receipt.verdict is _ACCEPTED
+        if receipt.verdict is not _ACCEPTED:
+            return self._on_rejected_frame(frame, receipt, now_ns, outputs)
+        self._members.contact(now_ns)
+        self._members.note_release(frame.header, now_ns)
+        is_routine = receipt.contact is _SAME
+        if not is_routine:
+            self._on_peer_boot(frame.header, receipt, now_ns)
+        if not self._members.probing:
+            if self._roaming.on_frame(frame.header, now_ns):
+                is_routine = False
+            in_use = self._members.name_in_use(frame.header, receipt.messages, now_ns)
+            if in_use is not None:
+                is_routine = False
+                self._sender.offer(in_use, (receipt.sender,))
+        if self._members.heard(receipt.sender, receipt.incarnation, now_ns):
+            is_routine = False
+            outputs.append(Notice(f'{receipt.sender} is reachable'))
+            self._swim.on_peer_heard(receipt.sender, receipt.incarnation, now_ns)
+            self._formats.on_new_peer(now_ns)
+            for feature in self._features.all:
+                feature.on_peer_reconnected()
+        elif receipt.contact is _REBOOTED:
+            outputs.append(Notice(f'{receipt.sender} has rebooted', warning=True))
+            self._formats.on_new_peer(now_ns)
+            self._swim.on_peer_heard(receipt.sender, receipt.incarnation, now_ns)
+        if self._members.probing:
+            self._boot_history.hear(receipt.sender, receipt.messages)
+            if receipt.direct:
+                self._members.addressed_by.add(receipt.sender)
+        elif receipt.direct:
+            for batch in self._reassemble_batches(frame.header, receipt, now_ns):
+                for message in batch.messages:
+                    self._dispatcher.dispatch(batch, message, now_ns, outputs)
+        for message in receipt.messages:
+            is_routine = is_routine and type(message) is Items
+            self._dispatcher.dispatch(receipt, message, now_ns, outputs)
+        return receipt.direct or not (is_routine and self._core.behaviour.skips_idle_work)
+
+    def _on_peer_boot(self, header: FrameHeader, receipt: Receipt[object], now_ns: int) -> None:
+        if receipt.contact is _REBOOTED:
+            self._sender.links.forget(header.sender)
+            self._members.note_isolation(header.sender, False, now_ns)
+        if header.nonce & DIRECT_BIT:
+            self._formats.note_implied_format(header.sender, header.incarnation, DIRECT_FORMAT)
+
+    def _reassemble_batches(
+        self, header: FrameHeader, receipt: Receipt[object], now_ns: int
+    ) -> list[Receipt[object]]:
+        """Pass a direct frame to its link and return the batches that it completes."""
+        links = self._sender.links
+        try:
+            batches = links.receive(header.sender, header.traffic_class, receipt.messages, now_ns)
+            return [self._guard.assembled(header, batch) for batch in batches] if batches else []
+        except MalformedError:
+            self._core.coordinator.dropped['MALFORMED_PIECES'] += 1
+            return []
+
+    def _on_rejected_frame(
+        self, frame: FrameArrived, receipt: Receipt[object], now_ns: int, outputs: list[Output]
+    ) -> bool:
+        """Handle a frame whose messages were rejected; the result is as for `receive`."""
+        header = frame.header
+        if receipt.verdict is _NOT_FOR_US:
+            is_probe = header.to == header.sender
+            if receipt.vouched:
+                self._members.contact(now_ns)
+                if is_probe:
+                    self._members.note_release(header, now_ns)
+                    self._answer_name_probe(frame)
+                    self._members.probe_heard(header, now_ns)
+            return is_probe
+        if receipt.verdict is FrameVerdict.IMPOSTOR:
+            self._on_duplicate_name(frame, receipt, now_ns, outputs)
+        elif receipt.verdict is FrameVerdict.STRANGER:
+            self._on_unlisted_robot(header.sender, now_ns)
+        elif receipt.verdict is FrameVerdict.FOREIGN:
+            if self.fence is None and header.swarm == self._recovery_hash:
+                self.fence = self._load_fence()
+            if self.fence is not None:
+                self.must_stop = self.fence.on_foreign_frame(frame, now_ns, outputs)
+        if receipt.verdict in _UNPROVEN and not self._members.probing:
+            for feature in self._inspecting_features:
+                feature.on_frame_rejected(frame, now_ns)
+        return True
+
+    def _load_fence(self) -> Fence:
+        from swarm_consensus.core.recovery.fence import Fence
+
+        agreed = self._features.loaded(AgreedLevel)
+        liars = agreed.tolerated_liars if agreed else 0
+        fence = Fence(self._core, self._guard.signed_by_robot, liars)
+        self._features.add(_FENCE_ORDER, fence)
+        return fence
+
+    def count_unreadable(
+        self, item: FrameUnreadable | FramesOutOfReach, now_ns: int, outputs: list[Output]
+    ) -> None:
+        """Count frames that cannot be processed."""
+        if isinstance(item, FrameUnreadable):
+            self._guard.unreadable(item.size)
+        else:
+            self._guard.counters.out_of_reach += item.count
+
+    def _on_unlisted_robot(self, robot: str, now_ns: int) -> None:
+        """Notify an unlisted robot that this robot ignores it."""
+        if len(robot) > NAME_CHARACTERS_MAX:
+            # The name is invalid and too long for a message. The guard has already counted the
+            # frame.
+            return
+        self._admission.stranger(robot)
+        if self._members.probing or not self._formats.allows(KINDS[NotNamed].format):
+            return
+        message = self._admission.message_to(robot, now_ns)
+        if message is not None:
+            self._sender.offer(message, (robot,))
+
+    def _answer_name_probe(self, frame: FrameArrived) -> None:
+        """Send a robot that is probing its name what we remember of its earlier state."""
+        robot = frame.header.sender
+        nonce = frame.header.nonce
+        if self._members.probing or robot not in self._core.log_members.robots:
+            return
+        promise = self._core.raft.promise_of(robot)
+        audience = self._sender.overlay.audience
+        if audience and robot not in audience and not promise.term:
+            if self._config.robot not in self._core.raft.membership.voters:
+                # The voters and the robot's neighbours have the same information.
+                return
+        incarnation = max(self._members.silence(robot, 0)[1], self._swim.incarnation(robot))
+        for message in remembered(robot, nonce, incarnation, promise):
+            self._sender.offer(message, (robot,), in_class=TrafficClass.ELECTION)
+
+    # -- duplicate names ---------------------------------------------------------------------------
+
+    def _on_duplicate_name(
+        self, frame: FrameArrived, receipt: Receipt[object], now_ns: int, outputs: list[Output]
+    ) -> None:
+        if not receipt.claims:
+            # Noise: a real robot with our name would send decodable messages.
+            return
+        presence = next((claim for claim in receipt.claims if isinstance(claim, Presence)), None)
+        in_use = self._members.answer(frame.header, presence)
+        if in_use is not None:
+            self._sender.offer(in_use)
+        told = [
+            self._members.told_in_use(message, self._config.robot)
+            for message in receipt.claims
+            if isinstance(message, NameInUse)
+        ]
+        if any(told) or self._members.impostor(frame.header, presence, now_ns):
+            self._on_name_taken(frame.header.incarnation, outputs)
+
+    def _on_name_taken(self, their_incarnation: int, outputs: list[Output]) -> None:
+        self.must_stop = True
+        our_incarnation = self._core.boot.incarnation
+        reason = (
+            f"another robot named '{self._config.robot}' is in swarm '{self._config.swarm}' (its "
+            f'boot {their_incarnation}, ours {our_incarnation}); give each robot its own name '
+            'in swarm.yaml, or rename the swarm if that robot belongs to another team'
+        )
+        outputs.append(NameTaken(reason))

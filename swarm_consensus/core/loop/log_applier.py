@@ -1,0 +1,221 @@
+"""Applies committed entries, and the snapshots of peers, to the replicated state."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+
+from swarm_consensus.core.decisions.types import Decision
+from swarm_consensus.core.loop.feature_loader import FeatureSet
+from swarm_consensus.core.loop.forgetting import Forgetting
+from swarm_consensus.core.loop.log_results import LogResults
+from swarm_consensus.core.loop.snapshot_taker import SnapshotTaker
+from swarm_consensus.core.loop.state_limits import StateLimits
+from swarm_consensus.core.raft.entry import Entry, EntryKind, Snapshot
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.formats import NEWEST_FORMAT, Formats
+from swarm_consensus.core.runtime_types.events import Notice, Output
+from swarm_consensus.core.state.commands import (
+    AnyCommand,
+    ForgetCommand,
+    KeyValueCommand,
+    format_of,
+)
+from swarm_consensus.core.state.replicated import Event, ReplicatedState
+from swarm_consensus.core.state.snapshots import (
+    NewerSnapshotError,
+    SnapshotError,
+    continues,
+    restore_state,
+)
+from swarm_consensus.core.transport.codec import Codec
+from swarm_consensus.core.transport.errors import MalformedError
+
+# Enum member lookup is relatively slow, and this code runs for every entry.
+_COMMAND = EntryKind.COMMAND
+# Local changes are a series if their commits are at most this many batching delays apart.
+_SERIES_LINGERS = 5
+
+
+class LogApplier:
+    """
+    The only writer of a running robot's replicated state.
+
+    :ivar commit_notice_due_ns: until then, the commit notice may wait for an append to carry it.
+    """
+
+    def __init__(
+        self,
+        core: Core,
+        features: FeatureSet,
+        *,
+        decoder: LogDecoder,
+        results: LogResults,
+        limits: StateLimits,
+        snapshots: SnapshotTaker,
+        forgetting: Forgetting,
+    ) -> None:
+        self._config = core.config
+        self._raft = core.raft
+        self._state = core.state
+        self._own_commands = core.proposals.commands
+        self._observers = features.having('on_applied')
+        self._decoder = decoder
+        self._results = results
+        self._limits = limits
+        self._snapshots = snapshots
+        self._forgetting = forgetting
+        self._in_log_order = core.behaviour.publishes_in_log_order
+        self._bytes_since_snapshot = 0
+        self._linger_ns = core.config.linger_ns if core.behaviour.delays_commit_notices else 0
+        self._series_until_ns = 0
+        self.commit_notice_due_ns = 0
+
+    def apply_entries(
+        self, entries: Sequence[Entry], now_ns: int, outputs: list[Output]
+    ) -> list[Event]:
+        """Apply entries, take any due snapshots and return the key changes."""
+        # All robots snapshot at the same entries, so a transfer can resume with another leader's
+        # chunks.
+        every = self._config.snapshot_entries
+        bytes_max = self._config.snapshot_log_bytes
+        state = self._state
+        own_commands = self._own_commands
+        changed: list[Event] = []
+        all_local = bool(own_commands)
+        for entry in entries:
+            data = entry.data
+            in_force = state.format
+            self._bytes_since_snapshot += len(data)
+            self._limits.log_bytes += len(data)
+            command = None
+            if entry.kind is _COMMAND:
+                command = own_commands.get(data) if own_commands else None
+                if command is None:
+                    command = self._decoder.decode_command(entry, in_force, outputs)
+            all_local = all_local and type(command) is KeyValueCommand and data in own_commands
+            applied = state.apply(entry.index, entry.term, data, command)
+            if applied is not None and type(command) is ForgetCommand:
+                self._raft.settle(command.request_id, entry.index, entry.term)
+                self._forgetting.on_command_applied(command, now_ns)
+                self._forgetting.on_forgotten(applied.forgotten, now_ns)
+            elif applied is not None:
+                changed += applied.events
+                self._results.on_entry_applied(entry, applied, now_ns, outputs)
+                if type(command) is not KeyValueCommand or applied.tasks:
+                    for feature in self._observers:
+                        feature.on_applied(applied, now_ns, outputs)
+            if state.format != in_force:
+                self._decoder.check_format()
+            if self._decoder.outdated_reason:
+                break
+            if entry.index % every == 0 or self._bytes_since_snapshot >= bytes_max:
+                self._bytes_since_snapshot = 0
+                self._snapshots.begin(now_ns)
+        # A program that changes keys one after another sends the next change in a moment. A notice
+        # of its own would cost each follower a step just when that change needs the CPU.
+        in_series = all_local and now_ns < self._series_until_ns
+        self.commit_notice_due_ns = now_ns + self._linger_ns if in_series else 0
+        self._series_until_ns = now_ns + _SERIES_LINGERS * self._linger_ns if all_local else 0
+        return changed
+
+    def install_snapshot(self, snapshot: Snapshot, now_ns: int, outputs: list[Output]) -> None:
+        """Install a snapshot from a peer and report the resulting changes."""
+        before = dict(self._state.ledger.in_force)
+        restore_state(self._state, snapshot.data)
+        self._decoder.check_format()
+        self._bytes_since_snapshot = 0
+        self._limits.record_size(len(snapshot.data), self._limits.log_bytes)
+        self._forgetting.on_forgotten(
+            _forgotten_subjects(before, self._state.ledger.in_force), now_ns
+        )
+        self._results.on_snapshot_installed(now_ns, outputs)
+        decisions = [
+            new for name, new in self._state.ledger.in_force.items() if before.get(name) != new
+        ]
+        if self._in_log_order:
+            # Subscribers take a decision with a lower index than the last one for a duplicate.
+            decisions.sort(key=lambda decision: decision.index)
+        for decision in decisions:
+            self._results.publish_decision(decision, now_ns, outputs)
+
+
+class LogDecoder:
+    """
+    Decodes entries and checks snapshots, as far as this release knows their format.
+
+    :param dropped: counts the invalid snapshots.
+    :ivar outdated_reason: why this release cannot apply further entries; '' while it can.
+    """
+
+    def __init__(
+        self,
+        state: ReplicatedState,
+        codec: Codec[AnyCommand],
+        formats: Formats,
+        dropped: Counter[str],
+    ) -> None:
+        self._state = state
+        self._codec = codec
+        self._formats = formats
+        self._dropped = dropped
+        self.outdated_reason = formats.outdated_reason
+
+    def check_format(self) -> None:
+        """Update `outdated_reason` after the format in force has changed."""
+        self.outdated_reason = self._formats.outdated_reason
+
+    def decode_command(
+        self, entry: Entry, in_force: int, outputs: list[Output]
+    ) -> AnyCommand | None:
+        """
+        Decode an entry's command; return None unless all robots can decode it identically.
+
+        :param in_force: the newest format that may be used.
+        """
+        try:
+            command = self._codec.decode(entry.data)
+        except MalformedError as error:
+            reason = str(error)
+        else:
+            if in_force >= NEWEST_FORMAT or format_of(command) <= in_force:
+                return command
+            reason = f'{type(command).__name__} needs a format that the swarm does not use yet'
+        # A faulty leader wrote this entry; every robot skips it, regardless of release.
+        outputs.append(Notice(f'log entry {entry.index} is unreadable: {reason}', warning=True))
+        return None
+
+    def is_continuation(self, entries: Sequence[Entry], snapshot: Snapshot) -> bool | None:
+        """
+        Return whether a snapshot can be a continuation of the locally committed log.
+
+        None means that it is invalid. Once stored, it would stop the robot at every boot.
+
+        :param entries: entries committed in an earlier boot and not yet applied in this one.
+        """
+        state = ReplicatedState()
+        if self._state.index:
+            state.restore(self._state.image())
+        for entry in entries:
+            # Unreadable entries are reported later, when they are applied.
+            command = (
+                self.decode_command(entry, state.format, []) if entry.kind is _COMMAND else None
+            )
+            state.apply(entry.index, entry.term, entry.data, command)
+        try:
+            return continues(snapshot.data, snapshot.mark.index, state)
+        except NewerSnapshotError as error:
+            self.outdated_reason = str(error)
+        except SnapshotError:
+            self._dropped['INVALID_SNAPSHOT'] += 1
+        return None
+
+
+def _forgotten_subjects(
+    before: Mapping[str, Decision], after: Mapping[str, Decision]
+) -> Iterator[str]:
+    """Yield the subjects that have no decision any more, or whose revisions have started again."""
+    for subject, old in before.items():
+        new = after.get(subject)
+        if new is None or (new.index != old.index and new.revision <= old.revision):
+            yield subject

@@ -1,0 +1,210 @@
+"""Log messages for the operator. Each class remembers what it has reported, and reports changes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from swarm_consensus.core.health.finding import Finding, Severity
+from swarm_consensus.core.health.finding_kinds import LOGS_DIFFER
+from swarm_consensus.core.membership.peer_tracker import PeerTracker
+from swarm_consensus.core.raft.entry import Membership
+from swarm_consensus.core.raft.status import LogConflict, RaftStatus
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime_types.events import Notice, Output
+from swarm_consensus.core.subjects.coordinator import SUBJECT_CHARACTERS_MAX
+from swarm_consensus.core.transport.allowances import Allowances
+from swarm_consensus.core.transport.frame import LimitedSender
+
+FORK_ADVICE = (
+    'A disk was restored from an older copy while other robots were off. Both sides keep their '
+    'data and nothing is overwritten. Choose the side whose data to keep. On each robot of the '
+    'other side: stop it, move its storage directory away, and start it with rejoin: true'
+)
+
+
+class RaftNotices:
+    """Reports silent peers, and changes of the leader, the quorum and the members."""
+
+    def __init__(self, core: Core) -> None:
+        self._config = core.config
+        self._members = core.members
+        self._alive: tuple[str, ...] = (core.config.robot,)
+        self._leader = ''
+        self._in_contact = False
+        self._membership: Membership | None = None
+        self._lost = ''
+
+    def report(
+        self, status: RaftStatus, alive: tuple[str, ...], outputs: list[Output], *, handover: bool
+    ) -> None:
+        """Report the changes since the last call; a handover is no loss of the quorum."""
+        for robot in sorted(set(self._alive) - set(alive) - self._members.left):
+            seconds = self._config.peer_timeout_ns * 1e-9
+            text = f'{robot} not heard for {seconds:g} s'
+            if robot in self._members.deaf:
+                text = f'{robot} sends but receives nothing: check its address and its firewall'
+            outputs.append(Notice(text, warning=True))
+        if status.leader and status.leader != self._leader:
+            outputs.append(Notice(f'{status.leader} leads in term {status.term}'))
+            self._leader = status.leader
+        in_contact = status.has_quorum or handover
+        if self._in_contact and not in_contact:
+            text = (
+                f'no quorum: {status.quorum_size} of {len(status.membership.voters)} voters '
+                'are needed to commit'
+            )
+            outputs.append(Notice(text, warning=True))
+        elif in_contact and not self._in_contact:
+            outputs.append(Notice('in contact with a quorum'))
+        self._alive = alive
+        self._in_contact = in_contact
+        self._report_membership(status, outputs)
+
+    def _report_membership(self, status: RaftStatus, outputs: list[Output]) -> None:
+        """Report membership changes, and this robot's loss of its log or readmission."""
+        new = status.membership
+        old = self._membership
+        self._membership = new
+        if old is not None and (new.voters, new.learners) != (old.voters, old.learners):
+            learners = f'; learners: {", ".join(new.learners)}' if new.learners else ''
+            outputs.append(Notice(f'voters: {", ".join(new.voters)}{learners}'))
+        if status.lost and not self._lost:
+            text = (
+                'this robot lost its log: it does not vote until the others readmit it as a '
+                'learner, which needs a quorum without it'
+            )
+            outputs.append(Notice(text, warning=True))
+        elif self._lost and not status.lost:
+            outputs.append(Notice('this robot was readmitted as a learner'))
+        self._lost = status.lost
+
+
+class FormatNotices:
+    """
+    Reports changes of the format in force.
+
+    :ivar lagging: the live robots that did not support that format at the last report.
+    """
+
+    def __init__(self, core: Core) -> None:
+        self._formats = core.formats
+        self._members = core.members
+        self._format = core.formats.in_force
+        self.lagging: tuple[str, ...] = ()
+
+    def report(self, alive: tuple[str, ...], now_ns: int, outputs: list[Output]) -> None:
+        """Report a format upgrade, and the robots that do not support the format."""
+        if self._format != self._formats.in_force:
+            self._format = self._formats.in_force
+            outputs.append(
+                Notice(f'all robots support format {self._format}: it is used from now on')
+            )
+        boots = [(robot, self._members.silence(robot, now_ns)[1]) for robot in alive]
+        if self._members.direct:
+            # The release of a robot that was never heard from directly is unknown.
+            boots = [boot for boot in boots if boot[1]]
+        lagging = self._formats.lagging_robots(boots, now_ns)
+        for robot in set(lagging) - set(self.lagging):
+            text = (
+                f'{robot} runs an older release, which does not support format {self._format} '
+                'that this swarm uses: update it'
+            )
+            outputs.append(Notice(text, warning=True))
+        self.lagging = lagging
+
+
+class DropNotices:
+    """Reports dropped beliefs, messages and frames."""
+
+    def __init__(self, core: Core, allowances: Allowances) -> None:
+        config = core.config
+        self._dropped = core.coordinator.dropped
+        self._allowances = allowances
+        self._limited: set[str] = set()
+        self._reported_counts: dict[str, int] = {}
+        self._texts = {
+            'SUBJECT_TOO_LONG': 'beliefs were dropped: their subjects have more than '
+            f'{SUBJECT_CHARACTERS_MAX} characters',
+            'NOT_SENT_OVERSIZE': 'messages were not sent: they are larger than frame_bytes_max '
+            f'({config.frame_bytes_max}) allows',
+            'NOT_SENT_INVALID': 'messages were not sent: a field is out of bounds, because of a '
+            'faulty peer or a bug',
+            'INVALID_SNAPSHOT': 'snapshots of the leader were invalid; this robot cannot catch up',
+            'BELIEFS_REFUSED': 'beliefs were dropped: they arrived faster than this robot can '
+            'process them; lower rate_max of inference_node',
+        }
+
+    def report(self, outputs: list[Output]) -> None:
+        """Warn about dropped local beliefs and messages, at most once per status."""
+        for reason, text in self._texts.items():
+            count = self._dropped.get(reason, 0)
+            new = count - self._reported_counts.get(reason, 0)
+            if new:
+                self._reported_counts[reason] = count
+                outputs.append(Notice(f'{new} {text}', warning=True))
+
+    def report_limited_senders(self, outputs: list[Output]) -> tuple[LimitedSender, ...]:
+        """Return the senders whose frames were dropped unread, and warn when that begins."""
+        limited = self._allowances.limited()
+        for sender in limited:
+            if sender.problem and sender.name not in self._limited:
+                outputs.append(Notice(sender.problem, warning=True))
+        self._limited = {sender.name for sender in limited if sender.problem}
+        return limited
+
+
+class ForkNotices:
+    """
+    Reports once per peer that its log contradicts ours.
+
+    A log forks when a disk is restored from an older copy and uninformed robots continue from
+    there. The robots cannot tell which data is right, so the operator chooses.
+    """
+
+    def __init__(self) -> None:
+        self._reported: set[str] = set()
+        # The newest conflict with conflict peer, and the boot of the peer at that time.
+        self._seen: dict[str, tuple[LogConflict, int]] = {}
+
+    def has_unreported(self, contradictions: tuple[LogConflict, ...]) -> bool:
+        """Return whether there is an unreported contradiction."""
+        return any(conflict.robot not in self._reported for conflict in contradictions)
+
+    def report(self, status: RaftStatus, outputs: list[Output]) -> None:
+        """Report new contradictions."""
+        for conflict in status.contradictions:
+            if conflict.robot not in self._reported:
+                self._reported.add(conflict.robot)
+                outputs.append(Notice(f'{_fork_text(conflict)}. {FORK_ADVICE}', error=True))
+
+    def findings(self, status: RaftStatus, peers: PeerTracker, now_ns: int) -> Iterator[Finding]:
+        """Report the contradictions with peers that have not restarted since, as a repair does."""
+        current = []
+        for conflict in status.contradictions:
+            boot = peers.silence(conflict.robot, now_ns)[1]
+            # Raft creates a new object whenever it meets the conflict again.
+            if conflict.robot not in self._seen or self._seen[conflict.robot][0] is not conflict:
+                self._seen[conflict.robot] = conflict, boot
+            # Both sides know of the conflict, and the side that cannot commit reports it.
+            if self._seen[conflict.robot][1] == boot and not status.has_quorum:
+                current.append(conflict)
+        if not current:
+            return
+        # Each new leader of the other side adds a contradiction, but the fork is one problem.
+        first, *others = current
+        text = _fork_text(first)
+        if others:
+            text += f'. The same holds for {", ".join(conflict.robot for conflict in others)}'
+        yield LOGS_DIFFER.finding(text, FORK_ADVICE, Severity.ERROR)
+
+
+def _fork_text(conflict: LogConflict) -> str:
+    if conflict.other_term:
+        here = f'of term {conflict.term}' if conflict.term else 'missing'
+        what = f'entry {conflict.index} is {here} here and of term {conflict.other_term} there'
+    else:
+        what = f'its snapshot of the state at entry {conflict.index} differs'
+    return (
+        f'the log of {conflict.robot} contradicts what this robot has committed: {what}. Neither '
+        'follows the other'
+    )

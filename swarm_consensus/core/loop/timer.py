@@ -1,0 +1,133 @@
+"""
+Turns the clock into ticks for the protocols, and plans the next wake-up.
+
+An idle robot does not wake for every tick. It sleeps until the earliest timer of any part, and then
+passes on all elapsed ticks at once.
+"""
+
+from __future__ import annotations
+
+from swarm_consensus.core.loop.feature_loader import FeatureSet
+from swarm_consensus.core.loop.raft_driver import RaftDriver
+from swarm_consensus.core.loop.reporting import Reporter
+from swarm_consensus.core.runtime.agreed_level import AgreedLevel
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.membership_service import MembershipService
+
+
+class LoopTimer:
+    """
+    The ticks and the wake-up time of one robot's loop.
+
+    :ivar planned_ticks: length of the planned sleep; 1 if the loop has not slept since a tick.
+    """
+
+    def __init__(
+        self,
+        core: Core,
+        features: FeatureSet,
+        *,
+        swim: MembershipService,
+        raft_driver: RaftDriver,
+        reporter: Reporter,
+    ) -> None:
+        self._core = core
+        self._swim = swim
+        self._raft_driver = raft_driver
+        self._reporter = reporter
+        self._agreed = features.loaded(AgreedLevel)
+        self._timed_features = features.having('pass_time')
+        self._waking_features = features.having('idle_ticks')
+        self._tick_ns = core.config.tick_ns
+        # Ticks since the boot: now, and when the periodic work last ran.
+        self._tick = 0
+        self._worked_tick = 0
+        may_skip = core.behaviour.skips_idle_work
+        self._skipped_ticks_max = core.config.heartbeat_ticks - 2 if may_skip else 0
+        self.planned_ticks = 1
+        # None if work was done since the wake-up was planned.
+        self._wake_ns: int | None = None
+
+    def advance(self, now_ns: int) -> bool:
+        """Pass the elapsed ticks to the protocols, and return whether there were any."""
+        core = self._core
+        elapsed = (now_ns - core.boot.time_ns) // self._tick_ns - self._tick
+        if elapsed <= 0:
+            return False
+        self._tick += elapsed
+        if core.members.probing:
+            return True
+        is_overloaded = core.sender.links.repair.overloaded(now_ns)
+        self._swim.pass_time(elapsed, self.planned_ticks, is_overloaded)
+        ticks_max = self.planned_ticks + core.config.heartbeat_ticks
+        self._raft_driver.pass_time(elapsed, ticks_max)
+        for feature in self._timed_features:
+            if not feature.dormant:
+                feature.pass_time(elapsed, ticks_max)
+        self.planned_ticks = 1
+        return True
+
+    def can_skip_tick(self, now_ns: int) -> bool:
+        """
+        Return whether the periodic work can wait, because an input has ended a sleep early.
+
+        No timer is due then, and the input is handled sooner. The work still runs about once per
+        heartbeat, as on an idle robot.
+        """
+        skipped = self._tick - self._worked_tick
+        return skipped <= self._skipped_ticks_max and self.is_before_wake_up(now_ns)
+
+    def is_before_wake_up(self, now_ns: int) -> bool:
+        """Return whether the planned wake-up has not been reached, so that no timer is due."""
+        return self._wake_ns is not None and now_ns < self._wake_ns
+
+    def begin_work(self, ticked: bool) -> None:
+        """Record that the protocols are stepped, which may change their timers."""
+        self._wake_ns = None
+        if ticked:
+            self._worked_tick = self._tick
+
+    def cancel_wake_up(self) -> None:
+        """Discard the planned wake-up, because a timer has changed."""
+        self._wake_ns = None
+
+    def sleep_ns(self, now_ns: int) -> int:
+        """Return the time until the next wake-up, which is planned if necessary."""
+        if self._wake_ns is None:
+            self._wake_ns = self._plan_wake_up(now_ns)
+        return self._wake_ns - now_ns if now_ns < self._wake_ns else 0
+
+    def _plan_wake_up(self, now_ns: int) -> int:
+        """Return the time of the next tick with work, or of a timer between two ticks."""
+        core = self._core
+        self.planned_ticks = self._idle_ticks(now_ns)
+        wake_ns = core.boot.time_ns + (self._tick + self.planned_ticks) * self._tick_ns
+        for due_ns in (self._agreed.due_ns if self._agreed else None, core.sender.due_ns):
+            if due_ns is not None and due_ns < wake_ns:
+                wake_ns = due_ns
+        if self._raft_driver.is_commit_notice_delayed():
+            return min(wake_ns, self._raft_driver.applier.commit_notice_due_ns)
+        return wake_ns
+
+    def _idle_ticks(self, now_ns: int) -> int:
+        """Return the number of ticks, at least 1, until a timer may be due."""
+        core = self._core
+        if (
+            core.members.probing
+            or core.log_writer.paused_by_full_disk
+            or core.proposals.has_pending
+        ):
+            return 1
+        ticks = self._swim.idle_ticks
+        for feature in self._waking_features:
+            if not feature.dormant and (due := feature.idle_ticks(now_ns)) < ticks:
+                ticks = due
+                if ticks <= 1:
+                    return 1
+        due_ns = min(core.members.presence_due_ns, self._reporter.due_ns, core.formats.due_ns)
+        if (lease_ns := core.lease_clock.due_ns) is not None:
+            due_ns = min(due_ns, lease_ns)
+        ticks = min(ticks, -(-(due_ns - now_ns) // self._tick_ns))
+        if not core.log_members.guest:
+            ticks = min(ticks, core.raft.idle_ticks())
+        return max(1, ticks)
