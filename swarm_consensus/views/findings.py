@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 
-from swarm_consensus.core.health.finding import Finding, Severity, merged
+from swarm_consensus.core.health.finding import Finding, Severity, merge_findings
 from swarm_consensus.core.health.finding_kinds import (
     LOGS_DIFFER,
     NO_PROGRESS,
@@ -15,7 +15,7 @@ from swarm_consensus.core.health.finding_kinds import (
     RELEASE_TOO_OLD,
     ROBOT_LIED,
 )
-from swarm_consensus.core.health.nodes import failed_detector
+from swarm_consensus.core.health.nodes import failed_detector_finding
 from swarm_consensus.core.runtime_types.events import RobotStatus
 from swarm_consensus.core.runtime_types.robot_findings import no_progress, robot_findings
 from swarm_consensus.core.subjects.belief_health import listed
@@ -53,13 +53,13 @@ def swarm_findings(
         ]
         found += [replace(each, robots=(name,)) for each in of_nodes.get(name, ())]
     found += [
-        replace(failed_detector(row.problem), robots=(row.robot,))
+        replace(failed_detector_finding(row.problem), robots=(row.robot,))
         for row in detectors
         if row.state is DetectorState.FAILED and row.robot in statuses
     ]
     problems = sorted(progress_problems(statuses).items())
     found += [replace(no_progress(problem), robots=(name,)) for name, problem in problems]
-    return merged(without_symptoms(found))
+    return merge_findings(without_symptoms(found))
 
 
 def _is_common(finding: Finding) -> bool:

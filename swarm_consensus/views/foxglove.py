@@ -12,7 +12,7 @@ from typing import Any
 
 from swarm_consensus.core.base.json_text import json_text
 from swarm_consensus.core.base.parameter import Value
-from swarm_consensus.core.graph.renaming import resolved
+from swarm_consensus.core.graph.renaming import resolve_name
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.views.settings import ViewSettings
 
@@ -36,13 +36,13 @@ def foxglove_layout(swarm: Swarm) -> Layout:
     """Return the layout of a swarm; the raw message panels show the first robot."""
 
     def topics(key: str) -> list[tuple[str, str]]:
-        return [(r.name, resolved(key, r.namespace, swarm.topics)) for r in swarm.robots]
+        return [(r.name, resolve_name(key, r.namespace, swarm.topics)) for r in swarm.robots]
 
     statuses, decisions, beliefs = map(topics, ('swarm_status', 'decision', 'belief'))
     frame: Value = ViewSettings().frame_id
     return {
         'configById': {
-            SPACE: _space(resolved('swarm_markers', '', swarm.topics), str(frame)),
+            SPACE: _space(resolve_name('swarm_markers', '', swarm.topics), str(frame)),
             STATES: _states(
                 [
                     *((f'{robot}: leader', f'{topic}.leader') for robot, topic in statuses),

@@ -15,7 +15,7 @@ import re
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.health.finding import Finding, Severity
-from swarm_consensus.core.health.nodes import silent_node, status_findings
+from swarm_consensus.core.health.nodes import silent_node_finding, status_findings
 from swarm_consensus.features.tasks.protocol.itinerary import shown_capabilities
 from swarm_consensus.views.detectors import DETECTION, OK, SILENT_S, WARN
 from swarm_consensus.views.values import DutyRow, WorkerDuty
@@ -290,7 +290,7 @@ class RobotReports:
         # If consensus_node is silent too, it is the diagnostics that do not arrive.
         heard_s = reports.stamps[-1][1] if reports.stamps else -math.inf
         silent = sorted(x for x, at_s in reports.inference_s.items() if heard_s - at_s > SILENT_S)
-        return [*map(silent_node, silent), *(each for found in current for each in found)]
+        return [*map(silent_node_finding, silent), *(each for found in current for each in found)]
 
     def details(self, namespace: str, namespaces: Collection[str], now_s: float) -> RobotDetails:
         """

@@ -13,7 +13,7 @@ import os
 
 from swarm_consensus.core.base.node_spec import NodeSpec
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.graph.renaming import resolved
+from swarm_consensus.core.graph.renaming import resolve_name
 from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.features.stop.manifest import VELOCITY_GATE
@@ -167,7 +167,9 @@ def namespace_warnings(
             )
         gate = ''
         if any(spec.robot == robot and spec.executable == VELOCITY_GATE for spec in specs):
-            source, base = (resolved(x, namespace, swarm.topics) for x in ('cmd_vel_in', 'cmd_vel'))
+            source, base = (
+                resolve_name(x, namespace, swarm.topics) for x in ('cmd_vel_in', 'cmd_vel')
+            )
             if not base.startswith(f'{pushed}/'):
                 gate = (
                     f' Its velocity gate connects {source} to {base}, so `swarm stop` DOES NOT '

@@ -15,7 +15,7 @@ from swarm_consensus.cli._support.running import already_running
 from swarm_consensus.cli._support.validation import require_valid
 from swarm_consensus.core.base.node_spec import NodeSpec
 from swarm_consensus.core.graph.name import CONSENSUS_NODE
-from swarm_consensus.core.graph.renaming import resolved
+from swarm_consensus.core.graph.renaming import resolve_name
 from swarm_consensus.core.processes.child_process import ProcessCommand
 from swarm_consensus.core.processes.node_commands import node_commands
 from swarm_consensus.core.settings.compose import members_command
@@ -79,13 +79,13 @@ def plan_run(
 def _awaited(swarm: Swarm, specs: Sequence[NodeSpec], folder: Path) -> Path:
     """Write the arguments of `readiness.watch` to a file."""
     topics = {
-        spec.robot: resolved('swarm_status', spec.namespace, swarm.topics)
+        spec.robot: resolve_name('swarm_status', spec.namespace, swarm.topics)
         for spec in specs
         if spec.executable == CONSENSUS_NODE
     }
     answers = {
         spec.label: (
-            resolved(
+            resolve_name(
                 'detections' if spec.parameters.get('task') == 'detection' else 'belief',
                 spec.namespace,
                 swarm.topics,

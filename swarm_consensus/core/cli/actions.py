@@ -3,7 +3,7 @@ The actions of a verb whose action may be omitted, as in `swarm routes [close NA
 
 Each action has its own parser for its help and usage. The verb's parser reads the command line,
 because argparse's subparsers would refuse released ones: options before the action, or options of
-another action. A verb whose action is required uses `asking.robot_actions`.
+another action. A verb whose action is required uses `asking.add_robot_actions`.
 """
 
 from __future__ import annotations

@@ -11,7 +11,7 @@ from rclpy.node import Node
 from std_msgs.msg import String
 
 from swarm_consensus.core.channel.wire import OFFER_TOPIC, ChannelOffer
-from swarm_consensus.core.cli.own_node import own_node
+from swarm_consensus.core.cli.own_node import create_own_node
 from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
 from swarm_consensus.core.client.discovery import SETTLED_S, discovered_namespaces
 from swarm_consensus.core.client.errors import RobotNotFoundError
@@ -22,36 +22,41 @@ from swarm_consensus.msg import SwarmStatus
 _SPIN_S = 0.05
 
 
-class _Candidates:
+class _RobotCandidates:
     """The robots whose status arrives, and those among them that run on this host."""
 
     def __init__(self, node: Node, listed: Collection[str]) -> None:
         self.statuses: dict[str, SwarmStatus] = {}
         self._node = node
-        self._listed = listed
-        self._watched: set[str] = set()
-        self._local: set[str] = set()
+        self._listed_namespaces = listed
+        self._seen_namespaces: set[str] = set()
+        self._local_namespaces: set[str] = set()
 
-    def discover(self) -> None:
+    def subscribe_to_new_robots(self) -> None:
         """Subscribe to the robots that are new in the graph."""
-        for namespace in set(discovered_namespaces(self._node)) - self._watched:
-            self._watched.add(namespace)
-            if not self._listed or namespace in self._listed:
-                self._watch(namespace)
+        for namespace in set(discovered_namespaces(self._node)) - self._seen_namespaces:
+            self._seen_namespaces.add(namespace)
+            if not self._listed_namespaces or namespace in self._listed_namespaces:
+                self._subscribe(namespace)
 
-    def best(self) -> str:
+    def preferred_namespace(self) -> str:
         """Return the namespace of a local robot, else of one with a quorum, else of any."""
         return min(
-            self.statuses, key=lambda x: (x not in self._local, not self.statuses[x].has_quorum, x)
+            self.statuses,
+            key=lambda namespace: (
+                namespace not in self._local_namespaces,
+                not self.statuses[namespace].has_quorum,
+                namespace,
+            ),
         )
 
-    def _watch(self, namespace: str) -> None:
+    def _subscribe(self, namespace: str) -> None:
         def on_status(status: SwarmStatus) -> None:
             self.statuses[namespace] = status
 
         def on_offer(offer: String) -> None:
             if _is_on_this_host(offer.data):
-                self._local.add(namespace)
+                self._local_namespaces.add(namespace)
 
         prefix = namespace.rstrip('/')
         self._node.create_subscription(
@@ -69,11 +74,11 @@ def find_any_robot(listed: Collection[str], timeout_s: float) -> str:
     :raises ValueError: robots of several swarms are heard, so a change might reach the wrong one.
     """
     with ExitStack() as stack:
-        node, executor = own_node(stack)
-        candidates = _Candidates(node, listed)
+        node, executor = create_own_node(stack)
+        candidates = _RobotCandidates(node, listed)
         end_s = time.monotonic() + max(DISCOVERY_TIMEOUT_S, timeout_s)
         while time.monotonic() < end_s:
-            candidates.discover()
+            candidates.subscribe_to_new_robots()
             executor.spin_once(timeout_sec=_SPIN_S)
             if candidates.statuses:
                 end_s = min(end_s, time.monotonic() + SETTLED_S)
@@ -82,7 +87,7 @@ def find_any_robot(listed: Collection[str], timeout_s: float) -> str:
         raise RobotNotFoundError('no robot answers')
     if len(swarms) > 1:
         raise ValueError(f'there are several swarms ({", ".join(swarms)}); give --robot')
-    return candidates.best()
+    return candidates.preferred_namespace()
 
 
 def _is_on_this_host(offer: str) -> bool:

@@ -22,7 +22,7 @@ class Parser(argparse.ArgumentParser):
         # Python 3.14 colours the help, and `escaped_output` would show the codes as text.
         self.color = False
         # An argument without a type is text.
-        self.register('type', None, _text)
+        self.register('type', None, _utf8_text)
         self.register('type', Path, lambda text: Path(file_name(text)))
         # `VerbActions` sets this to the parser of the action on the command line.
         self.help_parser: argparse.ArgumentParser | None = None
@@ -36,7 +36,7 @@ class Parser(argparse.ArgumentParser):
         return (self.help_parser or super()).format_usage()
 
 
-def _text(text: str) -> str:
+def _utf8_text(text: str) -> str:
     # Python reads bytes that are not UTF-8 as surrogates.
     if re.search('[\ud800-\udfff]', text):
         raise argparse.ArgumentTypeError(
@@ -59,12 +59,12 @@ def quantity(unit: str) -> Callable[[str], float]:
             # This also accepts `inf`. Each verb checks its own range.
             return float(text)
         except ValueError:
-            return _with_unit(text, unit)
+            return _parse_with_unit(text, unit)
 
     return read
 
 
-def _with_unit(text: str, unit: str) -> float:
+def _parse_with_unit(text: str, unit: str) -> float:
     try:
         amount = read_quantity(text, unit)
     except ValueError as error:

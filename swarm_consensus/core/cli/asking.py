@@ -83,7 +83,7 @@ def add_robot_arguments(
     )
 
 
-def robot_actions(
+def add_robot_actions(
     parser: argparse.ArgumentParser, timeout: float
 ) -> Callable[[str, str], argparse.ArgumentParser]:
     """
@@ -96,19 +96,19 @@ def robot_actions(
         title='actions', dest='action', metavar='<action>', required=True
     )
 
-    def action(name: str, text: str) -> argparse.ArgumentParser:
-        below = actions.add_parser(name, help=text, description=text)
-        add_robot_arguments(below, timeout)
-        return below
+    def add_action(name: str, text: str) -> argparse.ArgumentParser:
+        subparser = actions.add_parser(name, help=text, description=text)
+        add_robot_arguments(subparser, timeout)
+        return subparser
 
-    return action
+    return add_action
 
 
 def use_robot(arguments: argparse.Namespace, robot: str) -> None:
     """Ask this robot, in the namespace that the swarm.yaml gives it."""
     listed = arguments.described.robots if arguments.described else ()
     arguments.robot = robot
-    arguments.namespace = next((each.namespace for each in listed if each.name == robot), None)
+    arguments.namespace = next((entry.namespace for entry in listed if entry.name == robot), None)
 
 
 def choose_robot(arguments: argparse.Namespace) -> bool:
@@ -123,7 +123,8 @@ def choose_robot(arguments: argparse.Namespace) -> bool:
         use_robot(arguments, named)
         return True
     is_chosen = not arguments.namespace
-    names = {x.namespace: x.name for x in arguments.described.robots} if arguments.described else {}
+    listed = arguments.described.robots if arguments.described else ()
+    names = {robot.namespace: robot.name for robot in listed}
     if is_chosen:
         from swarm_consensus.core.cli.any_robot import find_any_robot
 
@@ -164,7 +165,7 @@ def ask(
         from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
         from swarm_consensus.core.client.errors import RobotNotFoundError, SwarmClientError
 
-    async def asking() -> int:
+    async def connect_and_ask() -> int:
         async with AsyncioBaseClient(
             '' if arguments.namespace else arguments.robot,
             namespace=arguments.namespace or '',
@@ -175,7 +176,7 @@ def ask(
     try:
         if choose_robot(arguments) and names_robot:
             print(f'asking {arguments.robot}; --robot chooses another', file=sys.stderr)
-        code = asyncio.run(asking())
+        code = asyncio.run(connect_and_ask())
     except (SwarmClientError, ValueError) as error:
         print(error, file=sys.stderr)
         if isinstance(error, RobotNotFoundError):

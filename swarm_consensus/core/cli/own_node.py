@@ -12,7 +12,7 @@ from swarm_consensus.core.ros.context import make_context, make_executor
 from swarm_consensus.core.ros.participant import destroy_last_node
 
 
-def own_node(stack: ExitStack, domain_id: int | None = None) -> tuple[Node, Executor]:
+def create_own_node(stack: ExitStack, domain_id: int | None = None) -> tuple[Node, Executor]:
     """Return a node and its executor; both end with the stack."""
     context = make_context(domain_id)
     stack.callback(context.try_shutdown)

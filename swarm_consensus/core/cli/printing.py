@@ -39,7 +39,7 @@ def escaped(text: str, kept: str = '') -> str:
 
 def without_controls(text: str) -> str:
     """Escape terminal control characters, but keep line breaks and spaces."""
-    return _CONTROLS.sub(lambda found: escaped(found[0]), text)
+    return _CONTROLS.sub(lambda match: escaped(match[0]), text)
 
 
 class _EscapingStream:
@@ -65,7 +65,8 @@ def unescaped(stream: TextIO) -> TextIO:
 @contextmanager
 def escaped_output() -> Iterator[None]:
     """Keep escape codes out of everything that is printed to stdout and stderr."""
-    stdout, stderr = (cast(TextIO, _EscapingStream(each)) for each in (sys.stdout, sys.stderr))
+    stdout = cast(TextIO, _EscapingStream(sys.stdout))
+    stderr = cast(TextIO, _EscapingStream(sys.stderr))
     with redirect_stdout(stdout), redirect_stderr(stderr):
         yield
 
@@ -82,5 +83,5 @@ def print_bytes(value: bytes) -> None:
 def print_json(text: str) -> None:
     """Print the result of `json_text`, as ASCII where the output's encoding is not UTF-8."""
     if codecs.lookup(sys.stdout.encoding or 'utf-8').name != 'utf-8':
-        text = re.sub(r'[^\x00-~]+', lambda found: json.dumps(found[0])[1:-1], text)
+        text = re.sub(r'[^\x00-~]+', lambda match: json.dumps(match[0])[1:-1], text)
     print(text, flush=True)

@@ -62,12 +62,12 @@ def warn_of_silence(
     :param swarm: as for `silence_hint`.
     """
 
-    def look() -> None:
+    def warn_unless_heard() -> None:
         if not heard():
             text = f'no robot is heard on {topics}; {silence_hint(swarm)}'
             print(text, file=sys.stderr, flush=True)
 
-    timer = threading.Timer(SILENCE_S, look)
+    timer = threading.Timer(SILENCE_S, warn_unless_heard)
     timer.daemon = True
     timer.start()
     return timer

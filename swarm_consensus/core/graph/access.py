@@ -46,15 +46,17 @@ class Right:
     scopes: Callable[[Any], Iterable[str]] | None = None
     changes: NameSpace | None = None
 
-    def on(self, scopes: Callable[[Any], Iterable[str]]) -> Right:
+    def with_scopes(self, scopes: Callable[[Any], Iterable[str]]) -> Right:
         """Return this right with other `scopes`."""
         return replace(self, scopes=scopes)
 
     def when(self, applies: Callable[[Any], bool]) -> Right:
         """Return this right, needed only by the requests for which `applies` is true."""
-        return self.on(lambda request: self.needed_for(request) if applies(request) else ())
+        return self.with_scopes(
+            lambda request: self.required_scopes(request) if applies(request) else ()
+        )
 
-    def needed_for(self, request: Any) -> Iterable[str]:
+    def required_scopes(self, request: Any) -> Iterable[str]:
         """Return the names for which a request needs this right; a topic's request is None."""
         if self.scopes is not None:
             return self.scopes(request)
@@ -72,7 +74,7 @@ class Offer:
     :param depth: for a topic: the messages that a queue holds.
     :param latched: whether a late subscriber gets earlier messages.
     :param newest_only: whether a message replaces the one before it, so that some may be left out.
-    :param by: takes a message and returns a key; it replaces only messages with the same key.
+    :param coalescing_key: returns the key of a message, which replaces only those with that key.
     :param urgent: whether its calls bypass all others; this is for stops.
     :param caller: for a service: the request's field that is set to the name of the caller's key.
     """
@@ -83,7 +85,7 @@ class Offer:
     depth: int = 1000
     latched: bool = False
     newest_only: bool = False
-    by: Callable[[Any], str] | None = None
+    coalescing_key: Callable[[Any], str] | None = None
     urgent: bool = False
     caller: str = ''
 
@@ -116,9 +118,9 @@ ADD_TASK = Right(
     'add_task',
     Use.CHANGE,
     'Add a task.',
-    'task',
-    lambda request: (request.task.task,),
-    NameSpace.TASK,
+    scope='task',
+    scopes=lambda request: (request.task.task,),
+    changes=NameSpace.TASK,
 )
 READ_MISSIONS = Right('read_missions', Use.PUBLIC, 'See missions and their history.')
 BEGIN_MISSION = Right(

@@ -75,7 +75,7 @@ class Name:
     channel: ChannelValues | None
 
 
-def _name(
+def _declare_name(
     kind: InterfaceKind,
     directory: str,
     key: str,
@@ -98,11 +98,20 @@ def _name(
         ends = () if is_topic else SERVICE
     overridable &= is_topic
     return Name(
-        *(kind, key, type_name, description, ends, name or key),
-        *(overridable, shared, rank, stations, channel),
+        kind=kind,
+        key=key,
+        type=type_name,
+        description=description,
+        ends=ends,
+        name=name or key,
+        overridable=overridable,
+        shared=shared,
+        rank=rank,
+        stations=stations,
+        channel=channel,
     )
 
 
-topic = partial(_name, InterfaceKind.TOPIC, 'msg')
-service = partial(_name, InterfaceKind.SERVICE, 'srv')
-action = partial(_name, InterfaceKind.ACTION, 'action')
+topic = partial(_declare_name, InterfaceKind.TOPIC, 'msg')
+service = partial(_declare_name, InterfaceKind.SERVICE, 'srv')
+action = partial(_declare_name, InterfaceKind.ACTION, 'action')

@@ -39,16 +39,16 @@ def name_problem(kind: NameKind, name: str, path: str) -> str:
         return f'{path} has {len(name)} characters, but must have {NAME_LENGTH_MAX} at most'
     if re.fullmatch(pattern, name):
         return ''
-    instead = _repaired(kind, name)
-    hint = f'; "{instead}" would be valid' if instead else ''
+    suggestion = _closest_valid_name(kind, name)
+    hint = f'; "{suggestion}" would be valid' if suggestion else ''
     return f'{path} is "{name}", but must be {rule}{hint}'
 
 
-def _repaired(kind: NameKind, name: str) -> str:
+def _closest_valid_name(kind: NameKind, name: str) -> str:
     """Return the closest valid name, or '' if there is none."""
     pattern, _ = kind.value
     joined = '/_' if kind in (NameKind.PATH, NameKind.SUBJECT) else '_'
-    near = re.sub(rf'[^A-Za-z0-9{joined}]+', '_', name.strip())
+    candidate = re.sub(rf'[^A-Za-z0-9{joined}]+', '_', name.strip())
     if kind is not NameKind.SUBJECT:
-        near = re.sub(r'(^|/)(?=\d)', r'\1_', near)
-    return near if near.strip('_/') and re.fullmatch(pattern, near) else ''
+        candidate = re.sub(r'(^|/)(?=\d)', r'\1_', candidate)
+    return candidate if candidate.strip('_/') and re.fullmatch(pattern, candidate) else ''

@@ -41,7 +41,7 @@ _ACTION_PARTS = (
 TopicSettings = Mapping[str, Mapping[str, Value]]
 
 
-def _ends(executable: str, name: Name) -> tuple[str, ...]:
+def _endpoints(executable: str, name: Name) -> tuple[str, ...]:
     """Return the endpoints that an executable has at a name."""
     if executable == CONSENSUS_NODE:
         return name.ends
@@ -50,9 +50,11 @@ def _ends(executable: str, name: Name) -> tuple[str, ...]:
     return tuple(end for (end,), keys in used if name.key in keys)
 
 
-def _used(executable: str, settings: TopicSettings) -> Iterator[tuple[Name, Mapping[str, Value]]]:
+def _overridden_names(
+    executable: str, settings: TopicSettings
+) -> Iterator[tuple[Name, Mapping[str, Value]]]:
     for name in NAMES:
-        if name.key in settings and _ends(executable, name):
+        if name.key in settings and _endpoints(executable, name):
             yield name, settings[name.key]
 
 
@@ -65,7 +67,7 @@ def remappings(executable: str, settings: TopicSettings) -> tuple[tuple[str, str
     if executable != CONSENSUS_NODE and executables()[executable][1].is_client:
         return remappings(CONSENSUS_NODE, settings)
     rules: list[tuple[str, str]] = []
-    for name, values in _used(executable, settings):
+    for name, values in _overridden_names(executable, settings):
         new = str(values.get('name', ''))
         if new and name.name.startswith('~/') and not new.startswith('/'):
             new = f'~/{new}'
@@ -90,7 +92,7 @@ def client_remappings(namespace: str, resolve: Callable[[str], str]) -> tuple[tu
     return tuple(rules)
 
 
-def remappings_of_all(
+def remappings_for_all_robots(
     executable: str, namespaces: Iterable[str], settings: TopicSettings
 ) -> tuple[tuple[str, str], ...]:
     """
@@ -101,16 +103,17 @@ def remappings_of_all(
     """
     spaces = tuple(namespaces)
     rules: list[tuple[str, str]] = []
-    for name, values in _used(executable, settings):
+    for name, values in _overridden_names(executable, settings):
         if values.get('name'):
             parts = _ACTION_PARTS if name.kind is InterfaceKind.ACTION else ('',)
             for space in ('',) if name.name.startswith('/') else spaces:
-                old, new = (resolved(name.key, space, each) for each in ({}, settings))
+                old = resolve_name(name.key, space, {})
+                new = resolve_name(name.key, space, settings)
                 rules += [(old + part, new + part) for part in parts]
     return tuple(rules)
 
 
-def resolved(key: str, namespace: str, settings: TopicSettings) -> str:
+def resolve_name(key: str, namespace: str, settings: TopicSettings) -> str:
     """
     Return the fully qualified name of a topic, service or action.
 
@@ -132,11 +135,11 @@ def qos_parameters(executable: str, namespace: str, settings: TopicSettings) -> 
     :param settings: values of `TOPIC_PARAMETERS` by `Name.key`.
     """
     parameters: dict[str, Value] = {}
-    for name, values in _used(executable, settings):
-        full = resolved(name.key, namespace, settings)
+    for name, values in _overridden_names(executable, settings):
+        full = resolve_name(name.key, namespace, settings)
         override = TopicOverride.from_values(values)
         for key in ('depth', 'reliability'):
             if name.overridable and getattr(override, key) != getattr(TopicOverride(), key):
-                for end in _ends(executable, name):
+                for end in _endpoints(executable, name):
                     parameters[f'qos_overrides.{full}.{end}.{key}'] = values[key]
     return parameters

@@ -36,11 +36,11 @@ class ReservedName:
         # Removing `a/` from the shared state also removes the keys below it.
         if self.space is NameSpace.SHARED_KEY and name.endswith('/') and self.form.startswith(name):
             return ''
-        found = re.fullmatch(self.pattern or _pattern(self.form), name, re.DOTALL)
-        if found is None:
+        match = re.fullmatch(self.pattern or _form_to_regex(self.form), name, re.DOTALL)
+        if match is None:
             return None
-        return found.groupdict().get(self.right.scope if self.right else '', '')
+        return match.groupdict().get(self.right.scope if self.right else '', '')
 
 
-def _pattern(form: str) -> str:
+def _form_to_regex(form: str) -> str:
     return re.sub(r'<(\w+)>', r'(?P<\1>[^/]+)', re.escape(form)).replace(re.escape('...'), '.*')

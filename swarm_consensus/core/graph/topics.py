@@ -31,7 +31,10 @@ _CORE = (
         IN,
         rank=1,
         stations=newest(
-            READ_DECISIONS, publish=(_BELIEVE,), depth=100, by=lambda belief: belief.subject
+            READ_DECISIONS,
+            publish=(_BELIEVE,),
+            depth=100,
+            coalescing_key=lambda belief: belief.subject,
         ),
     ),
     topic(
@@ -64,7 +67,7 @@ _CORE = (
         'Why inference_node or agent_node publishes no beliefs.',
         IN,
         rank=7,
-        stations=offer(publish=(_BELIEVE.on(lambda _: ('',)),)),
+        stations=offer(publish=(_BELIEVE.with_scopes(lambda _: ('',)),)),
     ),
     topic(
         'flow',
@@ -137,7 +140,11 @@ _CORE = (
         name='/diagnostics',
         overridable=False,
         rank=37,
-        stations=newest(READ_STATUS, depth=100, by=lambda m: ' '.join(x.name for x in m.status)),
+        stations=newest(
+            READ_STATUS,
+            depth=100,
+            coalescing_key=lambda array: ' '.join(status.name for status in array.status),
+        ),
     ),
     topic(
         'radio_links',

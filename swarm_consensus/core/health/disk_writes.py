@@ -14,7 +14,7 @@ WRITES_KEPT = 20
 
 class DiskWrites:
     """
-    The writes of one storage. Other threads than the runtime's may read only `under_way`.
+    The writes of one storage. Other threads than the runtime's may read only `is_writing`.
 
     :ivar recent: the end on the monotonic clock and the duration of the last writes, in s.
     :ivar observers: called with the duration of each successful write, in s.
@@ -23,9 +23,9 @@ class DiskWrites:
     def __init__(self) -> None:
         self.recent: deque[tuple[float, float]] = deque(maxlen=WRITES_KEPT)
         self.observers: list[Callable[[float], None]] = []
-        self.under_way = False
+        self.is_writing = False
 
-    def timed(self, storage: Storage) -> Storage:
+    def wrap_storage(self, storage: Storage) -> Storage:
         """Return a storage whose writes are measured, and forget those of an earlier one."""
         self.recent.clear()
         return _TimedStorage(storage, self)
@@ -39,11 +39,11 @@ class _TimedStorage(StorageWrapper):
     def _around(self, write: Callable[[*Arguments], None], *arguments: *Arguments) -> None:
         writes = self._writes
         start_s = time.monotonic()
-        writes.under_way = True
+        writes.is_writing = True
         try:
             write(*arguments)
         finally:
-            writes.under_way = False
+            writes.is_writing = False
         end_s = time.monotonic()
         writes.recent.append((end_s, end_s - start_s))
         for observe in writes.observers:

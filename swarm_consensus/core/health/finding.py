@@ -62,7 +62,8 @@ class Finding:
 
     def to_json(self) -> dict[str, Any]:
         """Return the fields as JSON data; the last three only if they are set."""
-        data = {k: v for k, v in asdict(self).items() if v or k not in ('shared', 'event', 'about')}
+        optional = ('shared', 'event', 'about')
+        data = {key: value for key, value in asdict(self).items() if value or key not in optional}
         return {**data, 'severity': self.severity.value, 'robots': list(self.robots)}
 
 
@@ -117,7 +118,7 @@ class FindingKind:
 
 def findings_to_text(findings: Iterable[Finding]) -> str:
     """Return findings as JSON, for a diagnostic value."""
-    return json.dumps([each.to_json() for each in findings], ensure_ascii=False)
+    return json.dumps([finding.to_json() for finding in findings], ensure_ascii=False)
 
 
 def findings_from_text(text: str) -> tuple[Finding, ...]:
@@ -129,27 +130,29 @@ def findings_from_text(text: str) -> tuple[Finding, ...]:
     try:
         return tuple(
             Finding(
-                str(each['code']),
-                str(each['text']),
-                str(each['fix']),
-                Severity(each['severity']),
-                tuple(map(str, each['robots'])),
-                bool(each.get('shared')),
-                int(each.get('event', 0)),
-                str(each.get('about', '')),
+                code=str(fields['code']),
+                text=str(fields['text']),
+                fix=str(fields['fix']),
+                severity=Severity(fields['severity']),
+                robots=tuple(map(str, fields['robots'])),
+                shared=bool(fields.get('shared')),
+                event=int(fields.get('event', 0)),
+                about=str(fields.get('about', '')),
             )
-            for each in json.loads(text)
+            for fields in json.loads(text)
         )
     except (KeyError, TypeError, OverflowError, RecursionError) as error:
         raise ValueError(f'invalid findings: {error!r}') from None
 
 
-def merged(findings: Iterable[Finding]) -> tuple[Finding, ...]:
+def merge_findings(findings: Iterable[Finding]) -> tuple[Finding, ...]:
     """Return the findings with errors first. Those that several robots report appear once."""
-    found: dict[tuple[str, str], Finding] = {}
-    for each in findings:
-        key = each.identity
-        first = found.get(key, each)
-        robots = tuple(dict.fromkeys((*first.robots, *each.robots)))
-        found[key] = replace(each if each.event > first.event else first, robots=robots)
-    return tuple(sorted(found.values(), key=lambda each: each.severity is not Severity.ERROR))
+    by_identity: dict[tuple[str, str], Finding] = {}
+    for finding in findings:
+        key = finding.identity
+        first = by_identity.get(key, finding)
+        robots = tuple(dict.fromkeys((*first.robots, *finding.robots)))
+        by_identity[key] = replace(finding if finding.event > first.event else first, robots=robots)
+    return tuple(
+        sorted(by_identity.values(), key=lambda finding: finding.severity is not Severity.ERROR)
+    )

@@ -62,7 +62,7 @@ class MachineReport:
         return msgspec.json.encode(self).decode()
 
 
-class MachineWatch:
+class MachineMonitor:
     """
     Measures the machine of one robot, given its storage directory. It is not thread-safe.
 
@@ -71,31 +71,33 @@ class MachineWatch:
 
     def __init__(self, directory: Path, writes: Iterable[tuple[float, float]] = ()) -> None:
         self._directory = directory
-        self._temporary = why_temporary(directory)
+        self._why_temporary = why_temporary(directory)
         self._writes = writes
 
     def findings(self) -> Iterator[Finding]:
         """Yield the findings of the disk."""
-        yield from full_disk(_shown(self._directory), _free_bytes(self._directory))
+        yield from full_disk_findings(
+            _printable_path(self._directory), _free_bytes(self._directory)
+        )
         now_s = time.monotonic()
         recent_s = [took_s for end_s, took_s in self._writes if now_s - end_s <= RECENT_S]
         if sum(recent_s) >= SLOW_S:
-            yield slow_disk(max(recent_s), 'up to')
+            yield slow_disk_finding(max(recent_s), 'up to')
 
     def report(self) -> MachineReport:
         """Return the current facts."""
         writes_s = sorted(took_s for _, took_s in self._writes)
         return MachineReport(
-            time.time_ns(),
-            _shown(self._directory),
-            self._temporary,
-            _free_bytes(self._directory),
-            writes_s[(len(writes_s) - 1) // 2] if writes_s else None,
-            kernel_limits(),
+            time_ns=time.time_ns(),
+            directory=_printable_path(self._directory),
+            temporary=self._why_temporary,
+            free_bytes=_free_bytes(self._directory),
+            write_s=writes_s[(len(writes_s) - 1) // 2] if writes_s else None,
+            kernel=kernel_limits(),
         )
 
 
-def full_disk(directory: str, free_bytes: int | None) -> Iterator[Finding]:
+def full_disk_findings(directory: str, free_bytes: int | None) -> Iterator[Finding]:
     """Yield a finding if the disk of a directory is full or nearly so."""
     if free_bytes is not None and free_bytes < FREE_BYTES_LOW:
         full = free_bytes < FREE_BYTES_NONE
@@ -107,7 +109,7 @@ def full_disk(directory: str, free_bytes: int | None) -> Iterator[Finding]:
         )
 
 
-def slow_disk(write_s: float, bound: str) -> Finding:
+def slow_disk_finding(write_s: float, bound: str) -> Finding:
     """Return the finding for a slow disk; `bound` is the word before the duration."""
     return DISK_SLOW.finding(
         f'disk writes take {bound} {write_s:.2f} s, and delay every commit',
@@ -118,22 +120,22 @@ def slow_disk(write_s: float, bound: str) -> Finding:
 def why_temporary(path: Path, mounts: Path = Path('/proc/self/mounts')) -> str:
     """Return why the files at a path do not last, or '' if no reason is known."""
     path = path.resolve()
-    point = '/'
+    mount_point = '/'
     kind = ''
     try:
         lines = mounts.read_text(errors='surrogateescape').splitlines()
     except OSError:
         lines = []  # only Linux has the file
-    for _, escaped, found, *_ in (line.split(' ') for line in lines):
+    for _, escaped, file_system, *_ in (line.split(' ') for line in lines):
         mounted = re.sub(r'\\([0-7]{3})', lambda code: chr(int(code[1], 8)), escaped)
-        if path.is_relative_to(mounted) and len(mounted) >= len(point):
-            point = mounted
-            kind = found
+        if path.is_relative_to(mounted) and len(mounted) >= len(mount_point):
+            mount_point = mounted
+            kind = file_system
     if kind in _IN_MEMORY:
         return f'is in memory ({kind}), and is lost at a reboot'
-    if kind == 'overlay' and point == '/':
+    if kind == 'overlay' and mount_point == '/':
         return 'is on an overlay file system, and is lost with its container'
-    if cleaned := next((each for each in _CLEANED if path.is_relative_to(each)), ''):
+    if cleaned := next((root for root in _CLEANED if path.is_relative_to(root)), ''):
         return f'is below {cleaned}, which the system cleans'
     return ''
 
@@ -155,6 +157,6 @@ def _free_bytes(directory: Path) -> int | None:
     return disk.f_bavail * disk.f_frsize
 
 
-def _shown(path: Path) -> str:
+def _printable_path(path: Path) -> str:
     """Return a path as text that can be encoded, whatever bytes its name has."""
     return str(path).encode(errors='backslashreplace').decode()

@@ -14,13 +14,13 @@ def status_findings(node: str, subject: str, message: str, reported: str) -> tup
     :param reported: the value `findings` of the status; '' if it has none.
     """
     try:
-        found = findings_from_text(reported)
+        findings = findings_from_text(reported)
     except ValueError:
-        found = ()  # the message still says what is wrong
-    return found or (NODE_PROBLEM.finding(f'{node}: {subject}: {message}'),)
+        findings = ()  # the message still says what is wrong
+    return findings or (NODE_PROBLEM.finding(f'{node}: {subject}: {message}'),)
 
 
-def silent_node(node: str) -> Finding:
+def silent_node_finding(node: str) -> Finding:
     """Return the finding for an inference_node that publishes no diagnostics."""
     return NODE_SILENT.finding(
         f'{node} reports nothing on /diagnostics',
@@ -28,6 +28,6 @@ def silent_node(node: str) -> Finding:
     )
 
 
-def failed_detector(problem: str) -> Finding:
+def failed_detector_finding(problem: str) -> Finding:
     """Return the finding for a detector without results."""
     return DETECTOR_FAILED.finding(f'detector: {problem}')

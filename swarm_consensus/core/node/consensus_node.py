@@ -318,7 +318,7 @@ class ConsensusNode(ManagedNode):
                 config,
                 clock=clock,
                 transport=transport,
-                storage=self._disk_writes.timed(storage),
+                storage=self._disk_writes.wrap_storage(storage),
                 incarnation=opened.incarnation,
                 restored=opened.restored,
                 random=random,

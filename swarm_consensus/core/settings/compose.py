@@ -10,7 +10,11 @@ from typing import cast
 from swarm_consensus.core.base.node_spec import NodeSpec
 from swarm_consensus.core.base.parameter import Value
 from swarm_consensus.core.graph.name import CONSENSUS_NODE
-from swarm_consensus.core.graph.renaming import qos_parameters, remappings, remappings_of_all
+from swarm_consensus.core.graph.renaming import (
+    qos_parameters,
+    remappings,
+    remappings_for_all_robots,
+)
 from swarm_consensus.core.manifest import executables
 from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.settings.network_parameters import link_parameters
@@ -70,7 +74,7 @@ def swarm_node(swarm: Swarm, executable: str, parameters: Values) -> NodeSpec:
         name=executable,
         namespace='/',
         parameters={**parameters, **qos_parameters(executable, '', swarm.topics)},
-        remappings=remappings_of_all(executable, namespaces, swarm.topics),
+        remappings=remappings_for_all_robots(executable, namespaces, swarm.topics),
         environment=middleware.environment(swarm.network),
         files=middleware.files(swarm.network),
     )

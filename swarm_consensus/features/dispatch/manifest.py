@@ -40,8 +40,8 @@ MANIFEST = Manifest(
             'DispatchWork',
             'Add a task or begin a mission, once for each name.',
             stations=offer(
-                ADD_TASK.on(lambda r: () if r.code else (r.name,)),
-                BEGIN_MISSION.on(lambda r: (r.code,) if r.code else ()),
+                ADD_TASK.with_scopes(lambda r: () if r.code else (r.name,)),
+                BEGIN_MISSION.with_scopes(lambda r: (r.code,) if r.code else ()),
             ),
             channel=ChannelValues('DispatchRequest', 'DispatchResponse', idempotent=True),
         ),

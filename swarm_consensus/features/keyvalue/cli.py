@@ -8,7 +8,7 @@ from pathlib import Path
 import sys
 from typing import TYPE_CHECKING, Any
 
-from swarm_consensus.core.cli.asking import ask, robot_actions
+from swarm_consensus.core.cli.asking import add_robot_actions, ask
 from swarm_consensus.core.cli.input import read_file, read_stream
 from swarm_consensus.core.cli.printing import escaped, print_bytes
 from swarm_consensus.core.settings.size_limits import VALUE
@@ -24,7 +24,7 @@ PAGE = 1000
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
-    action = robot_actions(parser, timeout=5.0)
+    action = add_robot_actions(parser, timeout=5.0)
     get = action('get', 'Print the value of a key; exit code 1 if the key does not exist.')
     get.add_argument('key')
     put = action('put', 'Set a key.')

@@ -78,7 +78,8 @@ MANIFEST = Manifest(
             'Change the key-value store.',
             rank=7,
             stations=offer(
-                _WRITE.on(_written), _LEASE.when(lambda r: r.operation in (r.GRANT, r.KEEP_ALIVE))
+                _WRITE.with_scopes(_written),
+                _LEASE.when(lambda r: r.operation in (r.GRANT, r.KEEP_ALIVE)),
             ),
             channel=ChannelValues('KeyValueRequest', 'KeyValueResponse', idempotent=True),
         ),
@@ -88,8 +89,12 @@ MANIFEST = Manifest(
             'Change several keys at once, or none of them.',
             rank=8,
             stations=offer(
-                _WRITE.on(lambda r: (op.key for op in r.operations if op.operation != op.CHECK)),
-                _READ.on(lambda r: (op.key for op in r.operations if op.operation == op.CHECK)),
+                _WRITE.with_scopes(
+                    lambda r: (op.key for op in r.operations if op.operation != op.CHECK)
+                ),
+                _READ.with_scopes(
+                    lambda r: (op.key for op in r.operations if op.operation == op.CHECK)
+                ),
             ),
             channel=ChannelValues('TransactionRequest', 'KeyValueResponse', idempotent=True),
         ),
@@ -98,7 +103,7 @@ MANIFEST = Manifest(
             'Range',
             'Read the key-value store.',
             rank=9,
-            stations=offer(_READ.on(_read)),
+            stations=offer(_READ.with_scopes(_read)),
             channel=ChannelValues('RangeRequest', 'RangeResponse', idempotent=True),
         ),
     ),

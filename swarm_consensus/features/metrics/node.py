@@ -50,7 +50,7 @@ class MetricsEndpoint(NodePart):
         self._values = context.values
         self._settings = config.of(MetricsSettings)
         self._robot = robot_header(config.swarm, config.robot)
-        self._vitals = Vitals(writing=lambda: context.disk_writes.under_way)
+        self._vitals = Vitals(writing=lambda: context.disk_writes.is_writing)
         self._server: EndpointServer | None = None
         self._problem = ''
         # The end of the log at this boot. Decisions up to there are published again, not made.

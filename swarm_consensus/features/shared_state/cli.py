@@ -8,7 +8,7 @@ from pathlib import Path
 import sys
 from typing import TYPE_CHECKING
 
-from swarm_consensus.core.cli.asking import ask, robot_actions
+from swarm_consensus.core.cli.asking import add_robot_actions, ask
 from swarm_consensus.core.cli.printing import escaped, print_bytes
 from swarm_consensus.features.keyvalue.cli import shown, value_of
 
@@ -23,7 +23,7 @@ PAGE = 1000
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
-    action = robot_actions(parser, timeout=5.0)
+    action = add_robot_actions(parser, timeout=5.0)
     get = action('get', 'Print the content of a key; exit code 1 if the key does not exist.')
     get.add_argument('--raw', action='store_true', help='print only the bytes of the register')
     put = action('put', 'Set a register; the latest of concurrent writes wins.')

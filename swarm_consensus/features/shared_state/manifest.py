@@ -82,7 +82,7 @@ MANIFEST = Manifest(
             'SharedRead',
             'Read the shared state.',
             rank=15,
-            stations=offer(_READ.on(lambda r: (r.key or r.prefix.rpartition('/')[0],))),
+            stations=offer(_READ.with_scopes(lambda r: (r.key or r.prefix.rpartition('/')[0],))),
             channel=ChannelValues('SharedReadRequest', 'SharedReadResponse', idempotent=True),
         ),
     ),

@@ -202,7 +202,7 @@ def _protected(offer: Offer, reserved: Sequence[ReservedName]) -> Offer:
     """Add the rights of the reserved names that the requests of an endpoint can change."""
 
     def scopes(right: Right, name: ReservedName, request: Any) -> Iterator[str]:
-        found = map(name.scope_of, right.needed_for(request))
+        found = map(name.scope_of, right.required_scopes(request))
         return (scope for scope in found if scope is not None)
 
     def extended(rights: tuple[Right, ...]) -> tuple[Right, ...]:
@@ -228,5 +228,5 @@ def _chosen(entry: str) -> Endpoint:
         offer = newest(LOOK)
     else:
         # Its publisher may be latched, as that of a map is.
-        offer = newest(READ_TOPICS.on(lambda _: (name,)), latched=True)
+        offer = newest(READ_TOPICS.with_scopes(lambda _: (name,)), latched=True)
     return Endpoint(entry, InterfaceKind.TOPIC, kind, name, offer)

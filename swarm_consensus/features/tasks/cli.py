@@ -9,7 +9,7 @@ import sys
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.cli.arguments import metres, place_or_name, quantity, seconds
-from swarm_consensus.core.cli.asking import ask, exit_code, robot_actions
+from swarm_consensus.core.cli.asking import add_robot_actions, ask, exit_code
 from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.features.tasks.client.explanations import TaskTexts, if_available, obstacle
@@ -50,7 +50,7 @@ _LOADS = {
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
-    action = robot_actions(parser, timeout=5.0)
+    action = add_robot_actions(parser, timeout=5.0)
     add = action('add', 'Add a task at a place or at an object, or a transport.')
     cancel = action('cancel', 'Cancel a task; its assigned robots stop first.')
     confirm = action('confirm', 'Confirm the pickup or the drop-off at which a transport waits.')

@@ -9,7 +9,7 @@ from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus
 from rclpy.qos_overriding_options import QoSOverridingOptions
 
 from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.health.nodes import failed_detector
+from swarm_consensus.core.health.nodes import failed_detector_finding
 from swarm_consensus.core.ros.inference_status import BLIND, inference_status
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.ros.silent_topics import SilentTopics, findings_value
@@ -103,7 +103,7 @@ class InferenceStatusTopics:
             elif blind and blind.text in status.message:
                 status.values.append(findings_value([blind]))
             elif status.level == DiagnosticStatus.ERROR and not self._subject:
-                status.values.append(findings_value([failed_detector(status.message)]))
+                status.values.append(findings_value([failed_detector_finding(status.message)]))
             message = DiagnosticArray(status=[status])
             message.header.stamp = self._node.get_clock().now().to_msg()
             self._diagnostics_publisher.publish(message)

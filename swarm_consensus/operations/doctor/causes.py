@@ -7,7 +7,7 @@ from dataclasses import replace
 import re
 from typing import NamedTuple
 
-from swarm_consensus.core.health.finding import Finding, Severity, merged
+from swarm_consensus.core.health.finding import Finding, Severity, merge_findings
 from swarm_consensus.core.health.finding_kinds import (
     BUDGET_EXCEEDED,
     FENCED,
@@ -77,12 +77,12 @@ def causes(
     if all(each.robots and set(each.robots) <= set(absent) for each in found):
         # An absent robot does not make another one lag.
         codes -= {NO_PROGRESS.code}
-    if found and (symptoms := merged(each for each in findings if each.code in codes)):
+    if found and (symptoms := merge_findings(each for each in findings if each.code in codes)):
         cause = next((each for each in found if set(each.robots) & set(absent)), found[0])
         found[found.index(cause)] = _with_result(cause, symptoms)
         findings = [each for each in findings if each.code not in codes]
     findings = _with_results_of_separation(_with_one_of_members(findings), view)
-    return merged(without_symptoms([*found, *findings], _SYMPTOMS_ON_ROBOT))
+    return merge_findings(without_symptoms([*found, *findings], _SYMPTOMS_ON_ROBOT))
 
 
 def _with_known_causes(
@@ -120,7 +120,7 @@ def _still_absent(findings: Sequence[Finding], explained: Collection[str]) -> It
 
 
 def _with_result(cause: Finding, symptoms: Sequence[Finding]) -> Finding:
-    """Add the first symptom to a cause; `merged` puts the worst first, and that says enough."""
+    """Add the first symptom to a cause; `merge_findings` puts the worst first, and that says enough."""
     worst = symptoms[0]
     return replace(
         cause,
@@ -157,7 +157,7 @@ def _with_results_of_separation(findings: Sequence[Finding], view: SwarmView) ->
     if not symptoms:
         return findings
     rest = (each for each in findings if each is not cause and each not in symptoms)
-    return [_with_result(cause, merged(symptoms)), *rest]
+    return [_with_result(cause, merge_findings(symptoms)), *rest]
 
 
 def _restates_absence(finding: Finding, absent: Collection[str]) -> bool:

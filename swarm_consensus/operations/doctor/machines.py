@@ -10,10 +10,10 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.health.finding_kinds import DISK_SLOW
 from swarm_consensus.core.health.machine import (
+    MachineMonitor,
     MachineReport,
-    MachineWatch,
-    full_disk,
-    slow_disk,
+    full_disk_findings,
+    slow_disk_finding,
     why_temporary,
 )
 from swarm_consensus.core.node.consensus_settings import folder_from
@@ -84,7 +84,7 @@ def examine_machines(
     findings = list(clock_findings(clocks_s, CLOCK_TOLERANCE_S + _longest_round_trip_s(view)))
     # Running robots report a full disk by themselves.
     for robot, report in only_here.items():
-        findings += _about(robot, full_disk(report.directory, report.free_bytes))
+        findings += _about(robot, full_disk_findings(report.directory, report.free_bytes))
     for robot, report in sorted(reports.items()):
         findings += _about(robot, _disk_findings(robot, report, view, trial=trial))
         if swarm is not None:
@@ -120,7 +120,7 @@ def _disk_findings(
         yield _temporary(report)
     if report.write_s is not None and report.write_s > WRITE_S_MAX:
         if not any(each.code == DISK_SLOW.code and robot in each.robots for each in view.findings):
-            yield slow_disk(report.write_s, 'about')
+            yield slow_disk_finding(report.write_s, 'about')
 
 
 def _unexamined(
@@ -190,5 +190,5 @@ def _local_reports(swarm: Swarm | None) -> dict[str, MachineReport]:
         except StorageError:
             continue  # a user without a home directory has run no robot there
         if os.path.isdir(directory):
-            reports[robot.name] = MachineWatch(directory).report()
+            reports[robot.name] = MachineMonitor(directory).report()
     return reports

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.health.nodes import silent_node
+from swarm_consensus.core.health.nodes import silent_node_finding
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.subjects.belief_health import listed
 from swarm_consensus.operations.doctor.examination import Examination
@@ -25,7 +25,7 @@ def silent_nodes(
 ) -> list[Finding]:
     """Return a finding for each inference_node of a robot that is heard, if it reports nothing."""
     return [
-        replace(silent_node(node.name), robots=(robot.name,))
+        replace(silent_node_finding(node.name), robots=(robot.name,))
         for robot in (swarm.robots if swarm else ())
         # Without any status, it is the diagnostics that do not arrive.
         if statuses.get(robot.name)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 
 from swarm_consensus.core.graph.name import CONSENSUS_NODE
-from swarm_consensus.core.graph.renaming import resolved
+from swarm_consensus.core.graph.renaming import resolve_name
 from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.features.routes.manifest import ROUTE_DRIVER
@@ -94,7 +94,7 @@ class Nav2Adaptation:
         return [*warnings, *self._prepare_amcl(find_amcl(nodes))]
 
     def _topic(self, key: str) -> str:
-        return resolved(key, self._robot_namespace, self._topics)
+        return resolve_name(key, self._robot_namespace, self._topics)
 
     def _inputs(self) -> dict[str, str]:
         inputs = {key: self._topic(key) for key in ('scan', 'odom', 'speed_limit')}

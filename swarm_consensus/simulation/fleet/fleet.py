@@ -9,7 +9,7 @@ from random import Random
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.geometry.types import Point, Pose
-from swarm_consensus.core.health.finding import Finding, merged
+from swarm_consensus.core.health.finding import Finding, merge_findings
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.features.keyvalue.messages import RangeResponse
 from swarm_consensus.features.routes.listing import RouteListResponse
@@ -126,7 +126,7 @@ class KinematicFleet:
             if report := self._swarm.status(name):
                 own += report.status.findings
             found += [each if each.shared else replace(each, robots=(name,)) for each in own]
-        return merged(found)
+        return merge_findings(found)
 
     def _place_docks(self) -> dict[str, ChargingDock]:
         if self._settings.dock == 'none':

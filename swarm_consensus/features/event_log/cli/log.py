@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any
 from swarm_consensus.core.base.json_text import json_text
 from swarm_consensus.core.base.quantities import read_time
 from swarm_consensus.core.cli.arguments import file_name
-from swarm_consensus.core.cli.asking import ask, robot_actions
+from swarm_consensus.core.cli.asking import add_robot_actions, ask
 from swarm_consensus.core.cli.input import SETTINGS_FILE, read_file
 from swarm_consensus.core.cli.printing import escaped, print_json
 from swarm_consensus.features.keyvalue.cli import shown
@@ -83,7 +83,7 @@ def _value(text: str, where: str) -> str:
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
-    action = robot_actions(parser, timeout=5.0)
+    action = add_robot_actions(parser, timeout=5.0)
     action('list', 'List the streams with their record count, size and name.')
     tail = action('tail', 'Print new records as they arrive, until Ctrl-C.')
     read = action('read', 'Print the stored records.')

@@ -10,7 +10,7 @@ import sys
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.json_text import json_text
-from swarm_consensus.core.cli.asking import ask, robot_actions
+from swarm_consensus.core.cli.asking import add_robot_actions, ask
 from swarm_consensus.core.cli.printing import escaped, print_json
 
 if TYPE_CHECKING:
@@ -23,7 +23,7 @@ POLL_S = 0.2
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
-    action = robot_actions(parser, timeout=5.0)
+    action = add_robot_actions(parser, timeout=5.0)
     listing = action('list', 'Print status, robot, name, code and running steps of missions.')
     listing.add_argument('prefix', nargs='?', default='', help='only names with this prefix')
     show = action('show', 'Print one mission with its history.')

@@ -7,7 +7,7 @@ from contextlib import ExitStack
 import time
 from typing import Generic, TypeVar
 
-from swarm_consensus.core.cli.own_node import own_node
+from swarm_consensus.core.cli.own_node import create_own_node
 from swarm_consensus.core.client.attributes import methods_of
 from swarm_consensus.core.client.base_client import BaseClient
 from swarm_consensus.core.client.discovery import SETTLED_S, discovered_namespaces
@@ -31,7 +31,7 @@ class _Domain(Generic[T]):
         question: Callable[[Fleet], PollingFuture[T]],
         find_s: float,
     ) -> None:
-        self._node, self.executor = own_node(stack, domain_id)
+        self._node, self.executor = create_own_node(stack, domain_id)
         self._stack = stack
         self._question = question
         self._search_until = time.monotonic() + find_s

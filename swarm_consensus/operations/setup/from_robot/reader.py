@@ -12,7 +12,7 @@ from nav_msgs.msg import OccupancyGrid
 from rclpy.impl.implementation_singleton import rclpy_implementation
 from rclpy.qos import DurabilityPolicy, QoSProfile
 
-from swarm_consensus.core.cli.own_node import own_node
+from swarm_consensus.core.cli.own_node import create_own_node
 from swarm_consensus.features.driving.node.parameter_reader import ABSENT, SILENT, ParameterReader
 from swarm_consensus.features.routes.nav2_check.sections import NodeValues
 from swarm_consensus.operations.setup.from_robot.announcements import AnnouncementListener
@@ -69,7 +69,7 @@ def read_robot(
 class _Reader:
     def __init__(self, stack: ExitStack, domain_id: int, timeout_s: float) -> None:
         self.announcements = AnnouncementListener(stack, domain_id)
-        self._node, self._executor = own_node(stack, domain_id)
+        self._node, self._executor = create_own_node(stack, domain_id)
         self._timeout_s = timeout_s
 
     def discover(self, wanted: str | None) -> tuple[RosGraph, bool]:

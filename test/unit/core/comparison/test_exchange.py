@@ -17,7 +17,7 @@ from swarm_testing.seeds import seeds
 from swarm_testing.virtual_swarm import VirtualSwarm, policy
 
 from swarm_consensus.core.comparison.installed import INSTALLED, installed
-from swarm_consensus.core.health.finding import Finding, merged
+from swarm_consensus.core.health.finding import Finding, merge_findings
 from swarm_consensus.core.node.consensus_settings import robot_from
 from swarm_consensus.core.runtime.sender import Sender
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
@@ -71,7 +71,7 @@ def started(configs: Sequence[RuntimeConfig], **options: object) -> VirtualSwarm
 def findings(swarm: VirtualSwarm) -> tuple[Finding, ...]:
     """Return the findings of all robots, as the views show them."""
     running = filter(swarm.world.up, swarm.robots)
-    return merged(each for robot in running for each in swarm.status(robot).status.findings)
+    return merge_findings(each for robot in running for each in swarm.status(robot).status.findings)
 
 
 @pytest.fixture

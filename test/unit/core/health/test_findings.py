@@ -12,7 +12,7 @@ from swarm_consensus.core.health.finding import (
     Severity,
     findings_from_text,
     findings_to_text,
-    merged,
+    merge_findings,
 )
 from swarm_consensus.core.runtime_types.robot_findings import robot_findings
 from swarm_consensus.views.findings import ALARMS_PER_CODE, alarm_lines
@@ -48,7 +48,9 @@ def test_two_voters_and_a_learner_report_no_spare_voter():
     ],
 )
 def test_findings_are_merged_if_only_measured_values_differ(first, second, same):
-    found = merged([Finding('a', first, robots=('x',)), Finding('a', second, robots=('y',))])
+    found = merge_findings(
+        [Finding('a', first, robots=('x',)), Finding('a', second, robots=('y',))]
+    )
     assert [each.robots for each in found] == ([('x', 'y')] if same else [('x',), ('y',)])
 
 

@@ -9,7 +9,7 @@ import pytest
 from swarm_testing.finding_codes import produces
 import yaml
 
-from swarm_consensus.core.health.finding import Severity, findings_to_text, merged
+from swarm_consensus.core.health.finding import Severity, findings_to_text, merge_findings
 from swarm_consensus.features.routes.nav2_check.plugins import MPPI, PURE_PURSUIT, ROTATION_SHIM
 from swarm_consensus.features.routes.nav2_check.report import check_nav2, needed_names
 from swarm_consensus.features.routes.nav2_check.rules import RULES
@@ -368,7 +368,7 @@ def test_doctor_joins_only_equal_advice_and_names_what_was_not_read(fleet):
     robots = {'a': statuses('a', 0.2), 'b': statuses('b', 0.2), 'c': statuses('c', 0.3)}
     robots['old'] = [NodeStatus('/old/route_driver: nav2', 0, '', {'findings': '[]'})]
     result = examine_nav2(robots)
-    assert [each.robots for each in merged(result.findings)] == [('a', 'b'), ('c',)]
+    assert [each.robots for each in merge_findings(result.findings)] == [('a', 'b'), ('c',)]
     unread, older = (gap for gap in result.unexamined if 'parameters' in gap)
     assert unread == 'on a, b, c, the parameters of amcl: no response'
     assert older.startswith("on old, Nav2's parameters: ")

@@ -17,7 +17,7 @@ import pytest
 from swarm_consensus.cli.dashboard import _map_options
 from swarm_consensus.cli.main import main
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.health.finding import merged
+from swarm_consensus.core.health.finding import merge_findings
 from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.features.site.checks import site_settings
@@ -217,7 +217,7 @@ def reconfigure(swarm: InProcessSwarm, robot: str, file: str) -> None:
 
 def differences(swarm: InProcessSwarm) -> list[str]:
     swarm.run(5)
-    found = merged(x for robot in swarm.robots for x in swarm.status(robot).status.findings)
+    found = merge_findings(x for robot in swarm.robots for x in swarm.status(robot).status.findings)
     return [each.text for each in found if each.code == 'settings-differ']
 
 

@@ -13,7 +13,7 @@ from visualization_msgs.msg import MarkerArray
 from swarm_consensus import msg
 from swarm_consensus.cli.main import main
 from swarm_consensus.core.graph.name import InterfaceKind
-from swarm_consensus.core.graph.renaming import resolved
+from swarm_consensus.core.graph.renaming import resolve_name
 from swarm_consensus.core.graph.topics import NAMES
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import load_swarm, parse_swarm
@@ -39,7 +39,7 @@ def types_of(swarm: Swarm) -> dict[str, Any]:
     for name in NAMES:
         if name.kind is InterfaceKind.TOPIC and name.type.startswith(MESSAGES):
             for robot in swarm.robots:
-                topic = resolved(name.key, robot.namespace, swarm.topics)
+                topic = resolve_name(name.key, robot.namespace, swarm.topics)
                 found[topic] = getattr(msg, name.type.removeprefix(MESSAGES))
     return found
 

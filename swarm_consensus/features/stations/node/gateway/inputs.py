@@ -43,7 +43,7 @@ class LocalInputs:
         self, station: str, endpoint: Endpoint, needs: tuple[Need, ...], message: Any
     ) -> bool:
         """Return whether a message follows a pause, or needs other rights than the one before."""
-        by, now = endpoint.offer.by, time.monotonic()
+        by, now = endpoint.offer.coalescing_key, time.monotonic()
         key = station, endpoint.key, by(message) if by else ''
         needs_before, time_before = self._series.pop(key, ((), now))
         self._series[key] = needs, now

@@ -20,7 +20,7 @@ class CallRefusedError(Exception):
 
 def needs_of(rights: Iterable[Right], request: Any) -> tuple[Need, ...]:
     """Return what a request needs; that of a topic is None."""
-    found = ((right, scope) for right in rights for scope in right.needed_for(request))
+    found = ((right, scope) for right in rights for scope in right.required_scopes(request))
     return tuple(dict.fromkeys(found))
 
 

@@ -112,7 +112,11 @@ class TopicStream:
             self._send(data, '')
             return
         try:
-            key = '' if offer.by is None else offer.by(read_request(self._kind, data))
+            key = (
+                ''
+                if offer.coalescing_key is None
+                else offer.coalescing_key(read_request(self._kind, data))
+            )
         except ValueError as error:
             text = f'an invalid message on {self._endpoint.name} is not sent to stations: {error}'
             self._node.get_logger().warning(text, throttle_duration_sec=WARNING_PERIOD_S)
