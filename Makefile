@@ -196,6 +196,7 @@ lint:  ## ruff (rules and format), and mypy --strict on the source
 
 generate:  ## write the files that are generated from declarations in the source
 	@$(SET_UP) demo sim view test
+	@$(BIN)/python tools/generate_client.py
 	@$(BIN)/python tools/generated_files.py
 
 docs:  ## build the manual as a site in build/docs; a warning is an error

@@ -1,4 +1,4 @@
-"""Writes every file that is generated from declarations in the source: `make generate`."""
+"""Writes the files that come from declarations. `make generate` runs generate_client.py first."""
 
 from __future__ import annotations
 
@@ -9,12 +9,13 @@ from pathlib import Path
 import re
 
 from swarm_consensus.cli._support.verbs import GROUPS, summaries, verb_modules
-from swarm_consensus.client.reference import reference
 from swarm_consensus.core.cli.arguments import Parser
 from swarm_consensus.core.health.finding import FindingGroup, FindingKind
 from swarm_consensus.core.manifest import all_manifests, check_unique
 from swarm_consensus.core.settings.default_yaml import default_yaml
 from swarm_consensus.core.settings.parameter_tables import replace_tables
+from swarm_consensus.core.settings.swarm_file import load_swarm
+from swarm_consensus.views.foxglove import foxglove_json
 
 ROOT = Path(__file__).resolve().parents[1]
 
@@ -104,7 +105,9 @@ def _usage(argument: argparse.Action) -> str:
 # Each function takes the present text of its file, and returns the new one.
 GENERATORS: dict[str, Callable[[str], str]] = {
     'config/swarm.yaml': lambda _: default_yaml(),
-    'docs/client.md': lambda _: reference(),
+    'config/foxglove.json': lambda _: foxglove_json(
+        load_swarm(ROOT / 'config/swarm.yaml', robots=[])
+    ),
     'docs/commands.md': _with_verb_tables,
     'docs/doctor.md': _with_finding_tables,
     'docs/parameters.md': replace_tables,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from swarm_testing.finding_codes import produces
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import SECOND
@@ -36,3 +37,13 @@ def test_additions_are_replicated_once_and_survive_a_restart() -> None:
         runtime = swarm.world.runtime(name)
         assert runtime is not None and runtime._core.raft.status().first_index > 1
         assert runtime.state.of(TallyState).total == 12
+
+
+@produces('tally-amount-refused')
+def test_a_refused_amount_is_a_finding_until_the_next_addition() -> None:
+    swarm = VirtualSwarm(1)
+    swarm.elect()
+    for amount, codes in ((101, ['tally-amount-refused']), (1, [])):
+        swarm.world.put('r1', TallyRequest(amount, amount, f'add/{amount}#1', SECOND))
+        swarm.run(5.0)
+        assert [finding.code for finding in swarm.status('r1').status.findings] == codes

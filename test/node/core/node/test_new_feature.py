@@ -1,5 +1,5 @@
 """
-Adding a feature takes one directory and its name in `features/__init__.py`.
+Adding a feature takes one directory, its name in `features/__init__.py`, and `make generate`.
 
 These tests add the template `support/new_feature/tally/` to a copy of the package, and run it.
 """
@@ -20,7 +20,8 @@ from swarm_testing.patience import WAIT_S
 from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 
 SUPPORT = Path(__file__).parents[3] / 'support'
-PACKAGE = Path(__file__).parents[4] / 'swarm_consensus'
+ROOT = Path(__file__).parents[4]
+PACKAGE = ROOT / 'swarm_consensus'
 NEW = SUPPORT / 'new_feature'
 SWARM = ('-m', 'swarm_consensus.cli.main')
 FORMAT = NEWEST_FORMAT + 1
@@ -69,9 +70,35 @@ def test_new_feature_needs_one_line_outside_its_directory(package: dict[str, str
     assert [line for line in changes if line.startswith(('<', '>', 'Only'))] == [">     'tally',"]
 
 
+def test_its_finding_and_verbs_need_only_generated_files(package, tmp_path: Path) -> None:
+    """Without a manual change, the docs and the page list them, and the tests of lists pass."""
+    root = Path(package['PYTHONPATH'].partition(os.pathsep)[0])
+    shutil.copytree(root / PACKAGE.name, tmp_path / PACKAGE.name)
+    for directory in ('config', 'docs', 'tools', 'test/package'):
+        shutil.copytree(ROOT / directory, tmp_path / directory)
+    paths = os.pathsep.join(map(str, (tmp_path, tmp_path / 'tools', SUPPORT)))
+    environment = {**os.environ, **package, 'PYTHONPATH': paths}
+    expected = {
+        'config/swarm.yaml': 'tally_amount_max',
+        'docs/commands.md': '| `swarm tally-lines FILE` | Add the number of lines',
+        'docs/doctor.md': '| `tally-amount-refused` | a robot has refused',
+        'docs/parameters.md': 'tally_amount_max',
+        'swarm_consensus/views/live/page/finding_buttons.js': "'tally-amount-refused': 'service",
+    }
+    assert run(environment, '-m', 'generated_files').split() == list(expected)
+    for name, text in expected.items():
+        assert text in (tmp_path / name).read_text()
+    tests = (
+        'test_generated_files.py',
+        'test_finding_fixes.py',
+        'test_case_tables.py::test_every_unicode_case_names_a_command',
+    )
+    run(environment, '-m', 'pytest', '-q', *(tmp_path / 'test/package' / test for test in tests))
+
+
 def test_new_feature_replicates_once_and_through_snapshots(package: dict[str, str]) -> None:
     pytest_ = ('-m', 'pytest', '-q', '--noconftest', '-p', 'no:cacheprovider')
-    assert '1 passed' in run({**os.environ, **package}, *pytest_, NEW / 'in_simulation.py')
+    assert '2 passed' in run({**os.environ, **package}, *pytest_, NEW / 'in_simulation.py')
 
 
 def test_it_passes_the_layer_test(package: dict[str, str]) -> None:
@@ -138,4 +165,8 @@ def test_new_feature_verb_and_client_work_on_real_robots(
     assert run(environment, NEW / 'with_client.py') == 'the tally is 7'
     assert tally(6, 'gamma', code=1) == 'the amount is 6, must be from 1 to 5'
     assert tally(5, 'gamma') == 'the tally is 12'
+    items = tmp_path / 'items.txt'
+    items.write_text('box\npallet\n')
+    options = ('--robot', 'beta', '--timeout', str(WAIT_S))
+    assert run(environment, *SWARM, 'tally-lines', items, *options) == 'the tally is 14'
     assert swarm.interrupt() == 0

@@ -42,5 +42,6 @@ MANIFEST = Manifest(
         title='Tally',
         exports=('client:TallyChange',),
     ),
-    verbs=(Verb('tally', 'cli'),),
+    verbs=(Verb('tally', 'cli.add'), Verb('tally-lines', 'cli.lines')),
+    findings='finding_kinds',
 )

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from swarm_consensus.core.base.reasons import EXPIRED
+from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import Feature
 from swarm_consensus.core.runtime.proposals import OperationKind
 from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.transport.guard import Receipt
+from swarm_consensus.features.tally.finding_kinds import AMOUNT_REFUSED
 from swarm_consensus.features.tally.messages import TallyRequest, TallyResponse
 from swarm_consensus.features.tally.protocol import (
     AddToTally,
@@ -33,14 +37,17 @@ class TallyFeature(Feature):
         self._amount_max = core.config.of(TallySettings).amount_max
         self._proposals = core.proposals
         self._sender = core.sender
+        self._last_refusal = ''
 
     def handle(self, request: TallyRequest, now_ns: int, outputs: list[Output]) -> None:
         """Propose an addition; `proposals` responds once it is applied, refused or timed out."""
-        amount, refusal = request.operation, ''
+        amount = request.operation
+        refusal = ''
         if 1 <= amount <= self._amount_max:
             self._sender.offer(TallyAnnouncement(amount))
         else:
             refusal = f'the amount is {amount}, must be from 1 to {self._amount_max}'
+        self._last_refusal = refusal
         self._proposals.request(ADDITION, request, now_ns, outputs, refusal)
 
     def receive(
@@ -52,3 +59,8 @@ class TallyFeature(Feature):
     ) -> None:
         """Log a peer's announcement."""
         outputs.append(Notice(f'{receipt.sender} adds {message.amount} to the tally'))
+
+    def findings(self, now_ns: int) -> Iterator[Finding]:
+        """Report a refused amount until the next valid one."""
+        if self._last_refusal:
+            yield AMOUNT_REFUSED.finding(self._last_refusal, 'add a valid amount')

@@ -17,9 +17,14 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace) -> int:
     """Run the verb."""
+    return add_amount(arguments, arguments.amount)
+
+
+def add_amount(arguments: argparse.Namespace, amount: int) -> int:
+    """Add at the robot that the arguments select, and return the exit code."""
 
     async def add(client: Any) -> int:
-        change = await client.tally.add(arguments.amount, timeout=arguments.timeout)
+        change = await client.tally.add(amount, timeout=arguments.timeout)
         print(change.reason, file=sys.stdout if change.done else sys.stderr)
         return 0 if change.done else 1
 
