@@ -29,11 +29,11 @@ class Parser(argparse.ArgumentParser):
 
     def format_help(self) -> str:
         """Return the help of `help_parser`, if there is one."""
-        return (self.help_parser or super()).format_help()
+        return self.help_parser.format_help() if self.help_parser else super().format_help()
 
     def format_usage(self) -> str:
         """Return the usage of `help_parser`, if there is one."""
-        return (self.help_parser or super()).format_usage()
+        return self.help_parser.format_usage() if self.help_parser else super().format_usage()
 
 
 def _utf8_text(text: str) -> str:

@@ -207,7 +207,7 @@ def _protected(offer: Offer, reserved: Sequence[ReservedName]) -> Offer:
 
     def extended(rights: tuple[Right, ...]) -> tuple[Right, ...]:
         return rights + tuple(
-            name.right.on(partial(scopes, right, name))
+            name.right.with_scopes(partial(scopes, right, name))
             for right in rights
             for name in reserved
             if name.right and name.space is right.changes

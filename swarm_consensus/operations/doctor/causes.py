@@ -120,7 +120,7 @@ def _still_absent(findings: Sequence[Finding], explained: Collection[str]) -> It
 
 
 def _with_result(cause: Finding, symptoms: Sequence[Finding]) -> Finding:
-    """Add the first symptom to a cause; `merge_findings` puts the worst first, and that says enough."""
+    """Add the first symptom to a cause; `merge_findings` puts the worst first, which is enough."""
     worst = symptoms[0]
     return replace(
         cause,

@@ -107,7 +107,7 @@ def test_the_grants_of_assistants_are_rights_with_the_same_scope():
 def test_all_declarations_of_a_right_agree():
     for endpoint in ENDPOINTS.values():
         for right in (*endpoint.offer.rights, *endpoint.offer.cancel):
-            assert right.on(None) == DECLARED_RIGHTS[right.name].on(None)
+            assert right.with_scopes(None) == DECLARED_RIGHTS[right.name].with_scopes(None)
 
 
 def row_of(right):
