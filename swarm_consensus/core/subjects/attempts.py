@@ -71,18 +71,18 @@ class CommitAttempts:
         """Return a live view of the request ids whose result is open."""
         return self._in_flight.keys()
 
-    def begin(self, subject: str, now_ns: int, *, leads: bool) -> bool:
+    def begin(self, subject: str, now_ns: int, *, is_leader: bool) -> bool:
         """Record that a subject has a verdict, and return whether to propose it now."""
         attempt = self._attempts.get(subject)
         if attempt is None:
             patience_ns = self._config.propose_patience_ns
             if self._state.ledger.revision(subject):
                 patience_ns += REPAIR_PERIODS * self._config.belief_resend_ns
-            attempt = _Attempt(now_ns if leads else now_ns + patience_ns)
+            attempt = _Attempt(now_ns if is_leader else now_ns + patience_ns)
             self._attempts[subject] = attempt
         if attempt.refused_until_ns is not None and now_ns < attempt.refused_until_ns:
             return False
-        return not attempt.is_in_flight and (leads or now_ns >= attempt.due_ns)
+        return not attempt.is_in_flight and (is_leader or now_ns >= attempt.due_ns)
 
     def propose(
         self, subject: str, verdict: Verdict, votes: tuple[Vote, ...], elapsed_ns: int

@@ -170,17 +170,17 @@ class DecisionCoordinator:
     # -- verdicts ----------------------------------------------------------------------------------
 
     def evaluate(
-        self, subjects: Collection[str], now_ns: int, alive: Collection[str], leads: bool
+        self, subjects: Collection[str], now_ns: int, alive: Collection[str], is_leader: bool
     ) -> tuple[list[Command], list[Decision]]:
         """
         Evaluate open subjects against their policies.
 
         :param subjects: subjects to evaluate; those that are not open are skipped.
         :param alive: robots whose evidence is worth waiting for.
-        :param leads: whether this robot is the leader.
+        :param is_leader: whether this robot is the leader.
         :returns: commands for the log, and decisions to publish.
         """
-        evaluation = _Evaluation(now_ns, alive, leads)
+        evaluation = _Evaluation(now_ns, alive, is_leader)
         for subject in subjects:
             if subject in self.subjects.pending:
                 self._evaluate_pending(subject, evaluation)
@@ -194,25 +194,28 @@ class DecisionCoordinator:
         now_ns = evaluation.now_ns
         policy = self.policies.find(subject)
         assert policy is not None
+        # A fused answer follows each verdict, so it need not be challenged first.
         current = None if policy.level is Level.FUSED else self.decision_in_force(subject)
         is_settled = self.subjects.has_settled_quorum(subject, now_ns, evaluation.alive)
         if is_settled or self.subjects.is_past_deadline(subject, policy, now_ns):
-            support = self._note_support(subject, policy, now_ns)
+            support = self._record_support(subject, policy, now_ns)
             if current is not None and not is_challenged(
                 self.subjects, current, support, policy, now_ns
             ):
                 self._put_at_rest(subject, now_ns)
                 return
         elif current is not None and self.subjects.quorum_fusion(subject, now_ns) is None:
+            # Fewer robots than a quorum cannot replace a decision.
             self._put_at_rest(subject, now_ns)
             return
+        # There is no decision yet, or the evidence may replace it.
         verdict = self.subjects.verdict(subject, now_ns, evaluation.alive)
         if current is not None and may_be_transient(
             self.subjects, current, verdict, policy, now_ns
         ):
             verdict = None
         if policy.level is Level.AGREED:
-            self._challenge_agreed(subject, verdict, evaluation)
+            self._pass_to_agreement(subject, verdict, evaluation)
             return
         if verdict is not None and verdict.status.answered and not self._lacks_evidence(policy):
             verdict = self._check_voter_policies(subject, verdict, current, evaluation)
@@ -223,12 +226,12 @@ class DecisionCoordinator:
         elif policy.level is Level.FUSED:
             evaluation.answers.append(self._decide_fused(subject, verdict, now_ns))
         else:
-            self._decide_committed(subject, verdict, evaluation)
+            self._propose_if_due(subject, verdict, evaluation)
 
     def _lacks_evidence(self, policy: Policy) -> bool:
         return self.has_partial_evidence and policy.level is Level.COMMITTED
 
-    def _note_support(self, subject: str, policy: Policy, now_ns: int) -> Support | None:
+    def _record_support(self, subject: str, policy: Policy, now_ns: int) -> Support | None:
         """Record and return what the evidence of a quorum says; None without a quorum."""
         fused = self.subjects.quorum_fusion(subject, now_ns)
         if fused is None:
@@ -248,7 +251,7 @@ class DecisionCoordinator:
         """Let the remaining beliefs support a decision, after the oldest has expired."""
         policy = self.policies.find(subject)
         if policy is not None and self.support.can_expire(subject):
-            self._note_support(subject, policy, now_ns)
+            self._record_support(subject, policy, now_ns)
 
     def _put_at_rest(self, subject: str, now_ns: int) -> None:
         self.attempts.end(subject)
@@ -256,7 +259,7 @@ class DecisionCoordinator:
         if self._agreed is not None:
             self._agreed.set_challenging_verdict(subject, None, now_ns)
 
-    def _challenge_agreed(
+    def _pass_to_agreement(
         self, subject: str, verdict: Verdict | None, evaluation: _Evaluation
     ) -> None:
         assert self._agreed is not None
@@ -319,9 +322,9 @@ class DecisionCoordinator:
             self._report_evidence(decision, votes, exact=True)
         return self.support.prepare_publication(decision, now_ns)
 
-    def _decide_committed(self, subject: str, verdict: Verdict, evaluation: _Evaluation) -> None:
+    def _propose_if_due(self, subject: str, verdict: Verdict, evaluation: _Evaluation) -> None:
         now_ns = evaluation.now_ns
-        is_due = self.attempts.begin(subject, now_ns, leads=evaluation.is_leader)
+        is_due = self.attempts.begin(subject, now_ns, is_leader=evaluation.is_leader)
         if verdict.status is Status.NO_QUORUM:
             evaluation.answers.append(self.attempts.fail_if_overdue(subject, UNCONFIRMED, now_ns))
         elif is_due and not self.has_partial_evidence:
@@ -361,7 +364,7 @@ class DecisionCoordinator:
             # Only what the sensors see after a proposal may overrule it.
             self.subjects.close(subject, barred_ns=now_ns)
         else:
-            self._note_support(subject, policy, now_ns)
+            self._record_support(subject, policy, now_ns)
             if self.is_final(subject):
                 self.subjects.close(subject)
             else:

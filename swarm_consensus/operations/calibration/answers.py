@@ -21,7 +21,8 @@ from swarm_consensus.core.decisions.table import BeliefTable, HeldBelief, best_l
 from swarm_consensus.core.decisions.types import Gossip, Level, RobotEvidence, Status
 from swarm_consensus.core.fusion.protocol.robust import trimmed
 from swarm_consensus.features.agreed.protocol.ballots import Ballot
-from swarm_consensus.features.agreed.protocol.rules import FaultModel, judge
+from swarm_consensus.features.agreed.protocol.fault_model import FaultModel
+from swarm_consensus.features.agreed.protocol.rules import judge
 from swarm_consensus.operations.calibration.examples import UNKNOWN, Examples, Mask
 from swarm_consensus.operations.calibration.target import CalibrationTarget
 

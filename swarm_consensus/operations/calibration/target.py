@@ -16,7 +16,7 @@ from swarm_consensus.core.node.consensus_settings import policy_from
 from swarm_consensus.core.settings.draft import EntryDraft
 from swarm_consensus.core.settings.problems import listed
 from swarm_consensus.core.settings.swarm import Robot, Swarm
-from swarm_consensus.features.agreed.protocol.rules import FaultModel
+from swarm_consensus.features.agreed.protocol.fault_model import FaultModel
 from swarm_consensus.features.agreed.settings import AgreedSettings
 from swarm_consensus.inference.likelihood import LikelihoodRule
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS

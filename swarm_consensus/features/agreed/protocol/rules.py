@@ -39,47 +39,11 @@ from swarm_consensus.features.agreed.protocol.ballots import (
     EpochOutcome,
     RequestEnd,
 )
+from swarm_consensus.features.agreed.protocol.fault_model import FaultModel
 
 ItemT = TypeVar('ItemT', str, bytes)
 
 _DOUBLE_BYTES = 8
-
-
-@value
-class FaultModel:
-    """
-    The voting robots and the fault model; identical on every robot.
-
-    :param weights: weight of each robot, taken from swarm.yaml and never from its ballot.
-    :param faults: number of robots that may fail.
-    :param lies: whether faulty robots may lie; otherwise they only crash.
-    :param may_have_old_robots: whether the outcome must be that of release 0.5.0, byte by byte.
-    """
-
-    weights: Mapping[str, float]
-    faults: int
-    lies: bool
-    may_have_old_robots: bool = True
-
-    @property
-    def one_honest(self) -> int:
-        """Return the number of robots needed to include at least one honest robot."""
-        return self.faults + 1 if self.lies else 1
-
-    def required_support(self, policy: Policy) -> int:
-        """Return how many robots must support a proposal."""
-        return policy.support or self.one_honest
-
-    def quorum(self, policy: Policy) -> int:
-        """Return how many robots must vote when votes are pooled."""
-        if self.lies and policy.fusion in MIDDLES:
-            # With fewer votes, the median could come from a liar.
-            return max(policy.quorum, 2 * self.faults + 1)
-        return max(policy.quorum, self.one_honest)
-
-    def trim_count(self, count: int) -> int:
-        """Return how many of `count` votes the trimmed mean leaves out on each side."""
-        return min(self.faults, (count - 1) // 2)
 
 
 @value

@@ -20,8 +20,9 @@ from swarm_consensus.features.agreed.protocol.ballots import (
     RequestEnd,
     TunedBallot,
 )
+from swarm_consensus.features.agreed.protocol.fault_model import FaultModel
 from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes
-from swarm_consensus.features.agreed.protocol.rules import FaultModel, has_evidence, judge
+from swarm_consensus.features.agreed.protocol.rules import has_evidence, judge
 from swarm_consensus.features.agreed.runtime.outcomes import ballot_of
 from swarm_consensus.features.agreed.runtime.tuning import EpochBallots, epoch_ballots
 
