@@ -10,8 +10,8 @@ from diagnostic_msgs.msg import DiagnosticStatus, KeyValue
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.node.model_adoption import AdoptionCounters
+from swarm_consensus.inference.node.statistics import Counters, DurationWindow, Quantiles
 from swarm_consensus.inference.session import ModelInfo
-from swarm_consensus.inference.statistics import Counters, DurationWindow, Quantiles
 
 
 @value

@@ -14,7 +14,7 @@ from swarm_consensus.core.ros.inference_status import BLIND, inference_status
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.ros.silent_topics import SilentTopics, findings_value
 from swarm_consensus.inference.node.diagnostics import Diagnostics, InferenceReport, status_values
-from swarm_consensus.inference.statistics import Counters, DurationWindow
+from swarm_consensus.inference.node.statistics import Counters, DurationWindow
 
 WARNING_PERIOD = 5.0  # seconds between two logged warnings
 REMINDER_PERIOD = 300.0  # seconds between two identical warnings

@@ -7,7 +7,7 @@ import math
 import numpy as np
 import pytest
 
-from swarm_consensus.inference.statistics import DurationWindow
+from swarm_consensus.inference.node.statistics import DurationWindow
 
 
 def test_empty_window_has_nan_quantiles():
