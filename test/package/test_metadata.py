@@ -279,6 +279,7 @@ def test_imports_of_tests_and_figures_are_declared_requirements(
         'bench',
         'detector_training',
         'fuzz',
+        'generated_files',
     }
     local |= {path.name for path in (ROOT / folder).rglob('*') if path.is_dir()}
     # The failover benchmarks use the processes and checks of the tests.
