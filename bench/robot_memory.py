@@ -130,8 +130,8 @@ def _show_objects(domain: int) -> None:
     from rclpy.node import Node
     from sensor_msgs.msg import Image
 
+    from swarm_consensus.core.patches.participant import destroy_last_node
     from swarm_consensus.core.ros.context import make_context, make_executor
-    from swarm_consensus.core.ros.participant import destroy_last_node
     from swarm_consensus.msg import Decision
 
     decided: set[str] = set()

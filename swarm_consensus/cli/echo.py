@@ -237,9 +237,9 @@ def _echo_graph(printer: _Printer) -> None:
     from rclpy.node import Node
     from rclpy.qos import QoSProfile, ReliabilityPolicy
 
+    from swarm_consensus.core.patches.participant import destroy_last_node
     from swarm_consensus.core.ros.context import init_ros, make_executor
     from swarm_consensus.core.ros.convert import FRAME_TOPICS, frame_from_message
-    from swarm_consensus.core.ros.participant import destroy_last_node
     from swarm_consensus.msg import Frame
 
     def show(message: Frame) -> None:

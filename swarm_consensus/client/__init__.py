@@ -27,8 +27,8 @@ from swarm_consensus.core.client.errors import (
 )
 from swarm_consensus.core.client.values import Decision, Leadership, Members, Progress, Reading
 from swarm_consensus.core.decisions.types import ANY_REVISION, Level, Status
+from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.core.raft.status import Role
-from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.core.runtime_types.events import RobotStatus
 
 # The rest of this file is generated from the manifests by tools/generate_client.py.

@@ -51,7 +51,7 @@ STUBS = '_released'
 # A directory of the core imports only those before it. `manifest.py` belongs to `graph`.
 CORE_ORDER = """
     base raft decisions graph storage health transport settings runtime_types state subjects
-    geometry channel processes membership runtime fusion comparison recovery loop recording
+    geometry channel patches processes membership runtime fusion comparison recovery loop recording
     ros link node client cli
 """.split()
 UPWARD_IMPORTS = {

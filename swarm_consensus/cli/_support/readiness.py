@@ -20,10 +20,10 @@ from rclpy.node import Node
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 
 from swarm_consensus.cli._support.run_plan import STATE_PREFIX, ReadinessState
+from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.core.processes.ros_home import NoLogFolderError
 from swarm_consensus.core.processes.supervision import EXIT_CONFIGURATION
 from swarm_consensus.core.ros.context import make_context
-from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.msg import SwarmStatus
 
 _STEP = 0.1  # s

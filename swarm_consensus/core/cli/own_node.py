@@ -8,8 +8,8 @@ import uuid
 from rclpy.executors import Executor
 from rclpy.node import Node
 
+from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.core.ros.context import make_context, make_executor
-from swarm_consensus.core.ros.participant import destroy_last_node
 
 
 def create_own_node(stack: ExitStack, domain_id: int | None = None) -> tuple[Node, Executor]:

@@ -11,11 +11,11 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.limits import NAME_CHARACTERS_MAX, Measure, measure_text
 from swarm_consensus.core.client.methods import ClientMethods
-from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited, iterated
 from swarm_consensus.core.client.values import Leadership, Members
 from swarm_consensus.core.client.watches import Watch, WatchIterator
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.same_fields import from_message
 from swarm_consensus.msg import SwarmStatus
 from swarm_consensus.srv import ChangeMembership, TransferLeadership

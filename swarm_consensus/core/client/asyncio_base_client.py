@@ -14,7 +14,7 @@ from swarm_consensus.core.client.attributes import with_feature_attributes
 from swarm_consensus.core.client.base_client import BaseClient
 from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
 from swarm_consensus.core.client.decisions import AsyncioDecisionMethods
-from swarm_consensus.core.client.polling_future import PollingFuture
+from swarm_consensus.core.patches.polling_future import PollingFuture
 
 
 @with_feature_attributes

@@ -12,7 +12,7 @@ from swarm_consensus.core.client.attributes import with_feature_attributes
 from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
 from swarm_consensus.core.client.connection import RobotConnection
 from swarm_consensus.core.client.decisions import DecisionMethods
-from swarm_consensus.core.client.polling_future import PollingFuture
+from swarm_consensus.core.patches.polling_future import PollingFuture
 from swarm_consensus.srv import Propose, Read
 
 

@@ -17,7 +17,7 @@ from rclpy.action.client import ClientGoalHandle
 from rclpy.task import Future
 
 from swarm_consensus.core.client.errors import RobotNotFoundError
-from swarm_consensus.core.client.polling_future import PollingFuture
+from swarm_consensus.core.patches.polling_future import PollingFuture
 
 T = TypeVar('T')
 

@@ -35,11 +35,11 @@ from swarm_consensus.core.client.given import message_builder, namespace_of
 from swarm_consensus.core.client.limits import Measure
 from swarm_consensus.core.client.loops import NodeLoop
 from swarm_consensus.core.client.open_calls import OpenCalls
-from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.robot_topics import RobotTopics, errors_to
 from swarm_consensus.core.client.service_calls import ServiceCall, ServiceRoutes
 from swarm_consensus.core.client.watches import Watch, WatchIterator
-from swarm_consensus.core.ros.action_client import ActionClient
+from swarm_consensus.core.patches.action_client import ActionClient
+from swarm_consensus.core.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.message_fields import fit
 from swarm_consensus.core.ros.qos import REQUESTS
 from swarm_consensus.msg import SwarmStatus

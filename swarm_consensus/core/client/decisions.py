@@ -18,7 +18,6 @@ from swarm_consensus.core.client.given import as_bytes, checked_text, octets
 from swarm_consensus.core.client.in_force import CurrentDecisionSelector, Reader, watch_decisions
 from swarm_consensus.core.client.limits import Measure, measure_request_id, measure_text
 from swarm_consensus.core.client.methods import ClientMethods
-from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited, iterated, service_twin
 from swarm_consensus.core.client.values import (
     Decision,
@@ -36,6 +35,7 @@ from swarm_consensus.core.client.watches import (
     as_subscription,
 )
 from swarm_consensus.core.decisions.types import ANY_REVISION, Level, Status, no_answer
+from swarm_consensus.core.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.convert import status_from_message
 from swarm_consensus.core.ros.same_fields import from_message
 from swarm_consensus.core.runtime_types.events import RobotStatus

@@ -23,7 +23,7 @@ from swarm_consensus.core.client.errors import (
     RobotNotFoundError,
     forked_client_error,
 )
-from swarm_consensus.core.client.polling_future import PollingFuture
+from swarm_consensus.core.patches.polling_future import PollingFuture
 
 T = TypeVar('T')
 

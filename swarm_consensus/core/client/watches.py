@@ -13,8 +13,8 @@ from rclpy.task import Future
 
 from swarm_consensus.core.client.decision_watch.changes import DecisionChange, DecisionChanges
 from swarm_consensus.core.client.errors import OverrunError
-from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.values import Decision
+from swarm_consensus.core.patches.polling_future import PollingFuture
 
 T = TypeVar('T')
 

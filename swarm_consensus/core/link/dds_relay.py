@@ -23,7 +23,7 @@ import msgspec
 from rclpy.context import Context
 from rclpy.impl.implementation_singleton import rclpy_implementation as _rclpy
 
-from swarm_consensus.core.processes.interface_imports import (
+from swarm_consensus.core.patches.interface_imports import (
     import_type_support_alone,
     import_types_on_use,
 )
@@ -41,18 +41,18 @@ from swarm_consensus.core.link.relay_protocol import (
     queue_of,
 )
 from swarm_consensus.core.link.settings import LinkSettings
+from swarm_consensus.core.patches.dds_writes import retry_writes
+from swarm_consensus.core.patches.machine_id import distinguish_host
 from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.processes.domains import link_domain
 from swarm_consensus.core.processes.named_peers import resolved_peers
 from swarm_consensus.core.processes.parameter_file import tool_environment
-from swarm_consensus.core.ros.dds_writes import retry_writes
 from swarm_consensus.core.ros.host_addresses import (
     LOOK_S,
     host_addresses,
     loopback_too,
     reaches_out,
 )
-from swarm_consensus.core.ros.machine_id import distinguish_host
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 
 # Interval at which a listener looks for new topics.

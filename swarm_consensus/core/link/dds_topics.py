@@ -28,7 +28,7 @@ from swarm_consensus.core.link.inbox_topics import (
     inbox_topic,
 )
 from swarm_consensus.core.link.settings import LinkSettings
-from swarm_consensus.core.ros.participant import destroy_last_node
+from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.msg import Frame as FrameMessage
 
 # The names are below those of the shared link, so that one listener serves both.

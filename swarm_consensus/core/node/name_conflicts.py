@@ -26,9 +26,9 @@ from rclpy.subscription import Subscription
 from rclpy.timer import Timer
 
 from swarm_consensus.core.decisions.types import Level, Status, no_answer
+from swarm_consensus.core.patches.parking import YieldingFuture
 from swarm_consensus.core.processes.domains import domain_for
 from swarm_consensus.core.ros import convert
-from swarm_consensus.core.ros.parking import YieldingFuture
 from swarm_consensus.msg import Decision, SwarmStatus
 
 STATUS = 'swarm_status'

@@ -18,8 +18,8 @@ from swarm_consensus.core.base.reasons import INACTIVE, INTERRUPTED
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.loop.driver import Driver
+from swarm_consensus.core.patches.parking import ImmediateFuture, YieldingFuture
 from swarm_consensus.core.ros.managed import ManagedNode
-from swarm_consensus.core.ros.parking import ImmediateFuture, YieldingFuture
 from swarm_consensus.core.runtime_types.events import Input
 
 

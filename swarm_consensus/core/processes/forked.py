@@ -21,7 +21,7 @@ import socket
 import sys
 from typing import Any, TextIO
 
-from swarm_consensus.core.processes.interface_imports import import_type_support_alone
+from swarm_consensus.core.patches.interface_imports import import_type_support_alone
 
 _PR_SET_PDEATHSIG = 1
 _REQUEST_BYTES = 1 << 20

@@ -9,11 +9,11 @@ from rclpy.context import Context
 from rclpy.impl.implementation_singleton import rclpy_implementation
 from rclpy.signals import SignalHandlerOptions
 
+from swarm_consensus.core.patches.machine_id import distinguish_host
+from swarm_consensus.core.patches.parking import parking_events_executor, parking_single_executor
 from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.processes.named_peers import resolved_peers
 from swarm_consensus.core.processes.ros_home import NoLogFolderError, use_home
-from swarm_consensus.core.ros.machine_id import distinguish_host
-from swarm_consensus.core.ros.parking import parking_events_executor, parking_single_executor
 from swarm_consensus.core.settings.version import KILTED_RCLPY, rclpy_major
 
 if TYPE_CHECKING:

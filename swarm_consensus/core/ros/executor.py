@@ -27,8 +27,9 @@ from rclpy.signals import SignalHandlerOptions
 
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
 from swarm_consensus.core.base.parameter import Parameter
+from swarm_consensus.core.patches.interface_imports import import_type_support_alone
+from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.core.processes.descriptors import open_descriptors
-from swarm_consensus.core.processes.interface_imports import import_type_support_alone
 from swarm_consensus.core.processes.receive_watch import ReceiveWatch
 from swarm_consensus.core.processes.ros_home import NoLogFolderError
 from swarm_consensus.core.processes.shared_memory import SegmentWatch, resume_udp
@@ -39,7 +40,6 @@ from swarm_consensus.core.ros.context import SPIN_PERIOD, init_ros, make_executo
 from swarm_consensus.core.ros.exit_deadline import ExitDeadline, skip_cleanup
 from swarm_consensus.core.ros.host_addresses import loopback_too
 from swarm_consensus.core.ros.managed import EXIT_CONFIGURATION, ManagedNode, StartError
-from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.core.ros.stall_watch import StallWatch
 from swarm_consensus.core.settings.given_parameters import why_unreadable
 

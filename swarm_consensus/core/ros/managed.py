@@ -20,9 +20,9 @@ from rclpy.lifecycle import LifecycleNode, LifecycleState, TransitionCallbackRet
 from rosgraph_msgs.msg import Clock
 
 from swarm_consensus.core.base.garbage import release_free_memory
-from swarm_consensus.core.ros.dds_writes import retry_writes
+from swarm_consensus.core.patches.dds_writes import retry_writes
+from swarm_consensus.core.patches.parking import park_service
 from swarm_consensus.core.ros.host_addresses import AddressWatch, host_addresses, reaches_out
-from swarm_consensus.core.ros.parking import park_service
 from swarm_consensus.core.ros.qos import REQUESTS
 from swarm_consensus.core.ros.topic_mismatches import TopicMismatches
 

@@ -18,8 +18,8 @@ from swarm_consensus.core.client.asyncio_base_client import AsyncioBaseClient
 from swarm_consensus.core.client.discovery import discovered_namespaces
 from swarm_consensus.core.client.loops import Loop
 from swarm_consensus.core.client.methods import ClientMethods
-from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited
+from swarm_consensus.core.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.cdr import ORDERS, CdrReader
 from swarm_consensus.core.ros.definitions import type_name
 from swarm_consensus.core.ros.matched_subscription import MatchedSubscription

@@ -12,9 +12,9 @@ from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.given import checked_text, json_of
 from swarm_consensus.core.client.limits import Measure, measure_text
 from swarm_consensus.core.client.methods import ClientMethods
-from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, service_twin
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.same_fields import from_message
 from swarm_consensus.core.settings.size_limits import VALUE
 from swarm_consensus.features.dispatch.messages import (

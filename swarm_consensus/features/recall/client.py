@@ -15,10 +15,10 @@ from swarm_consensus.core.client.calls import poll_timeout
 from swarm_consensus.core.client.given import checked_text, octets
 from swarm_consensus.core.client.limits import Measure, measure_text
 from swarm_consensus.core.client.methods import ClientMethods
-from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.geometry.types import Point
+from swarm_consensus.core.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.convert import seconds_to_ns, stamp_from_ns, stamp_to_ns
 from swarm_consensus.core.ros.same_fields import from_message
 from swarm_consensus.core.settings.size_limits import SizeLimit

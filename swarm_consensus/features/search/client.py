@@ -15,9 +15,9 @@ from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.core.client.given import checked_text
 from swarm_consensus.core.client.loops import Deadline, Loop
 from swarm_consensus.core.client.methods import ClientMethods
-from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited, coroutine_twin
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.same_fields import from_message
 from swarm_consensus.features.search.listing import QuestionState, SearchState
 from swarm_consensus.features.search.protocol.rows import QuestionImage, SearchPhase

@@ -12,9 +12,9 @@ from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.calls import poll_timeout
 from swarm_consensus.core.client.given import checked_text
 from swarm_consensus.core.client.methods import ClientMethods
-from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.patches.polling_future import PollingFuture
 from swarm_consensus.features.stop.protocol.messages import Motion, RobotMotion, parse_stop
 from swarm_consensus.srv import ReleaseStop, Stop
 

@@ -19,11 +19,11 @@ from rclpy.clock import Clock, ClockType
 from rclpy.task import Future
 
 from swarm_consensus.core.base.parameter import Value
+from swarm_consensus.core.patches.parking import YieldingFuture
 from swarm_consensus.core.ros.executor import program
 from swarm_consensus.core.ros.host_addresses import AddressWatch
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
-from swarm_consensus.core.ros.parking import YieldingFuture
 from swarm_consensus.core.ros.sensor_subscription import SensorSubscription
 from swarm_consensus.inference.adoption import AdoptionAttempt
 from swarm_consensus.inference.errors import (

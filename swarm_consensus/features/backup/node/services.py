@@ -16,7 +16,7 @@ from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.node.node_part import NodePart, PartContext
-from swarm_consensus.core.ros.parking import YieldingFuture
+from swarm_consensus.core.patches.parking import YieldingFuture
 from swarm_consensus.features.backup.capture import CaptureFailure, PartCapture
 from swarm_consensus.features.backup.messages import BackupRequest, BackupResponse
 from swarm_consensus.features.backup.part import PartSummary

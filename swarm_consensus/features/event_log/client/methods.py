@@ -15,9 +15,9 @@ from swarm_consensus.core.client.errors import NoAnswerError
 from swarm_consensus.core.client.given import checked_text
 from swarm_consensus.core.client.limits import NAME_CHARACTERS_MAX, Measure, measure_text
 from swarm_consensus.core.client.methods import ClientMethods
-from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited, service_twin, unchanged
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.convert import seconds_to_ns
 from swarm_consensus.core.ros.definitions import type_name
 from swarm_consensus.core.ros.message_fields import utf8

@@ -23,8 +23,8 @@ from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.loop.driver import Driver
 from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.patches.parking import YieldingFuture
 from swarm_consensus.core.ros.offered_qos import qos_text
-from swarm_consensus.core.ros.parking import YieldingFuture
 from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.features.event_log.channel import (
     AppendRecordsResponse,

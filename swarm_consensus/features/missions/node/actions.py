@@ -24,7 +24,7 @@ from rclpy.callback_groups import CallbackGroup
 from rclpy.clock import Clock, ClockType
 from rclpy.node import Node
 
-from swarm_consensus.core.ros.action_client import ActionClient, goal_id
+from swarm_consensus.core.patches.action_client import ActionClient, goal_id
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.ros.message_fields import fill, plain
 from swarm_consensus.core.runtime_types.events import Input

@@ -23,9 +23,9 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Decision, Level, Status, no_answer
 from swarm_consensus.core.loop.driver import Driver
 from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.patches.parking import YieldingFuture
 from swarm_consensus.core.ros import convert
 from swarm_consensus.core.ros.managed import StartError
-from swarm_consensus.core.ros.parking import YieldingFuture
 from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
 from swarm_consensus.core.subjects.messages import (
     DecisionReadRequest,

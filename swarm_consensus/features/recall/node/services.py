@@ -18,7 +18,7 @@ from swarm_consensus.core.client.decision_watch.changes import TRACKED_SUBJECTS_
 from swarm_consensus.core.decisions.policy import Policies, Policy
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.core.node.node_part import NodePart, PartContext
-from swarm_consensus.core.ros.parking import YieldingFuture
+from swarm_consensus.core.patches.parking import YieldingFuture
 from swarm_consensus.core.settings.problems import did_you_mean
 from swarm_consensus.core.storage.journal import JOURNAL_FORMAT
 from swarm_consensus.features.recall.messages import (

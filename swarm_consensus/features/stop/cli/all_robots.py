@@ -12,7 +12,7 @@ from swarm_consensus.core.client.attributes import methods_of
 from swarm_consensus.core.client.base_client import BaseClient
 from swarm_consensus.core.client.discovery import SETTLED_S, discovered_namespaces
 from swarm_consensus.core.client.errors import SwarmClientError
-from swarm_consensus.core.client.polling_future import PollingFuture
+from swarm_consensus.core.patches.polling_future import PollingFuture
 from swarm_consensus.features.stop.client import Fleet
 
 T = TypeVar('T')

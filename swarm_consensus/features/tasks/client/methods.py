@@ -23,10 +23,10 @@ from swarm_consensus.core.client.limits import (
 )
 from swarm_consensus.core.client.loops import Loop
 from swarm_consensus.core.client.methods import ClientMethods
-from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited, coroutine_twin, iterated
 from swarm_consensus.core.client.watches import WatchIterator
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.message_fields import fit
 from swarm_consensus.core.ros.same_fields import from_message, to_message
 from swarm_consensus.core.settings.size_limits import VALUE

@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Callable, Sequence
 import functools
 
-from swarm_consensus.core.client.polling_future import PollingFuture
+from swarm_consensus.core.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.features.driving.node.calls import WorkCall
 from swarm_consensus.features.driving.protocol.calls import EndCallback

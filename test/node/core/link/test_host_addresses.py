@@ -19,11 +19,11 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.probe_process import ProbeProcess
 from swarm_testing.robot_processes import RobotProcesses
 
+from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.core.processes.middleware import FASTDDS_PROFILES, without_shared_memory
 from swarm_consensus.core.ros import host_addresses
 from swarm_consensus.core.ros.host_addresses import LOOK_S, LOOKS, AddressWatch, reaches_out
 from swarm_consensus.core.ros.managed import ManagedNode
-from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 
 LATE, ELSEWHERE = 2, '10.77.0.33'

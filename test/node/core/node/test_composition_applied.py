@@ -18,10 +18,10 @@ from swarm_testing.node_probe import AGAIN_S
 from swarm_testing.patience import WAIT_S
 from swarm_testing.polling import wait_until
 
+from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.core.processes.node_commands import node_commands
 from swarm_consensus.core.processes.supervision import Phase
 from swarm_consensus.core.processes.supervisor import Supervisor
-from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 

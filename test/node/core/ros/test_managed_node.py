@@ -14,10 +14,10 @@ from swarm_testing.idleness import assert_idle, threads_of
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.processes import Process, ProcessGroup
 
+from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.core.processes.middleware import FASTDDS_PROFILES
 from swarm_consensus.core.ros.managed import EXIT_CONFIGURATION
 from swarm_consensus.core.ros.parameters import LISTS, NodeParameters
-from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.core.settings.schema import sections
 
 NODE = 'sample'

@@ -26,8 +26,8 @@ from swarm_testing.swarm_processes import shared_processes
 from swarm_consensus.action import Decide, RunMission
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.graph.access import NameSpace
+from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.core.ros.context import make_context
-from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.core.transport.rights import RESERVED_NAMES
 from swarm_consensus.features.stations.endpoints import WITH_HISTORY

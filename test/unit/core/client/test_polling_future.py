@@ -14,10 +14,10 @@ from swarm_testing.polling import spin_until
 from swarm_testing.resumed import Counted
 
 from swarm_consensus.client import RobotNotFoundError, SwarmClient
-from swarm_consensus.core.client import polling_future
-from swarm_consensus.core.client.polling_future import SLEEP_MAX_S, PollingFuture
+from swarm_consensus.core.patches import polling_future
+from swarm_consensus.core.patches.participant import destroy_last_node
+from swarm_consensus.core.patches.polling_future import SLEEP_MAX_S, PollingFuture
 from swarm_consensus.core.ros.context import make_executor
-from swarm_consensus.core.ros.participant import destroy_last_node
 
 # Whether rclpy's executors suspend waiting coroutines, as they do since 7.1.9 and 9.1.4.
 RCLPY_PARKS = next(iter(rclpy.Future().__await__())) is not None

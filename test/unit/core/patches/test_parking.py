@@ -20,10 +20,10 @@ from swarm_testing.polling import spin_until
 from swarm_testing.resumed import Counted
 
 from swarm_consensus.action import Decide
+from swarm_consensus.core.patches import parking
+from swarm_consensus.core.patches.parking import ImmediateFuture, YieldingFuture
 from swarm_consensus.core.ros import context as executors
-from swarm_consensus.core.ros import parking
 from swarm_consensus.core.ros.managed import ManagedNode
-from swarm_consensus.core.ros.parking import ImmediateFuture, YieldingFuture
 from swarm_consensus.srv import Propose
 
 WAIT_S = 0.3

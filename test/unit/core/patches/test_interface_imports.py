@@ -9,8 +9,8 @@ import sys
 
 import pytest
 
-from swarm_consensus.core.processes import interface_imports
-from swarm_consensus.core.processes.interface_imports import import_types_on_use, lazy_package
+from swarm_consensus.core.patches import interface_imports
+from swarm_consensus.core.patches.interface_imports import import_types_on_use, lazy_package
 
 
 @pytest.fixture

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from swarm_consensus.core.ros import dds_writes
+from swarm_consensus.core.patches import dds_writes
 
 RCLError = dds_writes.rclpy_implementation.RCLError
 

@@ -1,7 +1,7 @@
 """
 A future that a user's coroutine can await in any rclpy executor without busy-waiting.
 
-Executors that park coroutines (`core/ros/parking.py`, rclpy from Jazzy 7.1.9 and Kilted 9.1.4)
+Executors that park coroutines (`core/patches/parking.py`, rclpy from Jazzy 7.1.9 and Kilted 9.1.4)
 resume one when its future is done. Older ones poll: SingleThreadedExecutor and
 MultiThreadedExecutor resume every waiting coroutine after each event and sleep in between;
 EventsExecutor resumes them in a busy loop. In that case, one waiting coroutine sleeps briefly in

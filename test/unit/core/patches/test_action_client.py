@@ -8,7 +8,7 @@ from rclpy.action import ActionServer
 from swarm_testing.node_probe import NodeProbe
 
 from swarm_consensus.action import Decide
-from swarm_consensus.core.ros.action_client import ActionClient
+from swarm_consensus.core.patches.action_client import ActionClient
 
 
 def test_a_goal_that_two_servers_accept_at_once_gets_a_result(ros_environment):

@@ -10,7 +10,7 @@ PROGRAM = """
 import ctypes, gc, threading, time
 from rclpy.node import Node
 from swarm_consensus.core.ros.context import make_context
-from swarm_consensus.core.ros.participant import destroy_last_node, set_listener
+from swarm_consensus.core.patches.participant import destroy_last_node, set_listener
 
 running, returned = threading.Event(), threading.Event()
 
