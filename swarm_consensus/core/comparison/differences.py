@@ -34,32 +34,32 @@ def differences(
 
     :param own: name of this robot, which is among `profiles`.
     """
-    for compare in (_settings, _models, _versions):
+    for compare in (_setting_differences, _model_differences, _version_differences):
         found = dict(compare(profiles, voters))
         shown = sorted(found, key=lambda robot: (robot != own, robot))[: PEERS_SHOWN + 1]
         yield from (found[robot] for robot in sorted(shown))
 
 
-def _reference(values: Mapping[str, object], voters: Collection[str]) -> str:
+def _reference_value(values: Mapping[str, object], voters: Collection[str]) -> str:
     robots = sorted([robot for robot in values if robot in voters] or values)
     held = [values[robot] for robot in robots]
     return max(robots, key=lambda robot: held.count(values[robot]))
 
 
-def _settings(
+def _setting_differences(
     profiles: Mapping[str, Profile], voters: Collection[str]
 ) -> Iterator[tuple[str, Finding]]:
     absent = {k: v for group in feature_groups().values() for k, v in group.content_absent.items()}
     settings = {
-        robot: {**absent, **each.implied_settings, **each.settings}
-        for robot, each in profiles.items()
+        robot: {**absent, **profile.implied_settings, **profile.settings}
+        for robot, profile in profiles.items()
     }
-    reference = _reference(settings, voters)
+    reference = _reference_value(settings, voters)
     usual = settings[reference]
     for robot, own in settings.items():
         # A key on only one side is of another release, or of a name that its list reports.
         keys = [
-            f'{_shown(key)} {_change(value, usual[key])}'
+            f'{_printable(key)} {_describe_change(value, usual[key])}'
             for key, value in sorted(own.items())
             if usual.get(key, value) != value
         ]
@@ -69,18 +69,20 @@ def _settings(
             yield robot, SETTINGS_DIFFER.finding(text, fix)
 
 
-def _models(
+def _model_differences(
     profiles: Mapping[str, Profile], voters: Collection[str]
 ) -> Iterator[tuple[str, Finding]]:
     # A model may have two entries; its pair of hashes identifies it.
     found: dict[str, dict[tuple[str, str], str]] = {}
-    for entry in sorted({entry for each in profiles.values() for entry in each.models}):
-        hashes = {r: each.models[entry] for r, each in profiles.items() if entry in each.models}
-        reference = _reference(hashes, voters)
+    for entry in sorted({entry for profile in profiles.values() for entry in profile.models}):
+        hashes = {
+            r: profile.models[entry] for r, profile in profiles.items() if entry in profile.models
+        }
+        reference = _reference_value(hashes, voters)
         usual = hashes[reference]
         for robot, other in hashes.items():
             if other != usual:
-                text = f'{_shown(entry)} is {_hash(other)}, on {reference} {_hash(usual)}'
+                text = f'{_printable(entry)} is {_hash(other)}, on {reference} {_hash(usual)}'
                 found.setdefault(robot, {}).setdefault((other, usual), text)
     for robot, models in found.items():
         text = f'the models of {robot} differ ({_joined(list(models.values()))})'
@@ -88,28 +90,30 @@ def _models(
         yield robot, MODELS_DIFFER.finding(text, fix)
 
 
-def _versions(
+def _version_differences(
     profiles: Mapping[str, Profile], voters: Collection[str]
 ) -> Iterator[tuple[str, Finding]]:
-    releases = {r: (each.version, each.commit) for r, each in profiles.items() if each.version}
+    releases = {
+        r: (profile.version, profile.commit) for r, profile in profiles.items() if profile.version
+    }
     if not releases:
         return
-    reference = _reference(releases, voters)
+    reference = _reference_value(releases, voters)
     usual = releases[reference]
     for robot, release in releases.items():
         if any(one and other and one != other for one, other in zip(release, usual, strict=True)):
-            one, other = (_shown(' '.join(filter(None, each))) for each in (release, usual))
+            one, other = (_printable(' '.join(filter(None, parts))) for parts in (release, usual))
             text = f'the version of {robot} ({one}) differs from that of {reference} ({other})'
             yield robot, VERSIONS_DIFFER.finding(text, 'update all robots to the same release')
 
 
-def _change(value: object, usual: object) -> str:
+def _describe_change(value: object, usual: object) -> str:
     if not (isinstance(value, tuple) and isinstance(usual, tuple)):
-        return f'is {_shown(value)}, not {_shown(usual)}'
+        return f'is {_printable(value)}, not {_printable(usual)}'
     more = set(value) - set(usual)
     fewer = set(usual) - set(value)
     found = [
-        f'{verb} {listed([_shown(item) for item in items])}'
+        f'{verb} {listed([_printable(item) for item in items])}'
         for verb, items in (('also has', more), ('lacks', fewer))
         if items
     ]
@@ -117,7 +121,7 @@ def _change(value: object, usual: object) -> str:
 
 
 def _hash(sha256: str) -> str:
-    return f'sha256:{_shown(sha256[:HASH_CHARACTERS_SHOWN])}' if sha256 else 'unreadable'
+    return f'sha256:{_printable(sha256[:HASH_CHARACTERS_SHOWN])}' if sha256 else 'unreadable'
 
 
 def _joined(texts: Sequence[str]) -> str:
@@ -125,7 +129,7 @@ def _joined(texts: Sequence[str]) -> str:
     return '; '.join(texts[:KEYS_SHOWN]) + (f'; and {more} more' if more > 0 else '')
 
 
-def _shown(value: object) -> str:
+def _printable(value: object) -> str:
     """Return a peer's value as short, printable text."""
     text = str(value).lower() if isinstance(value, bool) else str(value)
     return ''.join(filter(str.isprintable, text[:CHARACTERS_SHOWN])) or '""'

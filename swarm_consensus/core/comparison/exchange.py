@@ -76,7 +76,8 @@ class ProfileExchange(Feature):
     needs_disk = False
 
     def __init__(self, core: Core, swim: MembershipService) -> None:
-        self._config = config = core.config
+        config = core.config
+        self._config = config
         self._raft = core.raft
         self._members = core.members
         self._sender = core.sender
@@ -124,11 +125,11 @@ class ProfileExchange(Feature):
             part = ProfilePart(len(self._data), message.offset, data)
             self._sender.offer(part, (robot,), f'profile for {robot}')
         elif isinstance(message, ProfilePart):
-            self._on_part(robot, self._peer(robot, now_ns), message, now_ns)
+            self._on_part(robot, self._peer_state(robot, now_ns), message, now_ns)
         else:
             if message.reply:
                 self._sender.offer(self._digest, (robot,), f'digest for {robot}')
-            self._on_digest(robot, self._peer(robot, now_ns), message, now_ns)
+            self._on_digest(robot, self._peer_state(robot, now_ns), message, now_ns)
 
     def _on_digest(self, robot: str, peer: _Peer, digest: ProfileDigest, now_ns: int) -> None:
         if peer.digest is not None:
@@ -142,7 +143,7 @@ class ProfileExchange(Feature):
             peer.profile = self._profile
             return
         twins = self._peers_with_digest(digest)
-        known = next((each.profile for each in twins if each.profile is not None), None)
+        known = next((twin.profile for twin in twins if twin.profile is not None), None)
         if known is not None:
             self._store_profile(twins, known)
             return
@@ -171,12 +172,13 @@ class ProfileExchange(Feature):
             self._store_profile(self._peers_with_digest(peer.digest), decoded(data))
         except ValueError:
             # Without policies, the peer supports no decision.
-            peer.unreadable, peer.policies = True, _first(peer.policies, Policies(()))
+            peer.unreadable = True
+            peer.policies = _first_known(peer.policies, Policies(()))
 
     def _peers_with_digest(self, digest: ProfileDigest) -> list[_Peer]:
         """Return the peers that have announced the same profile."""
         peers = self._peers.values()
-        return [each for each in peers if each.digest and each.digest.profile == digest.profile]
+        return [peer for peer in peers if peer.digest and peer.digest.profile == digest.profile]
 
     def _store_profile(self, peers: Collection[_Peer], profile: Profile) -> None:
         same = profile.policies == self._profile.policies
@@ -193,13 +195,14 @@ class ProfileExchange(Feature):
             twin.ask_ns = max(twin.ask_ns, now_ns + RETRY_NS)
         _back_off(peer, now_ns)
 
-    def _peer(self, robot: str, now_ns: int) -> _Peer:
+    def _peer_state(self, robot: str, now_ns: int) -> _Peer:
         """Return the knowledge of a robot's newest boot."""
         boot = max(self._members.silence(robot, now_ns)[1], self._swim.incarnation(robot))
         peer = self._peers.get(robot)
         if peer is None or peer.boot != boot:
-            former = None if peer is None else _first(peer.policies, peer.former)
-            peer = self._peers[robot] = _Peer(boot, now_ns, now_ns, former)
+            former = None if peer is None else _first_known(peer.policies, peer.former)
+            peer = _Peer(boot, now_ns, now_ns, former)
+            self._peers[robot] = peer
             self._fetching.pop(robot, None)
             self._due_ns = now_ns
         return peer
@@ -219,7 +222,7 @@ class ProfileExchange(Feature):
         ):
             if robot == self._config.robot:
                 continue
-            peer = self._peer(robot, now_ns)
+            peer = self._peer_state(robot, now_ns)
             if peer.digest is not None:
                 continue
             if robot not in alive or self._is_older_release(robot, peer):
@@ -265,7 +268,7 @@ class ProfileExchange(Feature):
             if robot == own:
                 known[self._policies] += 1
                 continue
-            peer = self._peer(robot, now_ns)
+            peer = self._peer_state(robot, now_ns)
             # A robot that is away may have restarted with another file. The level fused cannot wait
             # for it, and takes the last policies that it had.
             if peer.policies is not None and (fused or robot in alive):
@@ -281,7 +284,12 @@ class ProfileExchange(Feature):
         same = known.pop(self._policies, 0)
         unknown = len(voters) - same - known.total() - silent
         return Electorate(
-            majority(len(voters)), same, tuple(known.items()), silent, unknown, bool(pending)
+            needed=majority(len(voters)),
+            same=same,
+            others=tuple(known.items()),
+            silent=silent,
+            unknown=unknown,
+            pending=bool(pending),
         )
 
     def _is_in_range(self, robot: str, now_ns: int) -> bool:
@@ -310,7 +318,7 @@ class ProfileExchange(Feature):
             return {'findings': (SETTINGS_NOT_COMPARED.finding(text, 'leave it out'),)}
         own = self._config.robot
         now_ns = self._now_ns
-        peers = {r: self._peer(r, now_ns) for r in self._members.alive(now_ns) if r != own}
+        peers = {r: self._peer_state(r, now_ns) for r in self._members.alive(now_ns) if r != own}
         findings = []
         unknown = [
             robot
@@ -348,5 +356,5 @@ def _back_off(peer: _Peer, now_ns: int) -> None:
     peer.ask_ns = now_ns + min(max(RETRY_NS, (now_ns - peer.since_ns) // 4), RETRY_NS_MAX)
 
 
-def _first(*policies: Policies | None) -> Policies | None:
-    return next((each for each in policies if each is not None), None)
+def _first_known(*policies: Policies | None) -> Policies | None:
+    return next((policy for policy in policies if policy is not None), None)

@@ -28,7 +28,7 @@ from swarm_consensus.core.runtime.log_writer import DISK_FULL, LogWriter
 from swarm_consensus.core.runtime.ports import Clock, Transport
 from swarm_consensus.core.runtime.proposals import Proposals
 from swarm_consensus.core.runtime.raft_settings import raft_config
-from swarm_consensus.core.runtime.sender import Sender, open_outbox
+from swarm_consensus.core.runtime.sender import Sender
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.request_ids import RequestIds
@@ -250,19 +250,14 @@ class CoreBuilder:
 
     def _build_sender(self, members: PeerTracker) -> Sender:
         state = self._state
-        outbox = open_outbox(
+        return Sender(
             self._config,
             swarm=self._boot.swarm,
             incarnation=self._boot.incarnation,
             nonce=self.nonce,
             signer=self._credentials.signer,
+            macs=self._credentials.macs,
             counters=self.guard.counters,
-            now_ns=self._boot.time_ns,
-        )
-        outbox.framer.macs = self._credentials.macs
-        return Sender(
-            self._config,
-            outbox,
             transport=self._options.transport,
             peers=members,
             dropped=self._dropped,

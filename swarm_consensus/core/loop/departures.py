@@ -81,7 +81,9 @@ class Departures(Feature):
         if len(leaving) == 1:
             leaving &= announced
         self._leaving_ns = first_seen(self._leaving_ns, leaving, now_ns)
-        due = {x for x, since_ns in self._leaving_ns.items() if now_ns - since_ns >= GATHER_NS}
+        due = {
+            robot for robot, since_ns in self._leaving_ns.items() if now_ns - since_ns >= GATHER_NS
+        }
         core.raft.host.leaving = due | (departing - voters)
 
     @property
@@ -90,7 +92,9 @@ class Departures(Feature):
         return bool(membership.learners) or membership.joint
 
     def _announced_departures(self, now_ns: int) -> set[str]:
-        return {x for x, at_ns in self._announced_ns.items() if now_ns - at_ns < HANDOVER_NS}
+        return {
+            robot for robot, at_ns in self._announced_ns.items() if now_ns - at_ns < HANDOVER_NS
+        }
 
     def _continue_departure(self, deadline_ns: int, now_ns: int, outputs: list[Output]) -> None:
         core = self._core

@@ -150,11 +150,12 @@ class Driver:
 
     def _run(self) -> None:
         try:
-            self._runtime = runtime = self._open_runtime()
+            runtime = self._open_runtime()
         except Exception as error:  # noqa: BLE001 -- handed to the caller of start()
             self._open_error = error
             self._opened.set()
             return
+        self._runtime = runtime
         self._opened.set()
         disk = runtime.disk
         standby = threading.Thread(

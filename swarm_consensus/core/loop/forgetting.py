@@ -44,8 +44,8 @@ class Forgetting(Feature):
 
     def __init__(self, core: Core) -> None:
         self._core = core
-        policies = [each for each in core.config.policies if each.level is Level.COMMITTED]
-        periods_ns = [each.keep_ns // SAVES_PER_KEEP for each in policies if each.keep_ns]
+        policies = [policy for policy in core.config.policies if policy.level is Level.COMMITTED]
+        periods_ns = [policy.keep_ns // SAVES_PER_KEEP for policy in policies if policy.keep_ns]
         self._instances = IdleInstances(
             core.storage,
             core.boot.records,

@@ -71,9 +71,9 @@ class LinkHealth:
         self._behind = {r: each for r, each in self._behind.items() if r in regular or r == own}
         links = tuple(self._link_statistics(robot, now_ns) for robot in sorted(regular))
         reports = [self._sender.links.meter(robot).last for robot in regular]
-        newest = max((each.applied for each in reports if each is not None), default=0)
+        newest = max((report.applied for report in reports if report is not None), default=0)
         problem = self._stall_warning(own, self._state.index, newest - self._state.index, now_ns)
-        problems = {each.robot: each.problem for each in links} | {own: problem}
+        problems = {link.robot: link.problem for link in links} | {own: problem}
         for robot, text in problems.items():
             if text and robot not in self._warned:
                 outputs.append(Notice(f'{robot} {text}', warning=True))
@@ -92,7 +92,7 @@ class LinkHealth:
         """Report a channel that is too full for the fast repair of its losses."""
         links = self._sender.links
         meters = [links.meter(robot) for robot in self._since_ns]
-        symptoms_ns = [each.lost_ns for each in meters if each.lost_ns and each.loss >= LOSSY]
+        symptoms_ns = [meter.lost_ns for meter in meters if meter.lost_ns and meter.loss >= LOSSY]
         if links.repair.overloaded(now_ns):
             symptoms_ns.append(now_ns)
         self._impairment.update(symptoms_ns, now_ns)
@@ -114,17 +114,24 @@ class LinkHealth:
         if needed and not answers and self._since_ns[robot] < oldest_ns:
             problem = f'does not answer {self._config.robot}'
         if meter.last is None or meter.last_ns < oldest_ns:
-            return PeerLink(robot, None, None, None, None, problem)
+            return PeerLink(
+                robot=robot,
+                loss_in=None,
+                loss_out=None,
+                round_trip_ns=None,
+                lag=None,
+                problem=problem,
+            )
         stall = self._stall_warning(robot, meter.last.applied, meter.lag, meter.last_ns)
         if answers:
             self._since_ns[robot] = meter.echoed_ns
         return PeerLink(
-            robot,
-            meter.loss_in,
-            meter.loss_out if answers else None,
-            meter.round_trip_ns if answers else None,
-            meter.lag if robot in self._raft.membership.robots else None,
-            stall or problem,
+            robot=robot,
+            loss_in=meter.loss_in,
+            loss_out=meter.loss_out if answers else None,
+            round_trip_ns=meter.round_trip_ns if answers else None,
+            lag=meter.lag if robot in self._raft.membership.robots else None,
+            problem=stall or problem,
         )
 
     def _stall_warning(self, robot: str, applied: int, lag: int, now_ns: int) -> str:

@@ -153,10 +153,10 @@ class SubjectRequests(Feature):
             for policy in core.config.policies
             for time_ns in (policy.settle_ns, policy.deadline_ns, core.config.propose_patience_ns)
         ]
-        patient = (
+        may_skip_tick = (
             core.behaviour.skips_idle_work and min(timers_ns, default=0) >= 2 * core.config.tick_ns
         )
-        self._first_tick = 2 if patient else 1
+        self._first_tick = 2 if may_skip_tick else 1
         self.restored_decisions: Sequence[Decision] = ()
         if core.behaviour.publishes_restored_decisions:
             self.restored_decisions = core.state.ledger.newest_in_force()
@@ -193,9 +193,9 @@ class SubjectRequests(Feature):
 
     def _on_belief(self, belief: BeliefSeen, now_ns: int) -> None:
         self._flow.count_belief()
-        serves = self._evidence.present.may_use_evidence(self._config.robot, belief.subject)
-        self._coordinator.belief_health.on_own_belief(belief, serves, now_ns)
-        if not serves:
+        is_usable = self._evidence.present.may_use_evidence(self._config.robot, belief.subject)
+        self._coordinator.belief_health.on_own_belief(belief, is_usable, now_ns)
+        if not is_usable:
             self._coordinator.dropped['GUEST'] += 1
             return
         policy = self._coordinator.policy(belief.subject)
@@ -281,21 +281,21 @@ class SubjectRequests(Feature):
     # -- requests ---------------------------------------------------------------------------------
 
     def _on_propose_request(
-        self, asked: ProposeRequest, now_ns: int, outputs: list[Output]
+        self, request: ProposeRequest, now_ns: int, outputs: list[Output]
     ) -> None:
         """Validate a proposal and submit it to the log."""
-        reason = self._refusal_reason(asked)
-        level = self._coordinator.level(asked.subject)
+        reason = self._refusal_reason(request)
+        level = self._coordinator.level(request.subject)
         if not reason and self._coordinator.policies_differ and level is Level.COMMITTED:
-            reason = self._voters_refusal_reason(asked, now_ns)
+            reason = self._voters_refusal_reason(request, now_ns)
         if reason:
-            answer = no_answer(asked.subject, level, Status.REFUSED, reason)
-            outputs.append(ProposeResponse(asked.key, answer))
+            answer = no_answer(request.subject, level, Status.REFUSED, reason)
+            outputs.append(ProposeResponse(request.key, answer))
             return
         if level is Level.AGREED:
-            self._agreed_handler.propose(asked, now_ns, outputs)
+            self._agreed_handler.propose(request, now_ns, outputs)
             return
-        request = _Proposal((asked, now_ns), asked, asked.request_id, asked.timeout_ns)
+        request = _Proposal((request, now_ns), request, request.request_id, request.timeout_ns)
         self._proposals.request(self._decisions, request, now_ns, outputs)
 
     def _refusal_reason(self, request: ProposeRequest) -> str:
@@ -369,7 +369,16 @@ class SubjectRequests(Feature):
             request.timeout_ns
         )
         if reason:
-            outputs.append(DecisionReadResponse(request.key, Status.REFUSED, reason, 0, '', ()))
+            outputs.append(
+                DecisionReadResponse(
+                    request.key,
+                    Status.REFUSED,
+                    reason,
+                    applied_index=0,
+                    applied_digest='',
+                    decisions=(),
+                )
+            )
             return
         if request.subject and self._coordinator.level(request.subject) is Level.AGREED:
             self._agreed_handler.read(request, now_ns, outputs)
@@ -392,10 +401,10 @@ class SubjectRequests(Feature):
             request.key,
             Status.DECIDED,
             '',
-            self._state.index,
-            self._state.digest,
-            decisions,
-            self._state.ledger.history_from,
+            applied_index=self._state.index,
+            applied_digest=self._state.digest,
+            decisions=decisions,
+            history_from=self._state.ledger.history_from,
         )
 
     def _on_decide_request(

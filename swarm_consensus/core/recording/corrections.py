@@ -187,17 +187,17 @@ class _OutputStream:
         if self._difference is not None:
             return
         if self._unpaired and is_recorded != self._recording_is_ahead:
-            self._pair(output)
+            self._compare_with_unpaired(output)
         else:
             self._unpaired.append((call, seconds, output))
             self._recording_is_ahead = is_recorded
 
     def difference(self) -> Divergence | None:
         while self._unpaired and self._difference is None:
-            self._pair(NO_OUTPUT)
+            self._compare_with_unpaired(NO_OUTPUT)
         return self._difference
 
-    def _pair(self, later: str) -> None:
+    def _compare_with_unpaired(self, later: str) -> None:
         call, seconds, earlier = self._unpaired.popleft()
         old, new = (earlier, later) if self._recording_is_ahead else (later, earlier)
         if not (
@@ -231,7 +231,8 @@ def _results_differ(recorded: Sequence[str], replayed: Sequence[str]) -> bool:
     if len(old) != len(new) or not all(map(same_output, old, new)):
         return True
     return any(
-        not same_output(*pair) and same_output(*[_EVIDENCE_STATUS.sub(r'\1', x) for x in pair])
+        not same_output(*pair)
+        and same_output(*[_EVIDENCE_STATUS.sub(r'\1', text) for text in pair])
         for pair in zip(recorded, replayed, strict=False)
     )
 

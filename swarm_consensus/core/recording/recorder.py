@@ -85,7 +85,8 @@ class RecordedRuntime:
             seed = SystemRandom().getrandbits(SEED_BITS)
         self._wall_ns = wall_ns
         self._path = path
-        self._tape = tape = Tape()
+        tape = Tape()
+        self._tape = tape
         path.parent.mkdir(parents=True, exist_ok=True)
         self._journal: JournalWriter | None = JournalWriter(path, f'/{robot}/recording')
         self._problem = ''

@@ -64,7 +64,7 @@ def decision_in(output: str) -> Decision | None:
         call = ast.parse(text, mode='eval').body
         if not isinstance(call, ast.Call):
             raise TypeError(text)
-        fields = {str(each.arg): ast.literal_eval(each.value) for each in call.keywords}
+        fields = {str(keyword.arg): ast.literal_eval(keyword.value) for keyword in call.keywords}
         fields.update(level=Level(fields['level']), status=Status(fields['status']))
         return Decision(**fields)
     except (SyntaxError, TypeError, KeyError) as error:
@@ -134,6 +134,9 @@ class ReplayResult:
     correction: Correction | None = None
     rounding: RoundingSummary | None = None
     platform: str = ''
+
+
+Extract = Callable[[RecordingHeader, Iterable[Input | Output]], Iterable[object]]
 
 
 class OtherRelease(ValueError):
@@ -260,12 +263,12 @@ class _Calls:
     def result(self, frames: int, decisions: Sequence[Decision]) -> ReplayResult:
         """Return the result of the calls so far."""
         return ReplayResult(
-            self.header.robot,
-            self.header.incarnation,
-            self.number,
-            self.seconds,
-            frames,
-            tuple(decisions),
+            robot=self.header.robot,
+            incarnation=self.header.incarnation,
+            calls=self.number,
+            seconds=self.seconds,
+            frames=frames,
+            decisions=tuple(decisions),
             whole=self._last is RecordedCall.FAREWELL,
             divergence=None,
             damage=self._damage,
@@ -276,9 +279,7 @@ class _Calls:
 def replay(
     path: Path,
     make: Callable[[RecordingHeader], Make],
-    extract: Callable[
-        [RecordingHeader, Iterable[Input | Output]], Iterable[object]
-    ] = lambda *_: (),
+    extract: Extract = lambda *_: (),
     *,
     rounding: RoundingFilter | None = None,
 ) -> ReplayResult:
@@ -301,48 +302,15 @@ def replay(
         make_runtime = make(calls.header)
     except OtherRelease:
         return _summarize(calls)
-    corrections = None
-    if isinstance(make_runtime, UncorrectedRobot):
-        corrections = CorrectionComparer(make_runtime, rounding)
-    ports = _RecordedPorts()
+    player = _Player(calls, make_runtime, rounding)
+    corrections = player.corrections
     decisions: list[Decision] = []
     extracted: list[object] = []
     divergence = None
     try:
-        ports.begin_call(calls.first[1], calls.first[2])
-        runtime = make_runtime(ports, ports, ports, Random(calls.header.seed))
-        ports.send_keepalive = runtime.send_keepalive
-        compare_frames(_recorded_effects(calls.first).frames, ports.sent)
-        ports.end_call()
-        previous = RecordedCall.BEGIN
-        for call, recorded in calls:
-            with calls.locating_errors():
-                _, times, full, _, *more = recorded
-                inputs = (
-                    [VALUES.deserialize(item) for item in more[0]]
-                    if call is RecordedCall.STEP
-                    else []
-                )
-                if rounding is not None:
-                    rounding.begin(more[3] if len(more) > 3 else ())
-            outputs: list[Output] = []
-            if corrections and corrections.first and previous is RecordedCall.SLEEP and times:
-                outputs += _run_timers(runtime, ports, until_ns=times[0])
-            # Recordings from earlier releases lack the list of slow writes.
-            ports.begin_call(times, full, more[2] if len(more) > 2 else ())
-            with tapped_encoding(rounding.message) if rounding else nullcontext():
-                outputs += _run_call(runtime, call, previous, inputs)
-            previous = call
-            old = _recorded_effects(recorded)
-            new = CallEffects([repr(output) for output in outputs], ports.sent)
-            if corrections is None:
-                compare_outputs(old.outputs, new.outputs, rounding)
-                compare_frames(old.frames, new.frames)
-            else:
-                corrections.compare(calls.number, calls.seconds, inputs, old, new)
-            ports.end_call()
+        for inputs, outputs in player.run_calls():
             extracted += extract(calls.header, (*inputs, *outputs))
-            decisions += [each.decision for each in outputs if isinstance(each, DecisionMade)]
+            decisions += [output.decision for output in outputs if isinstance(output, DecisionMade)]
     except Diverged as diverged:
         divergence = diverged.at(calls.number, calls.seconds)
     except JournalError:
@@ -357,9 +325,9 @@ def replay(
         # The recorded peers answer frames that the corrected robot has never sent.
         divergence = Divergence(calls.number, calls.seconds, 'crashes', 'unknown', repr(error))
     result = replace(
-        calls.result(ports.frames, decisions),
+        calls.result(player.ports.frames, decisions),
         divergence=divergence,
-        extracted=(*extracted,),
+        extracted=tuple(extracted),
         rounding=rounding.summary if rounding else None,
     )
     if corrections is None or corrections.first is None:
@@ -368,6 +336,64 @@ def replay(
     return replace(
         result, correction=corrections.result(original.decisions), damage=original.damage
     )
+
+
+class _Player:
+    """Runs the calls of a recording on a new runtime, and compares their effects."""
+
+    def __init__(self, calls: _Calls, make_runtime: Make, rounding: RoundingFilter | None) -> None:
+        self._calls = calls
+        self._make_runtime = make_runtime
+        self._rounding = rounding
+        self.ports = _RecordedPorts()
+        self.corrections: CorrectionComparer | None = None
+        if isinstance(make_runtime, UncorrectedRobot):
+            self.corrections = CorrectionComparer(make_runtime, rounding)
+
+    def run_calls(self) -> Iterator[tuple[list[Input], list[Output]]]:
+        """Yield the inputs and outputs of each call; raise `Diverged` at the first difference."""
+        rounding = self._rounding
+        runtime = self._boot_runtime()
+        previous = RecordedCall.BEGIN
+        for call, recorded in self._calls:
+            with self._calls.locating_errors():
+                _, times, full, _, *more = recorded
+                serialized = more[0] if call is RecordedCall.STEP else ()
+                inputs = [VALUES.deserialize(item) for item in serialized]
+                if rounding is not None:
+                    rounding.begin(more[3] if len(more) > 3 else ())
+            outputs: list[Output] = []
+            is_corrected = self.corrections and self.corrections.first
+            if is_corrected and previous is RecordedCall.SLEEP and times:
+                outputs += _run_timers(runtime, self.ports, until_ns=times[0])
+            # Recordings from earlier releases lack the list of slow writes.
+            self.ports.begin_call(times, full, more[2] if len(more) > 2 else ())
+            with tapped_encoding(rounding.message) if rounding else nullcontext():
+                outputs += _run_call(runtime, call, previous, inputs)
+            self._compare_effects(_recorded_effects(recorded), inputs, outputs)
+            self.ports.end_call()
+            previous = call
+            yield inputs, outputs
+
+    def _boot_runtime(self) -> RobotRuntime:
+        ports = self.ports
+        _, times, full, *_ = self._calls.first
+        ports.begin_call(times, full)
+        runtime = self._make_runtime(ports, ports, ports, Random(self._calls.header.seed))
+        ports.send_keepalive = runtime.send_keepalive
+        compare_frames(_recorded_effects(self._calls.first).frames, ports.sent)
+        ports.end_call()
+        return runtime
+
+    def _compare_effects(
+        self, old: CallEffects, inputs: list[Input], outputs: list[Output]
+    ) -> None:
+        new = CallEffects([repr(output) for output in outputs], self.ports.sent)
+        if self.corrections is None:
+            compare_outputs(old.outputs, new.outputs, self._rounding)
+            compare_frames(old.frames, new.frames)
+        else:
+            self.corrections.compare(self._calls.number, self._calls.seconds, inputs, old, new)
 
 
 def _run_call(
@@ -424,20 +450,21 @@ def _summarize(calls: _Calls) -> ReplayResult:
 
 def _parse_header(path: Path, first: Any) -> RecordingHeader:
     try:
-        (call, _, _, _), (data,) = msgspec.convert(first[:4], _Taped), first[4:]
+        call, _, _, _ = msgspec.convert(first[:4], _Taped)
+        (data,) = first[4:]
         if call != RecordedCall.BEGIN or data['format'] != FORMAT:
             raise JournalError(f'{path}: recorded in another format than {FORMAT}')
         return RecordingHeader(
-            msgspec.convert(data['robot'], str),
-            msgspec.convert(data['settings'], dict[str, Any]),
-            msgspec.convert(data['incarnation'], int),
-            VALUES.deserialize(data['restored']),
-            VALUES.deserialize(data['records']),
-            data['records_lost'],
-            int.from_bytes(data['seed'], 'big'),
+            robot=msgspec.convert(data['robot'], str),
+            settings=msgspec.convert(data['settings'], dict[str, Any]),
+            incarnation=msgspec.convert(data['incarnation'], int),
+            restored=VALUES.deserialize(data['restored']),
+            records=VALUES.deserialize(data['records']),
+            records_lost=data['records_lost'],
+            seed=int.from_bytes(data['seed'], 'big'),
             # The first release neither recorded nor used this field.
-            data.get('before'),
-            msgspec.convert(data.get('platform', ''), str),
+            before=data.get('before'),
+            platform=msgspec.convert(data.get('platform', ''), str),
         )
     except JournalError:
         raise

@@ -60,9 +60,9 @@ class Values:
         if value is None or cls in (bool, int, float, str, bytes):
             return value
         if cls in (tuple, list):
-            return [self.serialize(each) for each in value]
+            return [self.serialize(item) for item in value]
         if cls is frozenset:
-            return {_TYPE: _SET, _FIELDS: [self.serialize(each) for each in sorted(value)]}
+            return {_TYPE: _SET, _FIELDS: [self.serialize(item) for item in sorted(value)]}
         if self.types.get(cls.__name__) is not cls:
             raise ValueFormError(f'{cls.__name__} cannot be serialized in a recording')
         if isinstance(value, Enum):
@@ -79,7 +79,7 @@ class Values:
         :raises ValueFormError: if the data is invalid.
         """
         if isinstance(data, list):
-            return tuple([self.deserialize(each) for each in data])
+            return tuple([self.deserialize(item) for item in data])
         if not isinstance(data, dict):
             return data
         if data.keys() != {_TYPE, _FIELDS}:
@@ -97,6 +97,6 @@ class Values:
         try:
             if issubclass(cls, Enum):
                 return cls(content)
-            return cls(*[self.deserialize(each) for each in content])
+            return cls(*[self.deserialize(item) for item in content])
         except (TypeError, ValueError) as error:
             raise ValueFormError(f'{name}: {error}') from None

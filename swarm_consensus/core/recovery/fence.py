@@ -77,7 +77,8 @@ class Fence(Feature):
         self, core: Core, proven: Callable[[FrameHeader, bytes, bytes], bool], liars: int
     ) -> None:
         self._core = core
-        self._config = config = core.config
+        config = core.config
+        self._config = config
         self._proven = proven
         self._record = stored_generation(core.boot.records)
         self._swarm = swarm_hash(config.swarm)
@@ -178,7 +179,7 @@ class Fence(Feature):
         if standing is not Standing.FENCED and not news.member:
             return False
         self._announced[sender] = new, now_ns
-        witnesses = sum(each == new for each, _ in self._announced.values())
+        witnesses = sum(generation == new for generation, _ in self._announced.values())
         if witnesses <= self._liars and new.number != kept.generation.number:
             return False
         self._core.storage.write_records((GenerationRecord(new, standing).record(),))

@@ -17,7 +17,7 @@ def records_to_follow(recovered: Recovered) -> tuple[Record, ...]:
     if kept.standing is not Standing.FOLLOWING:
         return ()
     return (
-        *(each for each in recovered.records if each.key != GENERATION_KEY),
+        *(record for record in recovered.records if record.key != GENERATION_KEY),
         *([Record(RECORDS_LOST_KEY, b'')] if recovered.records_lost else []),
         GenerationRecord(kept.generation).record(),
     )

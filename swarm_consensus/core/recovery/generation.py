@@ -102,7 +102,7 @@ def stored_generation(records: Iterable[Record]) -> GenerationRecord:
 
     :raises MalformedError: a newer release wrote the record.
     """
-    data = next((each.data for each in records if each.key == GENERATION_KEY), None)
+    data = next((record.data for record in records if record.key == GENERATION_KEY), None)
     return GenerationRecord() if data is None else _RECORDS.decode(data)
 
 

@@ -58,9 +58,9 @@ def newest_format(features: Iterable[Manifest]) -> int:
         Robots that do not know it would receive it, and skip a committed entry.
     """
     new = [
-        (each.name, what, kind)
-        for each in features
-        for what, kinds in (('message', each.messages), ('command', each.commands))
+        (feature.name, what, kind)
+        for feature in features
+        for what, kinds in (('message', feature.messages), ('command', feature.commands))
         for kind in kinds
         if kind.number not in _CLOSED.get((what, kind.format), ())
     ]
@@ -158,7 +158,8 @@ class Formats:
 
     def on_announcement(self, robot: str, incarnation: int, message: KnownFormat) -> None:
         """Record a peer's format for this boot; its next boot may run another release."""
-        self._peer_formats[robot] = self._announced[robot] = (incarnation, message.newest)
+        self._announced[robot] = (incarnation, message.newest)
+        self._peer_formats[robot] = self._announced[robot]
 
     def announced_by(self, robot: str, incarnation: int) -> int:
         """Return the format that a boot of a peer has announced, or 0 if none has arrived."""

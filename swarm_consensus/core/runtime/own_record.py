@@ -26,7 +26,7 @@ class OwnRecord(Generic[ValueT]):
         self._storage = core.storage
         self._key = key
         self._codec: Codec[ValueT] = record_codec(manifest)
-        data = next((each.data for each in core.boot.records if each.key == key), None)
+        data = next((record.data for record in core.boot.records if record.key == key), None)
         self.value = None if data is None else self._codec.decode(data)
 
     def store(self, value: ValueT | None) -> bool:

@@ -227,7 +227,12 @@ class Proposals:
                 return
         try:
             self._propose(
-                kind, request.operation, request_id, request.timeout_ns, [request.key], None
+                kind,
+                request.operation,
+                request_id=request_id,
+                timeout_ns=request.timeout_ns,
+                keys=[request.key],
+                ended=None,
             )
         except EncodeError as error:
             outputs.append(kind.refuse(request.key, Status.REFUSED, str(error), now_ns))
@@ -247,7 +252,7 @@ class Proposals:
         :raises EncodeError: if the operation exceeds its limits.
         """
         timeout_ns = timeout_ns or self._config.proposal_timeout_ns
-        self._propose(kind, operation, '', timeout_ns, [], ended)
+        self._propose(kind, operation, request_id='', timeout_ns=timeout_ns, keys=[], ended=ended)
 
     def _propose(
         self,

@@ -78,7 +78,16 @@ class Requests:
         waiting = self._reads.pop(request_id, None)
         self._confirmed.pop(request_id, None)
         if waiting is not None:
-            outputs.append(DecisionReadResponse(waiting.request.key, status, reason, 0, '', ()))
+            outputs.append(
+                DecisionReadResponse(
+                    waiting.request.key,
+                    status,
+                    reason,
+                    applied_index=0,
+                    applied_digest='',
+                    decisions=(),
+                )
+            )
 
     def answer_confirmed_reads(
         self,

@@ -42,8 +42,10 @@ from swarm_consensus.core.transport.link_meter import outage_ns
 from swarm_consensus.core.transport.links import Links
 from swarm_consensus.core.transport.outbox import DIRECT, SINGLE, EnqueueResult, Outbox
 from swarm_consensus.core.transport.radio import Radio
+from swarm_consensus.core.transport.repair import RepairGate
 
 if TYPE_CHECKING:
+    from swarm_consensus.core.transport.macs import Macs
     from swarm_consensus.core.transport.signing import Signer
 
 # A new proposal is refused if the queued data would take longer than this to send.
@@ -60,35 +62,6 @@ _ELECTION = TrafficClass.ELECTION
 _LOG = TrafficClass.LOG
 _AGREEMENT = TrafficClass.AGREEMENT
 _VOTES = (VoteRequest, VoteReply, TimeoutNow)
-
-
-def open_outbox(
-    config: RuntimeConfig,
-    *,
-    swarm: int,
-    incarnation: int,
-    nonce: int,
-    signer: Signer | None,
-    counters: FrameCounters,
-    now_ns: int,
-) -> Outbox[object]:
-    """Create the outbox for one boot of a robot, with the configured byte budget."""
-    budget = None
-    if config.bytes_per_second:
-        budget = Budget(config.bytes_per_second, config.budget_burst_bytes, now_ns)
-    return Outbox(
-        robot=config.robot,
-        swarm=swarm,
-        incarnation=incarnation,
-        nonce=nonce,
-        codec=MESSAGES,
-        frame_bytes_max=config.frame_bytes_max,
-        signer=signer,
-        counters=counters,
-        budget=budget,
-        compressor=Compressor(config.compress_min_bytes) if config.compress_min_bytes else None,
-        linger_ns=dict.fromkeys((TrafficClass.BELIEF, TrafficClass.BULK), config.linger_ns),
-    )
 
 
 class Sender:
@@ -109,49 +82,49 @@ class Sender:
     def __init__(
         self,
         config: RuntimeConfig,
-        outbox: Outbox[object],
+        *,
+        swarm: int,
+        incarnation: int,
+        nonce: int,
+        signer: Signer | None,
+        macs: Macs | None,
+        counters: FrameCounters,
         transport: Transport,
         peers: PeerTracker,
         dropped: Counter[str],
         formats: Formats,
         applied: Callable[[], int],
         now_ns: int,
-        *,
         behaviour: Behaviour,
     ) -> None:
         self.now_ns = now_ns
-        self._outbox = outbox
-        outbox.route = self._route
-        outbox.framer.reads_macs = lambda name: formats.reads_macs(name) or name in self.stations
+        budget = None
+        if config.bytes_per_second:
+            budget = Budget(config.bytes_per_second, config.budget_burst_bytes, now_ns)
+        self._outbox: Outbox[object] = Outbox(
+            robot=config.robot,
+            swarm=swarm,
+            incarnation=incarnation,
+            nonce=nonce,
+            codec=MESSAGES,
+            frame_bytes_max=config.frame_bytes_max,
+            signer=signer,
+            macs=macs,
+            reads_macs=lambda name: formats.reads_macs(name) or name in self.stations,
+            route=self._route,
+            counters=counters,
+            budget=budget,
+            compressor=Compressor(config.compress_min_bytes) if config.compress_min_bytes else None,
+            linger_ns=dict.fromkeys((TrafficClass.BELIEF, TrafficClass.BULK), config.linger_ns),
+        )
         self._config = config
         self._own = (config.robot,)
         self._station_swarm = swarm_hash(config.swarm)
-        self.overlay = Overlay(config, peers, outbox.framer.nonce)
-        self.links = Links(
-            outbox.framer,
-            MESSAGES,
-            frame_bytes_max=config.frame_bytes_max,
-            name_bytes=config.name_bytes,
-            tick_ns=config.tick_ns if behaviour.detects_link_outages else 0,
-            outage_ns=outage_ns(config.peer_timeout_ns)
-            if behaviour.detects_link_outages
-            else sys.maxsize,
-            applied=applied,
-            dropped=dropped,
-        )
-        self.links.probes = behaviour.probes_lossy_links
-        self.links.early_repair = behaviour.repairs_early
-        # `bytes_per_second` does not count acknowledgements and retransmissions.
-        self.links.repair.enabled = config.loss_repair and not config.bytes_per_second
-        credit = CREDIT_SWARM // max(SMALL_SWARM, len(config.robots))
-        self.links.credit_max = max(CREDIT_MIN, credit)
+        self.overlay = Overlay(config, peers, nonce)
         rate = config.radio_bytes_per_second
         self.radio = Radio(Budget(rate, rate, now_ns) if rate else None, self._listener_count)
-        self._budgets = [each for each in (outbox.budget, self.radio.budget) if each is not None]
+        self._budgets = [limit for limit in (budget, self.radio.budget) if limit is not None]
         self.budgeted = bool(self._budgets)
-        if self.budgeted:
-            share = min(each.rate for each in self._budgets) * PROBES_PERCENT // 100
-            self.links.probe_allowance = TokenBucket(share, share, now_ns)
         self._with_heartbeat: dict[type, object] = {}
         self.stations: Collection[str] = ()
         self._transport = transport
@@ -160,12 +133,37 @@ class Sender:
         self._peers = peers
         self._dropped = dropped
         self._formats = formats
+        self.links = self._build_links(behaviour, applied)
         # A commit index for the followers, sent separately only if no append carries it soon. This
         # halves the message count of a robot that proposes sequentially.
         self.commit_notice: Send | None = None
         self._waiting_learners = WaitingLearners()
         # Appends for many learners are sent after the step, so that responses to clients go first.
         self._deferred: list[Send] = []
+
+    def _build_links(self, behaviour: Behaviour, applied: Callable[[], int]) -> Links:
+        config = self._config
+        probe_allowance = None
+        if self.budgeted:
+            share = min(budget.rate for budget in self._budgets) * PROBES_PERCENT // 100
+            probe_allowance = TokenBucket(share, share, self.now_ns)
+        detects_outages = behaviour.detects_link_outages
+        # `bytes_per_second` does not count acknowledgements and retransmissions.
+        may_repair = config.loss_repair and not config.bytes_per_second
+        return Links(
+            self._outbox.framer,
+            MESSAGES,
+            frame_bytes_max=config.frame_bytes_max,
+            name_bytes=config.name_bytes,
+            outage_ns=outage_ns(config.peer_timeout_ns) if detects_outages else sys.maxsize,
+            applied=applied,
+            dropped=self._dropped,
+            probes=behaviour.probes_lossy_links,
+            probe_allowance=probe_allowance,
+            repair=RepairGate(config.tick_ns if detects_outages else 0, enabled=may_repair),
+            early_repair=behaviour.repairs_early,
+            credit_max=max(CREDIT_MIN, CREDIT_SWARM // max(SMALL_SWARM, len(config.robots))),
+        )
 
     @property
     def due_ns(self) -> int | None:
@@ -222,7 +220,8 @@ class Sender:
                 message, to
             ):
                 urgent = True
-        return self._enqueue(message, to, in_class, slot, format_, urgent or in_class is _AGREEMENT)
+        urgent = urgent or in_class is _AGREEMENT
+        return self._enqueue(message, to, in_class, key=slot, format_=format_, urgent=urgent)
 
     def offer_to_station(self, message: object, station: str, of_class: TrafficClass) -> None:
         """Queue a message in a direct frame of its own, whichever format is in force."""
@@ -244,7 +243,7 @@ class Sender:
         urgent: bool = False,
     ) -> EnqueueResult:
         try:
-            outcome = self._outbox.offer(message, to, of_class, key, format_, urgent)
+            outcome = self._outbox.offer(message, to, of_class, key, format_, urgent=urgent)
         except EncodeError:
             # Protocols derive their numbers from those of peers, which may be the largest allowed.
             outcome = EnqueueResult.INVALID
@@ -427,29 +426,32 @@ class Sender:
 
     def has_backlog(self, of_class: TrafficClass) -> bool:
         """Return whether messages of a class were still queued after the last send."""
-        return self.budgeted and any(each.waits(of_class) for each in self._budgets)
+        return self.budgeted and any(budget.waits(of_class) for budget in self._budgets)
 
     def pressure(self, of_class: TrafficClass) -> float:
         """Return the byte budget pressure on a traffic class, from 0.0 to 1.0."""
-        return max((each.pressure(of_class, self.now_ns) for each in self._budgets), default=0.0)
+        return max(
+            (budget.pressure(of_class, self.now_ns) for budget in self._budgets), default=0.0
+        )
 
     def pressures(self) -> tuple[float, ...]:
         """Return the pressure of each traffic class, in class order."""
-        return tuple(self.pressure(each) for each in TrafficClass)
+        return tuple(self.pressure(traffic_class) for traffic_class in TrafficClass)
 
     def available_bytes(self, of_class: TrafficClass) -> int | None:
         """Return how many more bytes of a class may be sent now; None if unlimited."""
         if not self.budgeted:
             return None
-        room = min(each.room(of_class, self.now_ns) for each in self._budgets)
+        room = min(budget.room(of_class, self.now_ns) for budget in self._budgets)
         return room - self._waiting_bytes(of_class)
 
     def _waiting_bytes(self, of_class: TrafficClass) -> int:
         """Return the bytes queued ahead of a new message of the given class."""
         return sum(
-            self._outbox.waiting_bytes(each) + self.radio.waiting_bytes(each) // (self._others or 1)
-            for each in TrafficClass
-            if each <= of_class
+            self._outbox.waiting_bytes(traffic_class)
+            + self.radio.waiting_bytes(traffic_class) // (self._others or 1)
+            for traffic_class in TrafficClass
+            if traffic_class <= of_class
         )
 
     def overload_reason(self, of_class: TrafficClass) -> str:
@@ -473,4 +475,7 @@ class Sender:
         traffic = self._outbox.traffic(self.now_ns)
         if self.radio.budget is None:
             return traffic
-        return tuple(replace(each, pressure=self.pressure(each.traffic_class)) for each in traffic)
+        return tuple(
+            replace(counters, pressure=self.pressure(counters.traffic_class))
+            for counters in traffic
+        )

@@ -140,9 +140,9 @@ def message_kinds(features: Iterable[Manifest]) -> dict[int, type | str]:
     :raises ValueError: a number is declared twice.
     """
     declared = [
-        (kind.number, each.module_name(kind.reference))
-        for each in features
-        for kind in each.messages
+        (kind.number, feature.module_name(kind.reference))
+        for feature in features
+        for kind in feature.messages
     ]
     declared.append((GENERATION_NEWS, _GENERATION_NEWS_TYPE))
     check_unique('message', [(number, cls.__name__) for number, cls, _ in _CORE] + declared)
@@ -155,7 +155,11 @@ def check_records(features: Sequence[Manifest]) -> None:
 
     :raises ValueError: two kinds share a key, or the prefix of one covers the key of another.
     """
-    kinds = [(kind, each.module_name(kind.reference)) for each in features for kind in each.records]
+    kinds = [
+        (kind, feature.module_name(kind.reference))
+        for feature in features
+        for kind in feature.records
+    ]
     for kind, _ in kinds:
         check_unique(
             'record', [(kind.key, name) for other, name in kinds if other.matches(kind.key)]
@@ -180,7 +184,12 @@ def _declared_rules(manifest: Manifest, kind: MessageKind) -> MessageRules:
     elif kind.coalescing is not None:
         coalescing = _coalesce_by(*kind.coalescing)
     return MessageRules(
-        kind.traffic_class, kind.format, kind.named_only, kind.log_guests, coalescing, kind.any_time
+        traffic_class=kind.traffic_class,
+        format=kind.format,
+        named_only=kind.named_only,
+        log_guests=kind.log_guests,
+        coalescing=coalescing,
+        any_time=kind.any_time,
     )
 
 

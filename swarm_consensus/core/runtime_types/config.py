@@ -85,12 +85,14 @@ class RuntimeConfig(ConsensusSettings):
 
     def of(self, group: type[FeatureT]) -> FeatureT:
         """Return the settings of a feature. This is a search, so keep the result."""
-        (found,) = (each for each in self.features.values() if isinstance(each, group))
+        (found,) = (feature for feature in self.features.values() if isinstance(feature, group))
         return found
 
     def having(self, settings: FeatureSettings) -> RuntimeConfig:
         """Return a copy with other settings for one feature."""
-        (name,) = (name for name, each in self.features.items() if type(each) is type(settings))
+        (name,) = (
+            name for name, feature in self.features.items() if type(feature) is type(settings)
+        )
         return replace(self, features={**self.features, name: settings})
 
     def _check_labels(self) -> None:

@@ -35,22 +35,22 @@ def robot_findings(
     :param conflict: how another swarm uses this robot's ROS names; '' if none does.
     :param link_problems: what impairs the link.
     """
-    if fenced := tuple(each for each in status.findings if each.code == FENCED.code):
+    if fenced := tuple(finding for finding in status.findings if finding.code == FENCED.code):
         # A fenced robot hears no other robot, which explains whatever else it would report.
         return fenced
     return (
         *([NAME_CONFLICT.finding(conflict, severity=Severity.ERROR)] if conflict else []),
-        *(LINK_PROBLEM.finding(each) for each in link_problems),
+        *(LINK_PROBLEM.finding(text) for text in link_problems),
         *([MEMBERS_DIFFER.finding(status.admission)] if status.admission else []),
         *status.findings,
         *filter(None, [quorum_finding(status)]),
-        *_of_log(status),
-        *_of_radio(status),
-        *(TASK_PROBLEM.finding(each) for each in status.task_problems),
-        *(KEY_PROBLEM.finding(each) for each in status.key_problems),
-        *(BELIEFS_UNUSED.finding(each) for each in status.sight_problems),
-        *(SENDER_LIMITED.finding(each.problem) for each in status.limited if each.problem),
-        *_of_voters(status),
+        *_log_findings(status),
+        *_radio_findings(status),
+        *(TASK_PROBLEM.finding(text) for text in status.task_problems),
+        *(KEY_PROBLEM.finding(text) for text in status.key_problems),
+        *(BELIEFS_UNUSED.finding(text) for text in status.sight_problems),
+        *(SENDER_LIMITED.finding(sender.problem) for sender in status.limited if sender.problem),
+        *_voter_findings(status),
     )
 
 
@@ -60,7 +60,7 @@ def quorum_finding(status: RobotStatus) -> Finding | None:
         return None
     fix = 'enough voters are in reach, but none leads; if this lasts, check `election_ticks`'
     groups = status.newest_voters or (status.voters,)
-    if needed := [text for each in groups if (text := _voters_to_start(status, each))]:
+    if needed := [text for group in groups if (text := _voters_to_start(status, group))]:
         fix = (
             f'start or reconnect {", and ".join(dict.fromkeys(needed))}; '
             'if most are gone for good, see `swarm recover --help`'
@@ -80,7 +80,7 @@ def _voters_to_start(status: RobotStatus, voters: tuple[str, ...]) -> str:
     return f'{count} of the voters {", ".join(away)}' if away and count > 0 else ''
 
 
-def _of_log(status: RobotStatus) -> Iterator[Finding]:
+def _log_findings(status: RobotStatus) -> Iterator[Finding]:
     if status.lost:
         yield LOG_LOST.finding(
             'the log of this robot was lost; it does not count until it is readmitted',
@@ -98,13 +98,17 @@ def _of_log(status: RobotStatus) -> Iterator[Finding]:
         )
 
 
-def _of_radio(status: RobotStatus) -> Iterator[Finding]:
+def _radio_findings(status: RobotStatus) -> Iterator[Finding]:
     radio = status.radio
     if radio is not None:
         problems = [radio.problem] if radio.problem else []
         problems += [f'{link.robot}: {link.problem}' for link in radio.links if link.problem]
         yield from map(no_progress, problems)
-    if thinned := [x.traffic_class.name.lower() for x in status.traffic if x.pressure == 1.0]:
+    if thinned := [
+        counters.traffic_class.name.lower()
+        for counters in status.traffic
+        if counters.pressure == 1.0
+    ]:
         budgets = ['bytes_per_second'] if status.bytes_per_second else []
         budgets += ['radio_bytes_per_second'] if radio and radio.bytes_per_second else []
         yield BUDGET_EXCEEDED.finding(
@@ -119,7 +123,7 @@ def no_progress(problem: str) -> Finding:
     return NO_PROGRESS.finding(problem, 'check the loss of its links, its disk and the budgets')
 
 
-def _of_voters(status: RobotStatus) -> Iterator[Finding]:
+def _voter_findings(status: RobotStatus) -> Iterator[Finding]:
     away = sorted(set(status.voters) - {status.robot, *status.alive})
     if status.has_quorum and away and len(status.voters) - len(away) <= status.quorum_size:
         yield NO_SPARE_VOTER.finding(

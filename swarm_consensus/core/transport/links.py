@@ -81,7 +81,6 @@ class Links:
     The links to all peers.
 
     :param name_bytes: length of the longest robot name.
-    :param tick_ns: see `RepairGate`.
     :param outage_ns: see `LinkMeter`.
     :param applied: returns the index up to which this robot has applied the log.
     :param dropped: counter of batches dropped because their lane was full.
@@ -103,10 +102,14 @@ class Links:
         *,
         frame_bytes_max: int,
         name_bytes: int,
-        tick_ns: int,
         outage_ns: int,
         applied: Callable[[], int],
         dropped: Counter[str],
+        probes: bool,
+        probe_allowance: TokenBucket | None,
+        repair: RepairGate,
+        early_repair: bool,
+        credit_max: int,
     ) -> None:
         self._framer = framer
         self._codec = codec
@@ -118,11 +121,11 @@ class Links:
         room = PACKET_BYTES - self._header_bytes - PIECE_OVERHEAD_BYTES
         self._piece_bytes = max(PIECE_BYTES_MIN, room)
         self.batch_bytes = self._piece_bytes + PIECE_OVERHEAD_BYTES
-        self.probes = True
-        self.early_repair = True
-        self.probe_allowance: TokenBucket | None = None
-        self.repair = RepairGate(tick_ns)
-        self.credit_max = CREDIT_FRAMES
+        self.probes = probes
+        self.early_repair = early_repair
+        self.probe_allowance = probe_allowance
+        self.repair = repair
+        self.credit_max = credit_max
         self.lossy: set[str] = set()
         self.voters: Collection[str] = ()
         self._links: dict[str, _Link] = {}

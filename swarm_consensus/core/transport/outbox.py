@@ -35,6 +35,7 @@ from swarm_consensus.core.transport.frame import (
 from swarm_consensus.core.transport.framer import Framer
 
 if TYPE_CHECKING:
+    from swarm_consensus.core.transport.macs import Macs
     from swarm_consensus.core.transport.signing import Signer
 
 HEADER_BYTES = len(array_header(16))  # maximum size of a batch header
@@ -155,6 +156,9 @@ class Outbox(Generic[MessageT]):
         class_bytes_max: int = 4 << 20,
         class_messages_max: int = 16_384,
         signer: Signer | None = None,
+        macs: Macs | None = None,
+        reads_macs: Callable[[str], bool] = lambda receiver: True,
+        route: Route | None = None,
         budget: Budget | None = None,
         compressor: Compressor | None = None,
         linger_ns: Mapping[TrafficClass, int] | None = None,
@@ -162,8 +166,18 @@ class Outbox(Generic[MessageT]):
         self.counters = counters
         self.classes = {traffic_class: ClassCounters() for traffic_class in TrafficClass}
         self.budget = budget
-        self.framer = framer = Framer(robot, swarm, incarnation, nonce, signer, counters)
-        self.route: Route = lambda kind, batch, to, *_: [framer.frame(kind, to, batch)]
+        framer = Framer(
+            robot,
+            swarm,
+            incarnation,
+            nonce,
+            signer=signer,
+            counters=counters,
+            macs=macs,
+            reads_macs=reads_macs,
+        )
+        self.framer = framer
+        self.route: Route = route or (lambda kind, batch, to, *_: [framer.frame(kind, to, batch)])
         self._codec = codec
         self._compressor = compressor
         # Smaller batches are not compressed.

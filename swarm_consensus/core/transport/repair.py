@@ -42,8 +42,8 @@ class RepairGate:
     :ivar enabled: whether the settings allow fast repair.
     """
 
-    def __init__(self, tick_ns: int) -> None:
-        self.enabled = False
+    def __init__(self, tick_ns: int, *, enabled: bool) -> None:
+        self.enabled = enabled
         self._queued_ns = max(QUEUE_NS, QUEUE_TICKS * tick_ns)
         self._drained_ns = max(CONGESTED_NS // 2, tick_ns)
         self._overloaded_until_ns = 0

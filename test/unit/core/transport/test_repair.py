@@ -10,8 +10,7 @@ from swarm_consensus.core.transport.repair import RepairGate
 
 
 def enabled(tick_ns=20 * MS):
-    gate = RepairGate(tick_ns)
-    gate.enabled = True
+    gate = RepairGate(tick_ns, enabled=True)
     return gate
 
 
