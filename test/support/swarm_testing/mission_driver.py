@@ -124,7 +124,7 @@ class MissionDriver:
         """Return a mission's row on a robot, by default the most up-to-date one."""
         states = [
             # A recording runtime wraps the real one.
-            getattr(runtime, '_runtime', runtime)._state
+            getattr(runtime, '_runtime', runtime).state
             for each in ([robot] if robot else self.swarm.robots)
             if (runtime := self.swarm.world.runtime(each)) is not None
         ]
