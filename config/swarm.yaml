@@ -524,6 +524,9 @@ consensus:
   # All robots stop if this robot receives nothing on `stop_button` for this long. 0: no timeout.
   # Between 0 and 60 s.
   #stop_button_timeout: 0.0
+  # This member cannot move, such as a computer that only votes. During a stop it reports rest
+  # without a `velocity_gate`. In swarm.yaml, set it only in the member's own entry.
+  #stationary: false
   # Time between two comparisons of the shared state with the other robots. Up to 8 times as long
   # while nothing changes. Between 0.02 and 3600 s.
   #shared_digest_period: 0.5

@@ -88,6 +88,8 @@ class Behaviour:
     """The encoding of a snapshot or backup is spread over several steps."""
     tolerates_rounding: bool = True
     """The replay of a mission accepts floats that differ by rounding."""
+    saves_stop_before_rest: bool = True
+    """A robot reports rest only with the stop on disk, even before all robots have started."""
 
     def limited_to(self, format_max: int) -> Behaviour:
         """Return the behaviour of a robot that uses no format above `format_max`."""
@@ -115,6 +117,7 @@ RELEASE_0_5 = replace(
     replans_quickly=False,
     encodes_state_in_steps=False,
     tolerates_rounding=False,
+    saves_stop_before_rest=False,
 )
 RELEASE_0_4 = replace(
     RELEASE_0_5,

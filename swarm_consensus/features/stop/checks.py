@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from swarm_consensus.core.settings.draft import SwarmDraft
+from swarm_consensus.core.settings.draft import RobotDraft, SwarmDraft
 from swarm_consensus.core.settings.problems import Problem
 from swarm_consensus.core.settings.schema import ParameterTable, RobotSection, YamlSchema
 from swarm_consensus.core.settings.swarm import Swarm
@@ -32,8 +32,39 @@ def _a_gate_is_enabled(draft: SwarmDraft) -> Iterator[Problem]:
         yield Problem(first.line, f'{place} has no effect without `enabled: true`')
 
 
+def _stationary_members_cannot_drive(draft: SwarmDraft) -> Iterator[Problem]:
+    common = draft.common.consensus.get('stationary')
+    if common and common.value:
+        # Guests and robots that are added later would inherit it.
+        yield Problem(common.line, f'{common.path} must be set for each member, under `robots`')
+        return
+    for robot in draft.robots:
+        stationary = robot.consensus.get('stationary')
+        if stationary and stationary.value and (fixes := ', '.join(_driving_fixes(draft, robot))):
+            yield Problem(
+                stationary.line,
+                f'{robot.name.value} is stationary, but has nodes for driving; remove '
+                f'`stationary` if it can move, or else set {fixes}',
+            )
+
+
+def _driving_fixes(draft: SwarmDraft, robot: RobotDraft) -> Iterator[str]:
+    """Yield the setting that disables each of a robot's nodes for driving."""
+    gate = robot.sections[GATE.key].get(GATE_ENABLED.name)
+    if gate and gate.value:
+        yield '`velocity_gate: {enabled: false}`'
+    worker = robot.sections['worker'].get('type')
+    if worker and worker.value != 'none':
+        yield '`worker: none`'
+    right_of_way = draft.sections['site'].get('right_of_way')
+    driver = robot.sections['route_driver'].get('enabled')
+    if right_of_way and right_of_way.value and (driver is None or driver.value):
+        yield '`route_driver: {enabled: false}`'
+
+
 def _summary(swarm: Swarm) -> Iterator[str]:
-    ungated = ', '.join(robot.name for robot in swarm.robots if robot.gate is None)
+    mobile = [robot for robot in swarm.robots if not robot.consensus.get('stationary')]
+    ungated = ', '.join(robot.name for robot in mobile if robot.gate is None)
     if ungated and swarm.site.get('right_of_way'):
         yield (
             f'warning: without a gate, nothing stops {ungated} from leaving the held floor; '
@@ -48,5 +79,8 @@ _TABLE = ParameterTable(
     rank=80,
 )
 SCHEMA = YamlSchema(
-    sections=(GATE,), tables=(_TABLE,), checks=(_a_gate_is_enabled,), summary=_summary
+    sections=(GATE,),
+    tables=(_TABLE,),
+    checks=(_a_gate_is_enabled, _stationary_members_cannot_drive),
+    summary=_summary,
 )

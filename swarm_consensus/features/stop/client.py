@@ -66,7 +66,7 @@ class Fleet(ClientMethods):
         :param timeout: seconds to wait; the result then lists the robots that are not at rest.
         :returns: the `FleetMotion`.
         """
-        return self._move(True, self._connection.request_id(), timeout)
+        return self._call_stop_service(True, self._connection.request_id(), timeout)
 
     def motion(self, *, timeout: float = 1.0) -> PollingFuture[FleetMotion]:
         """
@@ -75,9 +75,11 @@ class Fleet(ClientMethods):
         :param timeout: seconds to wait; the result then lists the robots that did not report.
         :returns: the `FleetMotion`.
         """
-        return self._move(False, '', timeout)
+        return self._call_stop_service(False, '', timeout)
 
-    def _move(self, stop: bool, request_id: str, timeout: float) -> PollingFuture[FleetMotion]:
+    def _call_stop_service(
+        self, stop: bool, request_id: str, timeout: float
+    ) -> PollingFuture[FleetMotion]:
         from swarm_consensus.features.stop.messages import StopRequest
 
         return self._connection.ask(

@@ -23,6 +23,9 @@ class StopSettings(FeatureSettings):
     stop_button_timeout: Annotated[float, Option(0.0, 60.0, 's')] = 0.0
     """All robots stop if this robot receives nothing on `stop_button` for this long. 0: no
     timeout."""
+    stationary: bool = False
+    """This member cannot move, such as a computer that only votes. During a stop it reports rest
+    without a `velocity_gate`. In swarm.yaml, set it only in the member's own entry."""
 
 
 class VelocityGateSettings(SettingsGroup):

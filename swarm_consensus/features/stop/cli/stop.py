@@ -69,21 +69,21 @@ def run(arguments: argparse.Namespace) -> int:
         return 1
 
 
-def _listed(arguments: argparse.Namespace) -> dict[str, str]:
+def _listed_namespaces(arguments: argparse.Namespace) -> dict[str, str]:
     """Return the namespace of each robot in the swarm.yaml, if one is given."""
     robots = () if arguments.described is None else arguments.described.robots
     return {robot.name: robot.namespace for robot in robots}
 
 
-def _named(arguments: argparse.Namespace) -> list[str]:
+def _named_namespaces(arguments: argparse.Namespace) -> list[str]:
     """Return the namespaces of --robot."""
     from swarm_consensus.core.client.given import namespace_of
 
-    listed = _listed(arguments)
+    listed = _listed_namespaces(arguments)
     return [listed.get(name) or namespace_of(name) for name in arguments.robot or ()]
 
 
-def _tell_all(
+def _send_to_all(
     arguments: argparse.Namespace, domains: Sequence[int | None], stop: bool, timeout: float
 ) -> dict[str, FleetMotion]:
     """
@@ -100,8 +100,8 @@ def _tell_all(
         lambda fleet: (fleet.stop if stop else fleet.motion)(timeout=timeout),
         lambda answer: bool(answer.robots),
         domains=domains,
-        named=_named(arguments),
-        expected=_listed(arguments).values(),
+        named=_named_namespaces(arguments),
+        expected=_listed_namespaces(arguments).values(),
         find_s=max(FIND_S if arguments.described is None else FIND_WITH_FILE_S, arguments.timeout),
     )
     if domain != domains[0]:
@@ -116,12 +116,12 @@ def _tell_all(
 
 def _stop(arguments: argparse.Namespace) -> int:
     # A robot on this host is also asked on its own graph, in case the station fails.
-    found = _tell_all(arguments, arguments.domains, not arguments.look, arguments.timeout)
+    found = _send_to_all(arguments, arguments.domains, not arguments.look, arguments.timeout)
     answers = list(found.values())
     if not answers and arguments.described is None:
         return 1
     # Without any answer, the file tells which robots are not heard.
-    unanswered = () if any(answer.robots for answer in answers) else _listed(arguments)
+    unanswered = () if any(answer.robots for answer in answers) else _listed_namespaces(arguments)
     lines, all_at_rest = report(answers, unanswered)
     print('\n'.join(map(escaped, lines)), flush=True)
     for reason in sorted({answer.reason for answer in answers if answer.reason}):
@@ -160,12 +160,14 @@ def report(answers: list[FleetMotion], unheard: Iterable[str] = ()) -> tuple[lis
     return lines, at_rest
 
 
-def _look(arguments: argparse.Namespace) -> dict[str, FleetMotion]:
+def _query_stops(arguments: argparse.Namespace) -> dict[str, FleetMotion]:
     """Query the active stops, retrying with a longer timeout if no robot answers."""
     end = time.monotonic() + arguments.timeout
     look = LOOK_S
     while True:
-        answers = _tell_all(arguments, arguments.domains[:1], False, min(look, arguments.timeout))
+        answers = _send_to_all(
+            arguments, arguments.domains[:1], False, min(look, arguments.timeout)
+        )
         if any(not each.reason for each in answers.values()) or time.monotonic() >= end:
             return answers
         look *= 2
@@ -173,14 +175,14 @@ def _look(arguments: argparse.Namespace) -> dict[str, FleetMotion]:
 
 def _release(arguments: argparse.Namespace) -> int:
     if arguments.release_alone:
-        return asyncio.run(_release_at(_named(arguments), [], [], arguments))
+        return asyncio.run(_release_at(_named_namespaces(arguments), [], [], arguments))
     # Release stops by name, so that a stop issued in the meantime stays active.
-    answers = _look(arguments)
+    answers = _query_stops(arguments)
     if not answers:
         return 1
     stops = sorted({stop for answer in answers.values() for stop in answer.stops})
     failed = [] if stops else sorted({each.reason for each in answers.values() if each.reason})
-    robots = (_named(arguments) or list(answers)) if stops else []
+    robots = (_named_namespaces(arguments) or list(answers)) if stops else []
     return asyncio.run(_release_at(robots, stops, failed, arguments))
 
 

@@ -65,7 +65,13 @@ class StopServices(NodePart):
         qos = reliable_qos(BUTTON_DEPTH)
         self._subscribe(Bool, 'stop_button', self._on_button, qos)
         self._button_states = StateSubscriptions(
-            self._node, Bool, 'stop_button', self._on_button, qos, self._group, BUTTON_SEARCH_S
+            self._node,
+            kind=Bool,
+            topic='stop_button',
+            callback=self._on_button,
+            permanent=qos,
+            group=self._group,
+            period_s=BUTTON_SEARCH_S,
         )
         self._destroyers.append(self._button_states.destroy)
         if timeout_s:
@@ -85,7 +91,7 @@ class StopServices(NodePart):
         if self._button.awaited:
             driver.put(ButtonUpdate(awaited=True))
         if self._button.pressed:
-            self._call_stop(PRESSED)
+            self._request_stop(PRESSED)
         self._enforce_button()
 
     def end(self) -> None:
@@ -115,30 +121,30 @@ class StopServices(NodePart):
         was_awaited = self._button.awaited
         self._button.receive(message.data)
         if message.data and not (was_pressed and self._stopped):
-            self._call_stop(PRESSED)
+            self._request_stop(PRESSED)
         if was_awaited and self._driver is not None:
             self._driver.put(ButtonUpdate(awaited=False))
 
     def _check_button(self, period_s: float) -> None:
         # Count timer periods, so that a stall of this process does not time out the button.
-        before = self._button_demand()
+        before = self._button_stop_reason()
         self._button.pass_time(period_s)
         # Issue a new stop even if one is active, so that releasing the older one does not clear it.
-        if not before and (demand := self._button_demand()):
-            self._call_stop(demand)
+        if not before and (reason := self._button_stop_reason()):
+            self._request_stop(reason)
 
-    def _button_demand(self) -> str:
+    def _button_stop_reason(self) -> str:
         latched = self._button_states.latched
-        return self._button.demand(latched is not None and latched.data)
+        return self._button.stop_reason(latched is not None and latched.data)
 
     def _enforce_button(self) -> bool:
         """Issue a stop if the button requires one and none is active; return True if issued."""
-        demand = '' if self._stopped else self._button_demand()
-        if demand:
-            self._call_stop(demand)
-        return bool(demand)
+        reason = '' if self._stopped else self._button_stop_reason()
+        if reason:
+            self._request_stop(reason)
+        return bool(reason)
 
-    def _call_stop(self, reason: str) -> None:
+    def _request_stop(self, reason: str) -> None:
         driver = self._driver
         if driver is not None:
             self._stopped = True

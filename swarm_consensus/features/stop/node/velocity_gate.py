@@ -112,7 +112,7 @@ class VelocityGateNode(ManagedNode):
             self._subscribe(RoutePose, 'route_pose', self._floor.on_pose, newest)
         # Use the steady clock: the robot must stop even while simulated time is paused.
         clock = Clock(clock_type=ClockType.STEADY_TIME)
-        timer = self.create_timer(PERIOD_S, self._tick, clock=clock)
+        timer = self.create_timer(PERIOD_S, self._on_timer, clock=clock)
         self._entities.append(lambda: self.destroy_timer(timer))
 
     def _advertise(self, kind: Any, topic: str, qos: QoSProfile) -> Any:
@@ -132,7 +132,7 @@ class VelocityGateNode(ManagedNode):
     def activate(self) -> None:
         self._active = True
         self._ticks = 0
-        self._tick()
+        self._on_timer()
 
     def leave(self) -> Callable[[], bool]:
         """Stop the base. A busy subscriber may miss a zero whose publisher ends right after it."""
@@ -148,7 +148,7 @@ class VelocityGateNode(ManagedNode):
         return has_left
 
     def deactivate(self) -> None:
-        self._halt()
+        self._halt_base()
         self._active = False
 
     def release(self) -> None:
@@ -162,8 +162,8 @@ class VelocityGateNode(ManagedNode):
     def _on_velocity(self, message: Twist | TwistStamped) -> None:
         assert self._gate is not None
         self._gate.command(*_speeds(twist_of(message)), _now_ms())
-        if self._reason():
-            self._look()
+        if self._closed_reason():
+            self._halt_if_closed()
         elif self._active:
             if self._floor:
                 self._floor.limit(twist_of(message))
@@ -182,7 +182,7 @@ class VelocityGateNode(ManagedNode):
     def _on_hold(self, message: String) -> None:
         assert self._gate is not None
         self._gate.hold(message.data, _now_ms())
-        self._look()
+        self._halt_if_closed()
 
     def _on_order(self, message: StopState) -> None:
         assert self._gate is not None
@@ -191,26 +191,26 @@ class VelocityGateNode(ManagedNode):
         self._gate.obey(order, _now_ms())
         self._order_reason = (message.reason or 'stop_state says so') if message.held else ''
         if changed:
-            self._look()
-            self._report()
+            self._halt_if_closed()
+            self._publish_state()
 
     # -- the gate ---------------------------------------------------------------------------------
 
-    def _fault(self) -> str:
+    def _fault_reason(self) -> str:
         """Return the fault for which the gate closed itself, or '' if there is none."""
         assert self._gate is not None
         fault = self._bypass or self._velocities.broken or self._gate.fault(_now_ms())
         return fault or (self._floor.fault() if self._floor else '')
 
-    def _reason(self) -> str:
+    def _closed_reason(self) -> str:
         """Return why the gate is closed, or '' if it is open."""
-        return self._fault() or self._order_reason
+        return self._fault_reason() or self._order_reason
 
-    def _look(self) -> None:
+    def _halt_if_closed(self) -> None:
         """Hold the robot while the gate is closed, and log changes of the reason."""
-        reason = self._reason()
+        reason = self._closed_reason()
         if reason:
-            self._halt()
+            self._halt_base()
         if reason != self._told and self._active:
             self._told = reason
             if self._bypass or self._velocities.broken:
@@ -220,36 +220,40 @@ class VelocityGateNode(ManagedNode):
             else:
                 self.get_logger().info('the robot may move')
 
-    def _halt(self) -> None:
+    def _halt_base(self) -> None:
         if self._floor:
             self._floor.limit(Twist())
         if self._active:
             self._velocities.send(Twist())
 
-    def _tick(self) -> None:
+    def _on_timer(self) -> None:
         if not self._active:
             return
         if not self._ticks % FOLLOW_TICKS:
-            self._follow_types()
+            self._update_message_types()
             self._check_side_inputs()
         if self._gate is not None and self._gate.input_ended(_now_ms()):
-            self._halt()
-        if self._floor and not self._reason() and (slower := self._floor.recheck()) is not None:
+            self._halt_base()
+        if (
+            self._floor
+            and not self._closed_reason()
+            and (slower := self._floor.recheck()) is not None
+        ):
             self._velocities.send(slower)
         self._ticks += 1
         if self._ticks % 2:
-            self._bypass = self._velocities.bypass()
-            self._report()
-        self._look()
+            self._bypass = self._velocities.describe_bypass()
+            self._publish_state()
+        self._halt_if_closed()
 
-    def _report(self) -> None:
+    def _publish_state(self) -> None:
         if self._active and self._gate is not None:
             order = self._gate.order
             motion = self._gate.motion(_now_ms())
             if motion is Motion.AT_REST and (self._bypass or self._side_inputs):
                 # AT_REST promises that the robot stays at rest, which the gate cannot enforce now.
                 motion = Motion.UNKNOWN
-            self._holds.publish(String(data=self._fault()))
+            self._holds.publish(String(data=self._fault_reason()))
             self._states.publish(
                 GateState(
                     incarnation=order.incarnation,
@@ -260,7 +264,7 @@ class VelocityGateNode(ManagedNode):
             )
 
     def _check_side_inputs(self) -> None:
-        found = self._velocities.side_inputs()
+        found = self._velocities.describe_side_inputs()
         if found and found != self._side_inputs:
             self.get_logger().warning(
                 f'a stop cannot keep the robot at rest: {found}. '
@@ -268,9 +272,9 @@ class VelocityGateNode(ManagedNode):
             )
         self._side_inputs = found
 
-    def _follow_types(self) -> None:
+    def _update_message_types(self) -> None:
         known = self._velocities.mismatches
-        self._velocities.follow()
+        self._velocities.update_message_types()
         for mismatch in self._velocities.mismatches:
             if mismatch not in known:
                 self.get_logger().error(f'velocity commands are lost: {mismatch}')

@@ -65,7 +65,7 @@ class VelocityTopics:
             message.header.stamp = self._node.get_clock().now().to_msg()
         self._output.publish(message)
 
-    def bypass(self) -> str:
+    def describe_bypass(self) -> str:
         """Return which other nodes publish to the base, and the fix; '' if there are none."""
         found = self._node.get_publishers_info_by_topic('cmd_vel')
         others = {_node_name(peer): peer for peer in found}
@@ -87,7 +87,7 @@ class VelocityTopics:
         used = {peer.topic_type for peer in self._node.get_publishers_info_by_topic(first)}
         return self._in_topics[first if used <= {publisher.topic_type} else second]
 
-    def side_inputs(self) -> str:
+    def describe_side_inputs(self) -> str:
         """Return which multiplexers behind the gate have other inputs in use; '' if none has."""
         found = {
             f'{_node_name(peer)} also takes velocities from {topic}'
@@ -116,15 +116,17 @@ class VelocityTopics:
         # A simulator also takes the velocities of the other robots.
         return {topic for topic in inputs if topic.startswith(robot)}
 
-    def follow(self) -> None:
+    def update_message_types(self) -> None:
         """Adopt the types in the ROS graph, and update `mismatches` and `broken`."""
         ends = []
         for name in _INPUTS:
             controllers = self._node.get_publishers_info_by_topic(name)
-            self._retype_input(name, self._choose(controllers, self._inputs[name]))
+            self._retype_input(name, self._choose_message_type(controllers, self._inputs[name]))
             ends.append((controllers, 'publishes', self._inputs[name]))
         bases = self._node.get_subscriptions_info_by_topic('cmd_vel')
-        self._retype_output(self._preferred if self._fixed else self._choose(bases, self._output))
+        self._retype_output(
+            self._preferred if self._fixed else self._choose_message_type(bases, self._output)
+        )
         ends.append((bases, 'subscribes to', self._output))
         self.mismatches = []
         self.broken = ''
@@ -132,13 +134,13 @@ class VelocityTopics:
             found = sorted(
                 f'{_node_name(peer)} {verb} {entity.topic_name} {problem}'
                 for peer in peers
-                if entity is not None and (problem := self._mismatch(peer, entity))
+                if entity is not None and (problem := self._describe_mismatch(peer, entity))
             )
             self.mismatches += found
             if found and len(found) == len(peers):
                 self.broken = found[0]
 
-    def _choose(self, peers: Sequence[Any], entity: Any) -> type:
+    def _choose_message_type(self, peers: Sequence[Any], entity: Any) -> type:
         used = {peer.topic_type for peer in peers}
         current = self._preferred if entity is None else entity.msg_type
         return next((kind for kind in (self._preferred, *_NAMES) if _NAMES[kind] in used), current)
@@ -150,7 +152,7 @@ class VelocityTopics:
             with suppress(rclpy_implementation.RCLError):
                 self._inputs[name] = self._subscribe(name, kind)
         elif self._inputs[name].msg_type is not kind:
-            self._announce(self._in_topics[name], kind)
+            self._on_type_change(self._in_topics[name], kind)
             self._node.destroy_subscription(self._inputs[name])
             self._inputs[name] = None
 
@@ -159,16 +161,16 @@ class VelocityTopics:
             with suppress(rclpy_implementation.RCLError):
                 self._output = self._advertise(out_kind)
         elif self._output.msg_type is not out_kind:
-            self._announce(self._out_topic, out_kind)
+            self._on_type_change(self._out_topic, out_kind)
             self._node.destroy_publisher(self._output)
             self._output = None
 
-    def _announce(self, topic: str, kind: type) -> None:
+    def _on_type_change(self, topic: str, kind: type) -> None:
         # The base must not keep its last velocity while the chain is interrupted.
         self.send(Twist())
         self._node.get_logger().info(f'switching {topic} to {_NAMES[kind]}')
 
-    def _mismatch(self, peer: Any, entity: Any) -> str:
+    def _describe_mismatch(self, peer: Any, entity: Any) -> str:
         if peer.topic_type != _NAMES[entity.msg_type]:
             text = f'as {peer.topic_type}, but the gate uses {_NAMES[entity.msg_type]}'
             if entity is not self._output and peer.topic_type in _NAMES.values():

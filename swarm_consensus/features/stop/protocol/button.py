@@ -42,7 +42,7 @@ class StopButton:
         """Return whether the first required message from the button is still pending."""
         return self._timeout_s > 0.0 and not self._heard
 
-    def demand(self, latched_pressed: bool) -> str:
+    def stop_reason(self, latched_pressed: bool) -> str:
         """
         Return why the button requires a stop now, or '' if it does not.
 

@@ -12,10 +12,12 @@ release, because a peer may rely on the report until then.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Mapping
+from enum import Enum, auto
 from typing import Annotated
 
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import value
+from swarm_consensus.features.stop.protocol.active_stops import ActiveStops
 from swarm_consensus.features.stop.protocol.messages import (
     HELD,
     REASON_MAX,
@@ -30,8 +32,6 @@ from swarm_consensus.features.stop.protocol.messages import (
 from swarm_consensus.features.stop.protocol.survey import Survey
 
 _NEVER = 1 << 62
-# Sorts before every stop.
-_NONE: Order = (-1, -1)
 _NO_MAJORITY = 'no majority of the swarm has said yet whether a stop holds'
 
 
@@ -47,6 +47,8 @@ class StopConfig:
     :param repeat_ticks_max: maximum interval between retransmissions of a stop.
     :param listen_ticks: how long a robot that may operate alone listens for stops after boot.
     :param gate_ticks: how long a velocity gate report stays valid.
+    :param always_saves: whether stops are written to disk even before all robots support them.
+    :param is_stationary: whether the operator has declared that this member cannot drive.
     """
 
     robot: str
@@ -57,54 +59,80 @@ class StopConfig:
     repeat_ticks_max: Annotated[int, Bounds(minimum=1)] = 50
     listen_ticks: Annotated[int, Bounds(minimum=1)] = 150
     gate_ticks: Annotated[int, Bounds(minimum=1)] = 25
+    always_saves: bool = True
+    is_stationary: bool = False
+
+
+class HoldReason(Enum):
+    """Why a robot must not move. If several reasons apply, the first one is reported."""
+
+    STOP = auto()  # A stop is active, and was not released locally.
+    BUTTON_UNKNOWN = auto()  # A periodic stop button has not published yet.
+    GATE_SILENT = auto()  # The velocity gate has run, but no longer reports.
+    GATE_FAULT = auto()  # The velocity gate has closed by its own decision.
+    NO_MAJORITY = auto()  # There may be a stop that this robot has not received.
+    GRACE_PERIOD = auto()  # A peer may still rely on a report that this robot is at rest.
+
+
+_HOLD_TEXTS = {
+    HoldReason.BUTTON_UNKNOWN: f'{HELD} until stop_button publishes',
+    HoldReason.GATE_SILENT: f'{HELD} because velocity_gate no longer reports',
+    HoldReason.NO_MAJORITY: _NO_MAJORITY,
+    HoldReason.GRACE_PERIOD: 'released; the robot may move in a moment',
+}
+
+
+@value
+class _GateReport:
+    """The arguments of `FleetStop.on_gate_report`, and the tick of that call."""
+
+    received_at: int
+    hold_number: int
+    motion: Motion
+    silence_ticks: int
+    fault: str | None
+
+
+_NO_GATE = _GateReport(-_NEVER, hold_number=0, motion=Motion.UNKNOWN, silence_ticks=0, fault=None)
 
 
 class FleetStop:
     """
     One robot's view of the fleet stops.
 
-    :param kept: stops restored from disk.
-    :param busy: returns whether a part that the gate does not monitor, such as an arm, may be
+    :param saved: stops restored from disk.
+    :param is_busy: returns whether a part that the gate does not monitor, such as an arm, may be
         moving.
-    :ivar hold: number of holds in this boot; at-rest reports include it, so stale reports can be
-        ignored.
-    :ivar unkept: whether the stops have changes that are not yet persisted.
-    :ivar asking: whether a caller is waiting for the motion state of all robots.
+    :ivar hold_number: counts the holds of this boot. The gate echoes it, which exposes a report
+        about an earlier hold.
+    :ivar is_polling: whether a caller is waiting for the motion state of all robots.
     """
 
     def __init__(
-        self, config: StopConfig, kept: Iterable[Stop] = (), busy: Callable[[], bool] = bool
+        self, config: StopConfig, saved: Iterable[Stop] = (), is_busy: Callable[[], bool] = bool
     ) -> None:
-        self._busy = busy
+        self._is_busy = is_busy
         self._config = config
-        self._stops = {stop.robot: stop for stop in kept}
-        self._ended: Mapping[str, Order] = {}
-        self.survey = Survey(config.robot, config.incarnation, config.valid_ticks)
-        self.unkept = False
-        self.asking = False
+        self.active = ActiveStops(saved)
+        self._survey = Survey(config.robot, config.incarnation, config.valid_ticks)
+        self.is_polling = False
         self._now = 0
         # Peers may still rely on a report from the previous boot.
         self._rest_until = config.grace_ticks
-        self._speak = bool(self._stops)
+        self._must_broadcast = bool(self.active.by_robot)
         self._repeat_ticks = 1
         self._repeat_at = 0
-        self._ask_at = 0
-        # Latest gate report: its time, hold number and motion state.
-        self._gate_at = -_NEVER
-        self._gate: tuple[int, Motion] = (0, Motion.UNKNOWN)
-        # None until a gate that reports its own faults has run.
-        self._gate_fault: str | None = None
-        self._button_awaited = False
-        self._silence = 0
-        self._informed = False
-        self._step_waits = False
-        self._was_released = False
-        self._inform_from = 1
-        self._shared = False
+        self._poll_at = 0
+        self._gate = _NO_GATE
+        self._is_button_unknown = False
+        # Whether this robot knows every stop that it must know. Only the answers to question
+        # `_first_valid_question` and later ones count for that.
+        self._is_up_to_date = False
+        self._first_valid_question = 1
+        self._step_needs_majority = False
+        self._all_support_stops = False
         self._voters: Collection[str] = ()
-        # Stops that an operator released at this robot only; None without a local release.
-        self._alone: dict[str, Order] | None = None
-        self.hold = 1
+        self.hold_number = 1
         self._was_held = True
 
     # -- current state -----------------------------------------------------------------------------
@@ -112,77 +140,100 @@ class FleetStop:
     @property
     def stops(self) -> tuple[Stop, ...]:
         """Return the active stops, sorted by robot name."""
-        return tuple(sorted(self._stops.values(), key=lambda stop: stop.robot))
+        return tuple(sorted(self.active.by_robot.values(), key=lambda stop: stop.robot))
 
     @property
-    def alone(self) -> bool:
-        """Return whether an operator has released only this robot."""
-        return self._alone is not None
+    def _gate_timeout_at(self) -> int:
+        return self._gate.received_at + self._config.listen_ticks + 1
 
     @property
-    def bound(self) -> bool:
-        """Return whether an active stop has not been released locally."""
-        alone = self._alone
-        if alone is None:
-            return bool(self._stops)
-        return any(alone.get(s.robot, _NONE) < s.order for s in self._stops.values())
+    def hold_reason(self) -> HoldReason | None:
+        """Return why the robot must not move, or None if it may."""
+        if self.active.is_stopped:
+            return HoldReason.STOP
+        if fault := self._local_fault:
+            return fault
+        if not self._is_up_to_date and self.active.local_release is None:
+            return HoldReason.NO_MAJORITY
+        if self._now < self._rest_until:
+            return HoldReason.GRACE_PERIOD
+        return None
 
     @property
-    def _fault(self) -> str:
-        """Return why the gate or the button holds this robot, or '' if neither does."""
-        if self._button_awaited:
-            return f'{HELD} until stop_button publishes'
-        if self._gate_fault is not None and self._now >= self._gate_missing_at:
-            return f'{HELD} because velocity_gate no longer reports'
-        return f'{HELD} by velocity_gate: {self._gate_fault}' if self._gate_fault else ''
+    def _local_fault(self) -> HoldReason | None:
+        """Return why the gate or the button holds this robot, also during a stop."""
+        if self._is_button_unknown:
+            return HoldReason.BUTTON_UNKNOWN
+        if self._gate.fault is not None and self._now >= self._gate_timeout_at:
+            return HoldReason.GATE_SILENT
+        return HoldReason.GATE_FAULT if self._gate.fault else None
 
-    @property
-    def _gate_missing_at(self) -> int:
-        return self._gate_at + self._config.listen_ticks + 1
+    def describe_hold(self, reason: HoldReason) -> str:
+        """Return the text for a reason that applies now."""
+        if reason is HoldReason.STOP:
+            return f'stopped: {", ".join(stop.name for stop in self.stops)}'
+        if reason is HoldReason.GATE_FAULT:
+            return f'{HELD} by velocity_gate: {self._gate.fault}'
+        return _HOLD_TEXTS[reason]
 
-    def hold_of(self, robot: str) -> str:
+    def hold_text_of(self, robot: str) -> str:
         """Return the last reported reason, other than a stop, why a robot is held, or ''."""
         if robot != self._config.robot:
-            return self.survey.holds.get(robot, '')
-        cut_off = self._gate_fault is not None and not (self._informed or self.alone or self.bound)
-        return self._fault[:REASON_MAX] or (f'{HELD} because {_NO_MAJORITY}' if cut_off else '')
-
-    @property
-    def held(self) -> bool:
-        """Return whether the robot must not move."""
-        if self.bound or self._fault or self._now < self._rest_until:
-            return True
-        return not (self._informed or self.alone)
+            return self._survey.holds.get(robot, '')
+        if fault := self._local_fault:
+            return self.describe_hold(fault)[:REASON_MAX]
+        if self._gate.fault is not None and self.hold_reason is HoldReason.NO_MAJORITY:
+            return f'{HELD} because {_NO_MAJORITY}'
+        return ''
 
     @property
     def motion(self) -> Motion:
         """Return the motion state of this robot."""
-        if not self.bound:
+        if not self.active.is_stopped:
             return Motion.RELEASED
-        if self._busy():
+        if self._is_busy():
             return Motion.STOPPING
-        hold, motion = self._gate
-        if not self.gated:
-            return Motion.UNKNOWN
-        if motion is Motion.AT_REST and (hold != self.hold or self.unkept and self._shared):
-            return Motion.STOPPING
-        return motion
+        motion = self._base_motion
+        # AT_REST promises rest until the release, and a reboot would lose an unsaved stop.
+        saves_stops = self._config.always_saves or self._all_support_stops
+        awaits_disk = saves_stops and self.active.has_unsaved_changes
+        return Motion.STOPPING if motion is Motion.AT_REST and awaits_disk else motion
 
-    def permits_step(self, ask: bool) -> bool:
+    @property
+    def _base_motion(self) -> Motion:
+        """Return the motion state of the mobile base during the present hold."""
+        gate = self._gate
+        # A gate that has ever reported shows that there is a base, whatever was declared.
+        if self._config.is_stationary and gate is _NO_GATE:
+            return Motion.AT_REST
+        if not self.has_live_gate:
+            return Motion.UNKNOWN
+        is_stale = gate.hold_number != self.hold_number
+        return Motion.STOPPING if gate.motion is Motion.AT_REST and is_stale else gate.motion
+
+    def may_start_mission_step(self, needs_majority: bool) -> bool:
         """
         Return whether a mission step may start.
 
-        :param ask: whether a robot without a gate must first query a majority for stops, once per
-            boot.
+        :param needs_majority: whether a robot without a gate must first query a majority for
+            stops, once per boot.
         """
-        self._step_waits = ask
-        if self.gated or self._stops or self._was_released or self._fault:
-            return not self.held
-        return self._informed or not ask
+        self._step_needs_majority = needs_majority
+        if (
+            self.has_live_gate
+            or self.active.by_robot
+            or self.active.has_seen_release
+            or self._local_fault
+        ):
+            return self.hold_reason is None
+        if self._config.is_stationary and self._now < self._rest_until:
+            # It may have reported rest just before a reboot.
+            return False
+        return self._is_up_to_date or not needs_majority
 
     @property
-    def _needs_informants(self) -> bool:
-        return not self._informed and (self._step_waits or self.gated)
+    def _awaits_majority(self) -> bool:
+        return not self._is_up_to_date and (self._step_needs_majority or self.has_live_gate)
 
     def motion_of(self, robot: str, since: int) -> Motion | None:
         """
@@ -190,107 +241,84 @@ class FleetStop:
 
         :param since: lowest question number whose answer is accepted.
         """
-        return self.survey.motion(robot, since, self._now)
+        return self._survey.motion_of(robot, since, self._now)
 
     @property
-    def reason(self) -> str:
-        """Return a human-readable reason why the robot must not move."""
-        if self.bound:
-            return f'stopped: {", ".join(stop.name for stop in self.stops)}'
-        if self._fault:
-            return self._fault
-        if not (self._informed or self.alone):
-            return _NO_MAJORITY
-        return 'released; the robot may move in a moment'
-
-    @property
-    def quiet(self) -> bool:
+    def is_idle(self) -> bool:
         """Return whether the state is independent of time and of other robots."""
-        active = self._stops or self.unkept or self.asking or self.alone or self.gated
-        return not (active or self._gate_fault is not None or self._needs_informants)
+        active = self.active
+        if active.by_robot or active.has_unsaved_changes or active.local_release is not None:
+            return False
+        watches_gate = self.has_live_gate or self._gate.fault is not None
+        return not (watches_gate or self.is_polling or self._awaits_majority)
 
     @property
-    def talks(self) -> bool:
+    def has_urgent_news(self) -> bool:
         """Return whether a message must be sent before the next tick."""
-        survey = self.survey
-        return self._speak or survey.must_answer or survey.has_new_questions
+        survey = self._survey
+        return self._must_broadcast or survey.must_answer or survey.has_new_questions
 
     @property
-    def gated(self) -> bool:
+    def has_live_gate(self) -> bool:
         """Return whether a velocity gate has reported recently."""
-        return self._now - self._gate_at <= self._config.gate_ticks
+        return self._now - self._gate.received_at <= self._config.gate_ticks
 
-    def _look(self) -> None:
+    def _update_hold_number(self) -> None:
         """Update the hold counter; call after any change that may start or end a hold."""
-        held = self.held
-        if held and not self._was_held:
-            self.hold += 1
-        self._was_held = held
+        is_held = self.hold_reason is not None
+        if is_held and not self._was_held:
+            self.hold_number += 1
+        self._was_held = is_held
 
     # -- operator requests and the log -------------------------------------------------------------
 
-    def stop(self) -> Stop:
+    def request_stop(self) -> Stop:
         """Stop all robots on a local request."""
-        robot = self._config.robot
-        known = self._stops.get(robot)
-        before = [(self._config.incarnation, 0), self._ended.get(robot, _NONE)]
-        if known is not None:
-            before.append(known.order)
-        incarnation, number = max(before)
-        stop = Stop(robot, incarnation, number + 1)
-        self._learn(stop)
-        self._look()
+        stop = self.active.next_stop(self._config.robot, self._config.incarnation)
+        self._add_stop(stop)
+        self._update_hold_number()
         return stop
 
-    def release_alone(self, stops: Iterable[Stop]) -> None:
+    def release_locally(self, stops: Iterable[Stop]) -> None:
         """
         Release only this robot, on a local request, until a majority is reachable again.
 
         :param stops: stops to release; later stops still apply.
         """
-        alone = dict(self._alone or {})
-        for stop in stops:
-            alone[stop.robot] = max(stop.order, alone.get(stop.robot, _NONE))
-        self._alone = alone
-        self._look()
+        self.active.release_locally(stops)
+        self._update_hold_number()
 
-    def end(self, ended: Mapping[str, Order]) -> tuple[Stop, ...]:
+    def apply_releases(self, ended: Mapping[str, Order]) -> tuple[Stop, ...]:
         """
         Apply the releases committed in the log.
 
         :param ended: last released stop of each robot; its earlier stops are also released.
         :returns: the released stops that were active on this robot.
         """
-        self._ended = ended
-        gone = tuple(s for s in self.stops if s.order <= ended.get(s.robot, _NONE))
-        for stop in gone:
-            del self._stops[stop.robot]
-            self.unkept = True
-            self._was_released = True
-        self._look()
-        return gone
+        released = self.active.remove_released(ended)
+        self._update_hold_number()
+        return released
 
-    def await_button(self, awaited: bool) -> None:
+    def set_button_awaited(self, awaited: bool) -> None:
         """Hold this robot while the state of its stop button is unknown."""
-        self._button_awaited = awaited
-        self._look()
+        self._is_button_unknown = awaited
+        self._update_hold_number()
 
-    def gate(self, hold: int, motion: Motion, silence_ticks: int, fault: str | None = None) -> None:
+    def on_gate_report(
+        self, hold_number: int, motion: Motion, silence_ticks: int, fault: str | None = None
+    ) -> None:
         """
         Record a report from this robot's velocity gate.
 
-        :param hold: hold number that the gate is obeying; 0 if it has received none.
+        :param hold_number: hold number that the gate is obeying; 0 if it has received none.
         :param silence_ticks: how long the robot may move without a majority; 0 for no limit.
         :param fault: why the gate itself holds the robot; '' if it does not; None if not reported.
         """
-        if self._now - self._gate_at > self._config.listen_ticks:
+        if self._now - self._gate.received_at > self._config.listen_ticks:
             # Contact with the majority was not tracked while the gate was silent.
-            self._forget()
-        self._gate_at = self._now
-        self._gate = hold, motion
-        self._gate_fault = fault
-        self._silence = silence_ticks
-        self._look()
+            self._require_new_majority()
+        self._gate = _GateReport(self._now, hold_number, motion, silence_ticks, fault)
+        self._update_hold_number()
 
     # -- time -------------------------------------------------------------------------------------
 
@@ -298,55 +326,59 @@ class FleetStop:
         """Advance the clock by `ticks`."""
         self._now += ticks
 
-    def look_at_majority(self, silence: int, shared: bool, voters: Collection[str]) -> None:
+    def update_majority_contact(
+        self, silence_ticks: int, all_support_stops: bool, voters: Collection[str]
+    ) -> None:
         """
-        Update the contact with the majority; call on every tick unless `quiet`.
+        Update the contact with the majority; call on every tick unless `is_idle`.
 
-        :param silence: ticks since the last contact with a majority.
-        :param shared: whether all robots support stops, so that peers answer.
+        :param silence_ticks: ticks since the last contact with a majority.
+        :param all_support_stops: whether all robots support stops, so that peers answer.
         :param voters: the voters; any majority of them knows every stop that this robot must know.
         """
-        self._shared = shared
+        self._all_support_stops = all_support_stops
         self._voters = voters
-        near = silence <= self._config.gate_ticks
-        if near and shared:
-            self._alone = None
-        if self._informed and 0 < self._silence < silence:
-            self._forget()
-        if not self._informed and self._now >= self._config.listen_ticks:
-            self._informed = not self._silence or near and not shared
-        self._count_informants()
-        self._look()
+        has_majority = silence_ticks <= self._config.gate_ticks
+        if has_majority and all_support_stops and self.active.local_release is not None:
+            self.active.end_local_release()
+        if self._is_up_to_date and 0 < self._gate.silence_ticks < silence_ticks:
+            self._require_new_majority()
+        if not self._is_up_to_date and self._now >= self._config.listen_ticks:
+            may_drive_alone = not self._gate.silence_ticks
+            self._is_up_to_date = may_drive_alone or (has_majority and not all_support_stops)
+        self._check_majority_answered()
+        self._update_hold_number()
 
-    def _count_informants(self) -> None:
+    def _check_majority_answered(self) -> None:
         """Check whether a majority has reported its stops to this robot."""
-        if not self._informed:
+        if not self._is_up_to_date:
             known = sum(
-                robot == self._config.robot or self.survey.answered(robot) >= self._inform_from
+                robot == self._config.robot
+                or self._survey.last_answered_question(robot) >= self._first_valid_question
                 for robot in self._voters
             )
-            self._informed = known > len(self._voters) // 2
+            self._is_up_to_date = known > len(self._voters) // 2
 
-    def _forget(self) -> None:
-        self._informed = False
-        self._inform_from = self.survey.number + 1
+    def _require_new_majority(self) -> None:
+        self._is_up_to_date = False
+        self._first_valid_question = self._survey.last_question + 1
 
     def idle_ticks(self) -> int:
         """Return the number of ticks, at least 1, until the next timer is due."""
-        if self.unkept or self._speak or self.survey.has_new_reports:
+        if self.active.has_unsaved_changes or self._must_broadcast or self._survey.has_new_reports:
             return 1
         due = _NEVER
-        gated = self.gated
-        if self.asking or self._needs_informants:
-            due = self._ask_at
-        if self._stops:
+        has_live_gate = self.has_live_gate
+        if self.is_polling or self._awaits_majority:
+            due = self._poll_at
+        if self.active.by_robot:
             due = min(due, self._repeat_at)
-        if gated:
-            due = min(due, self._gate_at + self._config.gate_ticks + 1)
+        if has_live_gate:
+            due = min(due, self._gate.received_at + self._config.gate_ticks + 1)
             if self._now < self._rest_until:
                 due = min(due, self._rest_until)
-        if self._gate_fault is not None and self._now < self._gate_missing_at:
-            due = min(due, self._gate_missing_at)
+        if self._gate.fault is not None and self._now < self._gate_timeout_at:
+            due = min(due, self._gate_timeout_at)
         return max(1, due - self._now)
 
     # -- peers -------------------------------------------------------------------------------------
@@ -359,36 +391,29 @@ class FleetStop:
         """
         holds = {}
         if isinstance(news, HoldNews):
-            holds = {each.robot: each.reason for each in news.holds}
+            holds = {hold.robot: hold.reason for hold in news.holds}
             news = news.news
         for stop in news.stops:
-            self._learn(stop)
-        self.survey.hear(news.questions, news.reports, holds, members, self._now)
+            self._add_stop(stop)
+        self._survey.receive(news.questions, news.reports, holds, members, self._now)
         if news.reports:
-            self._count_informants()
-        self._look()
+            self._check_majority_answered()
+        self._update_hold_number()
 
-    def _learn(self, stop: Stop) -> None:
-        known = self._stops.get(stop.robot)
-        if known is None and len(self._stops) >= STOPS_MAX:
+    def _add_stop(self, stop: Stop) -> None:
+        if not self.active.add(stop):
             return
-        if known is not None and stop.order <= known.order:
-            return
-        if stop.order <= self._ended.get(stop.robot, _NONE):
-            return
-        self._stops[stop.robot] = stop
-        self.unkept = True
-        self._speak = True
+        self._must_broadcast = True
         self._repeat_ticks = 1
 
     def on_peer_reconnected(self) -> None:
         """Resend the active stops because a robot has reconnected."""
-        self._speak = self._speak or bool(self._stops)
+        self._must_broadcast = self._must_broadcast or bool(self.active.by_robot)
 
-    def ask(self) -> int:
+    def poll_motion(self) -> int:
         """Poll all robots for their motion state and return the question number."""
-        self._ask_at = self._now + self._config.ask_ticks
-        return self.survey.ask(self._now)
+        self._poll_at = self._now + self._config.ask_ticks
+        return self._survey.queue_question(self._now)
 
     def take_news(self, ticked: bool) -> StopNews | None:
         """
@@ -396,32 +421,32 @@ class FleetStop:
 
         :param ticked: whether time has passed since the last call; if so, peer reports are relayed.
         """
-        survey = self.survey
+        survey = self._survey
         if ticked:
-            wants = self.asking or self._needs_informants
-            if wants and self._now >= self._ask_at:
-                self.ask()
-            if self._stops and self._now >= self._repeat_at:
-                self._speak = True
-        answers = survey.must_answer
-        if not self.talks and not (ticked and survey.has_new_reports):
+            needs_answers = self.is_polling or self._awaits_majority
+            if needs_answers and self._now >= self._poll_at:
+                self.poll_motion()
+            if self.active.by_robot and self._now >= self._repeat_at:
+                self._must_broadcast = True
+        must_answer = survey.must_answer
+        if not self.has_urgent_news and not (ticked and survey.has_new_reports):
             return None
         reports = survey.take_reports()
-        if answers:
+        if must_answer:
             motion = self.motion
             if motion is Motion.AT_REST:
                 self._rest_until = self._now + self._config.grace_ticks
-            reports = (survey.report(motion, self._now), *reports)
-        self._speak = False
+            reports = (survey.create_report(motion, self._now), *reports)
+        self._must_broadcast = False
         self._repeat_at = self._now + self._repeat_ticks
         self._repeat_ticks = min(2 * self._repeat_ticks, self._config.repeat_ticks_max)
         return StopNews(self.stops, survey.take_questions()[:STOPS_MAX], reports[:STOPS_MAX])
 
-    def with_holds(self, news: StopNews) -> StopNews | HoldNews:
+    def attach_hold_reasons(self, news: StopNews) -> StopNews | HoldNews:
         """Add the hold reasons, if any, to the result of `take_news`."""
         holds = tuple(
-            HoldReport(each.robot, reason)
-            for each in news.reports
-            if (reason := self.hold_of(each.robot))
+            HoldReport(report.robot, reason)
+            for report in news.reports
+            if (reason := self.hold_text_of(report.robot))
         )
         return HoldNews(news, holds) if holds else news

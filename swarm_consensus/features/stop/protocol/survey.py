@@ -24,24 +24,24 @@ class Survey:
     def __init__(self, robot: str, incarnation: int, valid_ticks: int) -> None:
         self._robot = robot
         self._incarnation = incarnation
-        self._valid = valid_ticks
-        self._number = 0
+        self._valid_ticks = valid_ticks
+        self._last_question = 0
         # Send times of this robot's unexpired questions.
-        self._asked: dict[int, int] = {}
+        self._asked_at: dict[int, int] = {}
         # Latest question from each peer, with its arrival time.
         self._questions: dict[str, tuple[MotionQuery, int]] = {}
         self._reports: dict[str, MotionReport] = {}
         self.holds: dict[str, str] = {}
-        self._reported = 0
+        self._last_report = 0
         # Questions and reports waiting to be sent or relayed.
         self._new_questions: dict[str, MotionQuery] = {}
         self._new_reports: dict[str, MotionReport] = {}
         self.must_answer = False
 
     @property
-    def number(self) -> int:
+    def last_question(self) -> int:
         """Return the number of the last question; 0 before the first."""
-        return self._number
+        return self._last_question
 
     @property
     def has_new_reports(self) -> bool:
@@ -53,16 +53,18 @@ class Survey:
         """Return whether there are questions to send or relay."""
         return bool(self._new_questions)
 
-    def ask(self, now: int) -> int:
+    def queue_question(self, now: int) -> int:
         """Queue a question for all robots and return its number."""
-        self._asked = {n: at for n, at in self._asked.items() if now - at <= self._valid}
-        self._number += 1
-        self._asked[self._number] = now
-        question = MotionQuery(self._robot, self._incarnation, self._number)
+        self._asked_at = {
+            n: at for n, at in self._asked_at.items() if now - at <= self._valid_ticks
+        }
+        self._last_question += 1
+        self._asked_at[self._last_question] = now
+        question = MotionQuery(self._robot, self._incarnation, self._last_question)
         self._new_questions[self._robot] = question
-        return self._number
+        return self._last_question
 
-    def hear(
+    def receive(
         self,
         questions: Collection[MotionQuery],
         reports: Collection[MotionReport],
@@ -92,12 +94,16 @@ class Survey:
                 self._new_reports[robot] = report
                 self.holds[robot] = holds.get(robot, '')
 
-    def report(self, motion: Motion, now: int) -> MotionReport:
+    def create_report(self, motion: Motion, now: int) -> MotionReport:
         """Create this robot's report in answer to all recent questions."""
-        self._reported += 1
-        answers = [each for each, at in self._questions.values() if now - at <= self._valid]
+        self._last_report += 1
+        answers = [
+            question for question, at in self._questions.values() if now - at <= self._valid_ticks
+        ]
         self.must_answer = False
-        return MotionReport(self._robot, self._incarnation, self._reported, motion, tuple(answers))
+        return MotionReport(
+            self._robot, self._incarnation, self._last_report, motion, tuple(answers)
+        )
 
     def take_questions(self) -> tuple[MotionQuery, ...]:
         """Remove and return the questions to send or relay."""
@@ -111,7 +117,7 @@ class Survey:
         self._new_reports = {}
         return tuple(taken.values())
 
-    def answered(self, robot: str) -> int:
+    def last_answered_question(self, robot: str) -> int:
         """Return the number of the last question that a robot answered, or 0 if none."""
         report = self._reports.get(robot)
         for question in () if report is None else report.answers:
@@ -119,14 +125,14 @@ class Survey:
                 return question.number
         return 0
 
-    def motion(self, robot: str, since: int, now: int) -> Motion | None:
+    def motion_of(self, robot: str, since: int, now: int) -> Motion | None:
         """
         Return the motion state of another robot, or None if it is unknown.
 
         :param since: lowest question number whose answer is accepted.
         """
-        number = self.answered(robot)
-        asked_at = self._asked.get(number)
-        if number < since or asked_at is None or now - asked_at > self._valid:
+        number = self.last_answered_question(robot)
+        asked_at = self._asked_at.get(number)
+        if number < since or asked_at is None or now - asked_at > self._valid_ticks:
             return None
         return self._reports[robot].motion

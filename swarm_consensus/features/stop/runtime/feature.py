@@ -33,7 +33,7 @@ from swarm_consensus.features.stop.messages import (
     StopRequest,
     StopResponse,
 )
-from swarm_consensus.features.stop.protocol.fleet_stop import FleetStop, StopConfig
+from swarm_consensus.features.stop.protocol.fleet_stop import FleetStop, HoldReason, StopConfig
 from swarm_consensus.features.stop.protocol.gate import GateOrder
 from swarm_consensus.features.stop.protocol.messages import (
     HELD,
@@ -50,6 +50,7 @@ from swarm_consensus.features.stop.protocol.releases import (
 )
 from swarm_consensus.features.stop.runtime.records import kept_stops, stops_record
 from swarm_consensus.features.stop.runtime.routes import StopRoutes
+from swarm_consensus.features.stop.settings import StopSettings
 
 # How long a motion report is valid, and how long a robot stays at rest after reporting rest.
 VALID_NS = SECOND
@@ -111,6 +112,7 @@ class StopFeature(Feature):
         def ticks(time_ns: int) -> int:
             return max(1, time_ns // config.tick_ns)
 
+        self._always_saves = known_format(config) >= ALWAYS_PERSIST_FORMAT
         settings = StopConfig(
             robot=config.robot,
             incarnation=core.boot.incarnation,
@@ -120,19 +122,21 @@ class StopFeature(Feature):
             repeat_ticks_max=ticks(REPEAT_NS_MAX),
             listen_ticks=ticks(LISTEN_NS),
             gate_ticks=ticks(GATE_NS),
+            always_saves=self._always_saves and core.behaviour.saves_stop_before_rest,
+            is_stationary=config.of(StopSettings).stationary,
         )
         interlock = core.interlock
         self._interlock = interlock
         self.fleet = FleetStop(settings, kept_stops(core.boot.records), lambda: interlock.busy())
-        interlock.may_start = self._step_may_start
+        interlock.may_start = self._may_start_mission_step
         # Deadline and lowest accepted question number of each request; status queries use 0 and
         # accept any valid answer.
         self._waiting: dict[int, tuple[int, int]] = {}
-        self._requests: dict[str, None] = {}
-        self._released = 0
-        self._told: StopNotification | None = None
+        self._request_ids: dict[str, None] = {}
+        self._applied_releases = 0
+        self._last_notification: StopNotification | None = None
         self._disk_full = False
-        self._new_stop = False
+        self._defers_save = False
         self._behaviour = core.behaviour
         self._routes = StopRoutes(config.robot)
         self._ping_ns = 0
@@ -146,49 +150,53 @@ class StopFeature(Feature):
         outputs: list[Output],
     ) -> None:
         """Process a request; a stop takes effect immediately."""
-        self._catch_up(now_ns)
+        self._update_contact_if_idle(now_ns)
         if isinstance(request, GateUpdate):
             ours = request.incarnation == self._incarnation
             # Contact with a majority is lost briefly on every leader change.
             silence = request.silence_ns and max(1, request.silence_ns // self._config.tick_ns)
-            self.fleet.gate(request.hold if ours else 0, request.motion, silence, request.fault)
-            self._told = None
+            self.fleet.on_gate_report(
+                request.hold if ours else 0, request.motion, silence, request.fault
+            )
+            self._last_notification = None
         elif isinstance(request, ButtonUpdate):
-            self.fleet.await_button(request.awaited)
+            self.fleet.set_button_awaited(request.awaited)
         elif isinstance(request, StopRequest):
-            if request.stop and not self._is_repeated(request.request_id):
-                stop = self.fleet.stop()
-                self._announce(f'stopping all robots: {stop.name}', outputs)
-            first = self.fleet.ask()
+            if request.stop and not self._is_duplicate_request(request.request_id):
+                stop = self.fleet.request_stop()
+                self._log_new_stop(f'stopping all robots: {stop.name}', outputs)
+            first = self.fleet.poll_motion()
             since = first if request.stop else 0
             self._waiting[request.key] = now_ns + request.timeout_ns, since
-            self.fleet.asking = True
+            self.fleet.is_polling = True
         else:
-            self._release(request, now_ns, outputs)
-        self._tell(outputs)
+            self._on_release_request(request, now_ns, outputs)
+        self._notify_gate(outputs)
 
-    def _step_may_start(self, now_ns: int) -> bool:
-        self._catch_up(now_ns)
-        return self.fleet.permits_step(ask=self._state.format >= PAUSE_FORMAT)
+    def _may_start_mission_step(self, now_ns: int) -> bool:
+        self._update_contact_if_idle(now_ns)
+        return self.fleet.may_start_mission_step(needs_majority=self._state.format >= PAUSE_FORMAT)
 
-    def _is_repeated(self, request_id: str) -> bool:
+    def _is_duplicate_request(self, request_id: str) -> bool:
         if not request_id:
             return False
-        repeated = request_id in self._requests
-        self._requests[request_id] = None
-        while len(self._requests) > REQUESTS_MAX:
-            del self._requests[next(iter(self._requests))]
+        repeated = request_id in self._request_ids
+        self._request_ids[request_id] = None
+        while len(self._request_ids) > REQUESTS_MAX:
+            del self._request_ids[next(iter(self._request_ids))]
         return repeated
 
-    def _release(self, request: ReleaseRequest, now_ns: int, outputs: list[Output]) -> None:
+    def _on_release_request(
+        self, request: ReleaseRequest, now_ns: int, outputs: list[Output]
+    ) -> None:
         key = request.key
         stops = request.operation or self.fleet.stops
         if request.alone:
-            if self._majority_silence_ns(now_ns) <= GATE_NS and self._shared:
+            if self._majority_silence_ns(now_ns) <= GATE_NS and self._all_support_stops:
                 outputs.append(ReleaseResponse(key, Status.REFUSED, _MAJORITY_HEARD))
                 return
             released = ReleaseOutcome(ReleaseStatus.DONE, stops)
-            self.fleet.release_alone(stops)
+            self.fleet.release_locally(stops)
             outputs.append(Notice('the stop was released for this robot only', warning=True))
             outputs.append(ReleaseResponse(key, Status.DECIDED, '', released))
             return
@@ -202,16 +210,18 @@ class StopFeature(Feature):
         """Answer the expired requests with the states known so far."""
         for key, (deadline_ns, since) in tuple(self._waiting.items()):
             if deadline_ns <= now_ns:
-                self._answer(key, self._robots(since), outputs)
+                self._answer_request(key, self._robot_motions(since), outputs)
 
-    def _answer(self, key: int, robots: tuple[RobotMotion, ...], outputs: list[Output]) -> None:
+    def _answer_request(
+        self, key: int, robots: tuple[RobotMotion, ...], outputs: list[Output]
+    ) -> None:
         del self._waiting[key]
-        self.fleet.asking = bool(self._waiting)
+        self.fleet.is_polling = bool(self._waiting)
         outputs.append(StopResponse(key, self.fleet.stops, robots))
 
-    def _robots(self, since: int) -> tuple[RobotMotion, ...]:
+    def _robot_motions(self, since: int) -> tuple[RobotMotion, ...]:
         """Return all robots' motion states, from answers to question `since` or later."""
-        found = []
+        motions = []
         guests = self._guests
         for robot in sorted({*self._members, *guests}):
             if robot == self._config.robot:
@@ -220,9 +230,9 @@ class StopFeature(Feature):
                 motion = None if robot in guests else self.fleet.motion_of(robot, since)
             reason = _GUEST if motion is None and robot in guests else _REASONS[motion]
             if motion is not None:
-                reason = self.fleet.hold_of(robot) or reason
-            found.append(RobotMotion(robot, motion, reason))
-        return tuple(found)
+                reason = self.fleet.hold_text_of(robot) or reason
+            motions.append(RobotMotion(robot, motion, reason))
+        return tuple(motions)
 
     @property
     def _guests(self) -> Collection[str]:
@@ -254,14 +264,14 @@ class StopFeature(Feature):
         return silence_ns
 
     @property
-    def _shared(self) -> bool:
+    def _all_support_stops(self) -> bool:
         """Return whether all robots support stops."""
         return self._state.format >= KINDS[StopNews].format
 
     @property
-    def _persists(self) -> bool:
+    def _saves_stops(self) -> bool:
         """Return whether this robot writes its stops to disk."""
-        return self._shared or known_format(self._config) >= ALWAYS_PERSIST_FORMAT
+        return self._all_support_stops or self._always_saves
 
     # -- peers -------------------------------------------------------------------------------------
 
@@ -273,20 +283,20 @@ class StopFeature(Feature):
         outputs: list[Output],
     ) -> None:
         """Process a peer's stop message."""
-        self._catch_up(now_ns)
+        self._update_contact_if_idle(now_ns)
         known = self.fleet.stops
         news = message.news if isinstance(message, HoldNews) else message
         members = self._members
         self._routes.record_paths(receipt.sender, news, receipt.direct, members)
         self.fleet.receive(message, members)
-        for stop in self.fleet.stops if self.fleet.unkept else ():
+        for stop in self.fleet.stops if self.fleet.active.has_unsaved_changes else ():
             if stop not in known:
-                self._announce(f'this robot stops: {stop.name}', outputs)
-        self._tell(outputs)
+                self._log_new_stop(f'this robot stops: {stop.name}', outputs)
+        self._notify_gate(outputs)
 
-    def _announce(self, text: str, outputs: list[Output]) -> None:
+    def _log_new_stop(self, text: str, outputs: list[Output]) -> None:
         outputs.append(Notice(text, warning=True))
-        self._new_stop = self._behaviour.publishes_stop_before_write
+        self._defers_save = self._behaviour.publishes_stop_before_write
 
     def on_peer_reconnected(self) -> None:
         """Resend the active stops because a robot has reconnected."""
@@ -300,76 +310,78 @@ class StopFeature(Feature):
 
     def on_tick(self, now_ns: int, outputs: list[Output]) -> None:
         """Check whether this robot is still in contact with a majority."""
-        if not self._quiet:
-            self._look_at_majority(now_ns)
+        if not self._is_idle:
+            self._update_majority_contact(now_ns)
 
     @property
-    def _quiet(self) -> bool:
+    def _is_idle(self) -> bool:
         """Return whether the state is independent of time and of other robots."""
-        if not self.fleet.quiet:
+        if not self.fleet.is_idle:
             return False
         # After reporting a hold, we must also report its end. An order for a gate must be withdrawn
         # once that gate is gone.
-        told = self._told
-        return told is None or not (told.order.held or told.order.incarnation)
+        notified = self._last_notification
+        return notified is None or not (notified.order.held or notified.order.incarnation)
 
-    def _catch_up(self, now_ns: int) -> None:
+    def _update_contact_if_idle(self, now_ns: int) -> None:
         """Run the majority check skipped while quiet; otherwise the robot counts as held."""
-        if self._quiet:
-            self._look_at_majority(now_ns)
+        if self._is_idle:
+            self._update_majority_contact(now_ns)
 
-    def _look_at_majority(self, now_ns: int) -> None:
+    def _update_majority_contact(self, now_ns: int) -> None:
         silence_ns = self._majority_silence_ns(now_ns)
         voters = self._raft.status().membership.voters
-        self.fleet.look_at_majority(silence_ns // self._config.tick_ns, self._shared, voters)
+        self.fleet.update_majority_contact(
+            silence_ns // self._config.tick_ns, self._all_support_stops, voters
+        )
         if silence_ns > PING_AFTER_NS and self._sender.overlay.large and now_ns >= self._ping_ns:
             # Otherwise the whole fleet would halt during each election.
             self._ping_ns = now_ns + (PING_NS if silence_ns < LISTEN_NS else GATE_NS)
-            if others := tuple(each for each in voters if each != self._config.robot):
+            if others := tuple(voter for voter in voters if voter != self._config.robot):
                 self._sender.offer(Ping(NUMBER_BASE), others)
 
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
         """Apply releases, send updates to the peers and persist the stops."""
         fleet = self.fleet
-        new_stop = self._new_stop
-        self._new_stop = False
+        defers_save = self._defers_save
+        self._defers_save = False
         releases = self._state.of(StopReleases)
-        if releases.changes != self._released:
-            self._released = releases.changes
-            for stop in fleet.end(releases.ended):
+        if releases.changes != self._applied_releases:
+            self._applied_releases = releases.changes
+            for stop in fleet.apply_releases(releases.ended):
                 outputs.append(Notice(f'the stop {stop.name} was released'))
-        elif not (fleet.talks or ticked and not self._quiet):
+        elif not (fleet.has_urgent_news or ticked and not self._is_idle):
             return
         for key, (_, since) in tuple(self._waiting.items()):
-            robots = self._robots(since)
+            robots = self._robot_motions(since)
             wanted = (Motion.AT_REST,) if since else tuple(Motion)
             # Guests never answer, so do not wait for them.
-            if all(each.motion in wanted or each.reason == _GUEST for each in robots):
-                self._answer(key, robots, outputs)
-        if ticked and fleet.unkept and not new_stop and self._persists:
-            self._keep(outputs)
-        if (fleet.talks or ticked) and self._shared:
+            if all(robot.motion in wanted or robot.reason == _GUEST for robot in robots):
+                self._answer_request(key, robots, outputs)
+        if ticked and fleet.active.has_unsaved_changes and not defers_save and self._saves_stops:
+            self._save_stops(outputs)
+        if (fleet.has_urgent_news or ticked) and self._all_support_stops:
             news = fleet.take_news(ticked)
             if news is not None:
-                self._send(news)
-        self._tell(outputs)
+                self._send_news(news)
+        self._notify_gate(outputs)
 
-    def _send(self, news: StopNews) -> None:
+    def _send_news(self, news: StopNews) -> None:
         parts: Iterable[tuple[StopNews, tuple[str, ...]]] = ((news, ()),)
         if neighbours := self._sender.overlay.audience:
             parts = self._routes.split(
                 news,
                 neighbours,
                 self._raft.membership.voters,
-                asking=self.fleet.asking,
+                asking=self.fleet.is_polling,
                 leader=self._raft.leader if self._raft.has_quorum else '',
             )
         holds_known = self._state.format >= KINDS[HoldNews].format
         for part, to in parts:
-            message = self.fleet.with_holds(part) if holds_known else part
+            message = self.fleet.attach_hold_reasons(part) if holds_known else part
             self._sender.offer(message, to, urgent=True)
 
-    def _keep(self, outputs: list[Output]) -> None:
+    def _save_stops(self, outputs: list[Output]) -> None:
         try:
             self._storage.write_records((stops_record(self.fleet.stops),))
         except StorageFull as error:
@@ -379,27 +391,28 @@ class StopFeature(Feature):
             self._disk_full = True
             return
         self._disk_full = False
-        self.fleet.unkept = False
+        self.fleet.active.mark_saved()
 
-    def _tell(self, outputs: list[Output]) -> None:
+    def _notify_gate(self, outputs: list[Output]) -> None:
         """Notify the gate whether the robot may move, on a change or on request."""
         fleet = self.fleet
-        stopped = fleet.reason if fleet.bound else ''
+        hold = fleet.hold_reason
+        reason = '' if hold is None else fleet.describe_hold(hold)
+        stopped = reason if hold is HoldReason.STOP else ''
         if stopped != self._interlock.stopped:
             self._interlock.stopped = stopped
             self._interlock.on_change(outputs)
         # Without a reporting gate the majority is not tracked, so a gate that starts later must not
         # open on this stale order.
-        incarnation = self._incarnation if fleet.gated else 0
-        order = GateOrder(fleet.held, incarnation, fleet.hold)
-        told = self._told
-        reason = fleet.reason if order.held else ''
-        if told is not None and told.order == order and told.stops == fleet.stops:
+        incarnation = self._incarnation if fleet.has_live_gate else 0
+        order = GateOrder(hold is not None, incarnation, fleet.hold_number)
+        notified = self._last_notification
+        if notified is not None and notified.order == order and notified.stops == fleet.stops:
             # Recordings of earlier releases have no notification for other changes of the reason.
-            if reason == told.reason or not reason.startswith(HELD):
+            if reason == notified.reason or not reason.startswith(HELD):
                 return
-        self._told = StopNotification(order, fleet.stops, reason)
-        outputs.append(self._told)
+        self._last_notification = StopNotification(order, fleet.stops, reason)
+        outputs.append(self._last_notification)
 
     def idle_ticks(self, now_ns: int) -> int:
         """Return the number of ticks, at least 1, until a timer may be due."""

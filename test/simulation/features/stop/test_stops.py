@@ -13,6 +13,7 @@ from swarm_testing.simulations.stops import StopStorm
 
 from swarm_consensus.features.missions.runtime.activities import ActivityHost
 from swarm_consensus.features.missions.runtime.goal_journal import GoalJournal
+from swarm_consensus.features.stop.protocol.fleet_stop import StopConfig
 from swarm_consensus.simulation.checks.facts import InvariantBroken
 
 
@@ -40,3 +41,9 @@ def test_stop_simulation_detects_injected_goal_handling_bugs(
     with pytest.raises(InvariantBroken, match=finding):
         for seed in range(30):
             StopStorm(seed).run()
+
+
+def test_stop_simulation_detects_rest_before_the_stop_is_on_disk(monkeypatch) -> None:
+    monkeypatch.setattr(StopConfig, 'always_saves', False)
+    with pytest.raises(InvariantBroken, match='is on disk'):
+        StopStorm(0).run()

@@ -1,7 +1,7 @@
 """
 One seeded run: driving robots are stopped and released under crashes, stalls and partitions. A
-robot reported at rest must be at rest. A stop ends only through a committed release requested by an
-operator, or a local release at that robot.
+robot reported at rest must be at rest, and have its stops on disk. A stop ends only through a
+committed release requested by an operator, or a local release at that robot.
 
 Each robot has a body that takes time to stop, and the real gate of velocity_gate. Missions run
 action steps concurrently: no goal may start during a stop or outlive its mission.
@@ -13,6 +13,7 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from random import Random
 
+from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Status
@@ -38,6 +39,7 @@ from swarm_consensus.features.stop.messages import (
 from swarm_consensus.features.stop.protocol.gate import VelocityGate
 from swarm_consensus.features.stop.protocol.messages import Motion, Stop
 from swarm_consensus.features.stop.runtime.feature import StopFeature
+from swarm_consensus.features.stop.runtime.records import kept_stops
 from swarm_consensus.simulation.checks.facts import InvariantBroken
 from swarm_consensus.simulation.nemesis.clocks import Stalls
 from swarm_consensus.simulation.nemesis.power import Blackouts, Crashes
@@ -142,6 +144,7 @@ class StopStorm(Observer):
         ]
         self._answers: dict[int, StopResponse] = {}
         self._key = 0
+        self._has_late_robot = seed % 3 == 0
         self._alone_keys: set[int] = set()
         self._counts = {'stops': 0, 'releases': 0}
         self.world.at(0, self._frame)
@@ -183,6 +186,8 @@ class StopStorm(Observer):
                     raise InvariantBroken('stops', text)
                 if each.motion is Motion.AT_REST and self._servers[each.robot].goals:
                     raise InvariantBroken('stops', f'{each.robot} is called at rest with a goal')
+                if each.motion is Motion.AT_REST and each.robot == robot:
+                    self._check_saved(robot, output.stops)
         elif isinstance(output, ReleaseResponse) and output.key not in self._alone_keys:
             released = () if output.outcome is None else output.outcome.stops
             for stop in released if output.status is Status.DECIDED else ():
@@ -204,6 +209,14 @@ class StopStorm(Observer):
             if not any(r.robot == stop.robot and r.order >= stop.order for r in alone):
                 raise InvariantBroken('stops', f'{robot} {does}, and {stop.name} still holds')
 
+    def _check_saved(self, robot: str, stops: Sequence[Stop]) -> None:
+        durable = self.world.disk(robot).copy().image.records
+        records = [Record(key, data) for key, data in durable.items()]
+        saved = {stop.robot: stop.order for stop in kept_stops(records)}
+        for stop in stops:
+            if stop.order > max(saved.get(stop.robot, NONE), self._committed.get(stop.robot, NONE)):
+                raise InvariantBroken('stops', f'{robot} is at rest before {stop.name} is on disk')
+
     def _frame(self) -> None:
         """Move all bodies and send their gates' reports."""
         world = self.world
@@ -213,7 +226,7 @@ class StopStorm(Observer):
             runtime = world.runtime(robot)
             if runtime is not None:
                 fleet = runtime.feature(StopFeature).fleet
-                if not fleet.unkept:
+                if not fleet.active.has_unsaved_changes:
                     self._kept[robot] = set(fleet.stops)
             order = body.gate.order
             motion = body.gate.motion(world.now_ns // MILLISECOND)
@@ -302,6 +315,8 @@ class StopStorm(Observer):
         :raises InvariantBroken: an invariant is violated.
         """
         world, random = self.world, self._random
+        if self._has_late_robot:
+            self._stop_before_all_have_started()
         # Wait until every robot knows that all robots support stops.
         self._until('all may move', lambda: all(b.speed > 0 for b in self._bodies.values()))
         world.run(world.now_ns + 6 * SECOND)
@@ -344,6 +359,20 @@ class StopStorm(Observer):
             goals=sum(server.started for server in self._servers.values()),
             **self._counts,
         )
+
+    def _stop_before_all_have_started(self) -> None:
+        """Stop a robot of a new swarm, first with a full disk; then start the last, and release."""
+        world = self.world
+        first, *_, late = world.robots
+        world.crash(late)
+        world.run(world.now_ns + SECOND)
+        for is_full in (True, False):
+            world.disk(first).full = is_full
+            self._ask(first, stop=True, timeout_ns=FRAME_NS)
+            world.run(world.now_ns + SECOND // 2)
+        world.start(late)
+        self._until('the stop is relayed', lambda: all(self._known.values()))
+        self._release(first)
 
     def _until(self, what: str, done: Callable[[], bool]) -> None:
         until_ns = self.world.now_ns + CALM_NS_MAX + SECOND

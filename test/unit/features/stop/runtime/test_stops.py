@@ -19,6 +19,7 @@ from swarm_consensus.features.stop.messages import (
     StopRequest,
     StopResponse,
 )
+from swarm_consensus.features.stop.protocol.fleet_stop import FleetStop, StopConfig
 from swarm_consensus.features.stop.protocol.gate import VelocityGate
 from swarm_consensus.features.stop.protocol.messages import Motion, Stop
 from swarm_consensus.features.stop.runtime.feature import StopFeature
@@ -282,6 +283,60 @@ def test_new_stop_reaches_gate_before_it_is_persisted() -> None:
     fleet.swarm.world.now_ns += SECOND // 20
     outputs = runtime.step([StopRequest(1, True, SECOND)])
     assert [each.order.held for each in outputs if isinstance(each, StopNotification)] == [True]
-    assert runtime.feature(StopFeature).fleet.unkept
+    assert runtime.feature(StopFeature).fleet.active.has_unsaved_changes
     fleet.run(0.1)
-    assert not runtime.feature(StopFeature).fleet.unkept
+    assert not runtime.feature(StopFeature).fleet.active.has_unsaved_changes
+
+
+@pytest.mark.parametrize('absent', [(), ('r3',)])
+def test_robot_is_not_at_rest_before_the_stop_is_on_disk(absent: tuple[str, ...]) -> None:
+    fleet = Fleet(absent=absent)
+    for is_full, motion in ((True, Motion.STOPPING), (False, Motion.AT_REST)):
+        fleet.swarm.world.disk('r1').full = is_full
+        key = fleet.ask('r1', timeout=0.5)
+        fleet.run(0.6)
+        assert fleet.answer(key)['r1'] is motion
+
+
+@pytest.mark.parametrize(
+    ('case', 'motion'),
+    [
+        ('declared', Motion.AT_REST),
+        ('undeclared', Motion.UNKNOWN),
+        ('had a gate', Motion.UNKNOWN),
+        ('full disk', Motion.STOPPING),
+        ('unreachable', None),
+    ],
+)
+def test_member_without_gate_is_at_rest_only_if_stationary(
+    case: str, motion: Motion | None
+) -> None:
+    swarm = VirtualSwarm(3, own={'r3': {'stationary': case != 'undeclared'}})
+    swarm.elect()
+    run_gates(swarm, 9.0, lambda robot: robot != 'r3' or case == 'had a gate')
+    run_gates(swarm, 1.0, lambda robot: robot != 'r3')
+    swarm.world.disk('r3').full = case == 'full disk'
+    if case == 'unreachable':
+        swarm.world.crash('r3')
+    key = swarm.request('r1', StopRequest, True, SECOND)
+    run_gates(swarm, 1.2, lambda robot: robot != 'r3')
+    response = swarm.wait_for(key, StopResponse, 0)
+    assert [robot.motion for robot in response.robots] == [Motion.AT_REST, Motion.AT_REST, motion]
+    assert response.all_at_rest == (case == 'declared')
+
+
+def test_stationary_member_is_not_at_rest_while_a_mission_step_moves() -> None:
+    goals = ['wave']
+    config = StopConfig('arm', 1, is_stationary=True)
+    fleet = FleetStop(config, [Stop('r1', 1, 1)], lambda: bool(goals))
+    assert fleet.motion is Motion.STOPPING
+    goals.clear()
+    assert fleet.motion is Motion.AT_REST
+
+
+def test_stationary_member_keeps_its_grace_period_over_a_reboot() -> None:
+    config = StopConfig('arm', 2, is_stationary=True)
+    fleet = FleetStop(config)
+    assert not fleet.may_start_mission_step(needs_majority=False)
+    fleet.pass_time(config.grace_ticks)
+    assert fleet.may_start_mission_step(needs_majority=False)

@@ -51,3 +51,29 @@ def test_right_of_way_reaches_each_gate_and_warns_of_robots_without_one() -> Non
         assert ['nothing stops a from' in each for each in lines] == [True] * warnings
     with pytest.raises(SwarmFileError, match='site.right_of_way'):
         gates('robots: 2\nvelocity_gate: {enabled: true, right_of_way: false}\n')
+
+
+@pytest.mark.parametrize(
+    ('common', 'error'),
+    [
+        ('consensus: {stationary: true}', 'must be set for each member'),
+        ('velocity_gate: {enabled: true}', 'desk is stationary.*velocity_gate'),
+        ('worker: nav2', 'desk is stationary.*worker: none'),
+        ('site: {map: map.yaml, right_of_way: true}', 'desk is stationary.*route_driver'),
+    ],
+)
+def test_member_that_may_drive_cannot_be_stationary(common: str, error: str) -> None:
+    with pytest.raises(SwarmFileError, match=error):
+        gates(common + '\nrobots: [a, {name: desk, consensus: {stationary: true}}]\n')
+
+
+def test_stationary_member_needs_no_gate() -> None:
+    swarm = parse_swarm(
+        'swarm: team\nsite: {map: map.yaml, right_of_way: true}\nrobots:\n'
+        '  - {name: a, velocity_gate: {enabled: true}}\n'
+        '  - {name: desk, consensus: {stationary: true}, route_driver: {enabled: false}}\n',
+        '/somewhere/swarm.yaml',
+    )
+    assert not list(SCHEMA.summary(swarm))
+    stationary = [spec.full_name for spec in compose(swarm) if spec.parameters.get('stationary')]
+    assert stationary == ['/desk/consensus_node']
