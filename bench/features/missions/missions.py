@@ -140,7 +140,7 @@ def many(missions: int) -> float:
     assert state is not None
     for _ in range(600):
         world.run(world.now_ns + SECOND // 10)
-        table = state._state.missions
+        table = state.state.missions
         if len(table) == missions and not table.running:
             return time.process_time() - began
     raise RuntimeError('the missions did not end within 60 s of virtual time')
