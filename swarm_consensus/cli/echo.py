@@ -19,8 +19,7 @@ from swarm_consensus.core.raft.entry import Entry, EntryKind
 from swarm_consensus.core.raft.messages import AppendEntries
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.runtime_types.events import FrameArrived
-from swarm_consensus.core.state.commands import COMMANDS, ForgetCommand, TimeCommand
-from swarm_consensus.core.state.replicated_type import OperationCommand
+from swarm_consensus.core.state.commands import COMMAND_KINDS, COMMANDS
 from swarm_consensus.core.transport.codec import Buffer, Codec
 from swarm_consensus.core.transport.compression import Expander
 from swarm_consensus.core.transport.errors import MalformedError
@@ -153,9 +152,9 @@ def _entry(entry: Entry) -> str:
         return _unreadable(entry.data, COMMANDS, error)
     if isinstance(command, Command):
         return f'{command.subject}={command.choice!r} by {command.proposer}'
-    if isinstance(command, (TimeCommand, ForgetCommand, OperationCommand)):
-        return _short(command)
-    return _short(command.operation)
+    if type(command) in COMMAND_KINDS.values():
+        return _short(getattr(command, 'operation', command))
+    return _short(command)
 
 
 def _unreadable(data: Buffer, codec: Codec[Any], error: MalformedError) -> str:

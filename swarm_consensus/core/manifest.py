@@ -138,6 +138,22 @@ class LogCommandKind:
 
 
 @dataclass(frozen=True)
+class StateAdapter:
+    """
+    Fills the places that released snapshots and commands reserve outside any `LogCommandKind`.
+
+    :param state: the subclass of `ReplicatedState` that every robot uses.
+    :param commands: a mapping from a command's number to its class and its first format.
+    :param first_types: the numbers of the replicated types that a snapshot lists first. The others
+        follow in the order of the manifests.
+    """
+
+    state: str
+    commands: str
+    first_types: tuple[int, ...]
+
+
+@dataclass(frozen=True)
 class RecordKind:
     """
     A record on the robot's own disk. Its number and fields never change.
@@ -245,6 +261,7 @@ class Manifest:
     consensus_settings: NodeSettings | None = None
     messages: tuple[MessageKind, ...] = ()
     commands: tuple[LogCommandKind, ...] = ()
+    state_adapter: StateAdapter | None = None
     records: tuple[RecordKind, ...] = ()
     runtime: tuple[RuntimePart, ...] = ()
     part: Part | None = None
@@ -299,6 +316,12 @@ def manifests() -> tuple[Manifest, ...]:
         if manifest.name != name:
             raise ValueError(f'feature {name}: set name={name!r} in its manifest.py')
     return tuple(found)
+
+
+def state_adapter() -> tuple[Manifest, StateAdapter]:
+    """Return the only state adapter, with the manifest that declares it."""
+    (declared,) = [(owner, owner.state_adapter) for owner in manifests() if owner.state_adapter]
+    return declared
 
 
 @cache

@@ -28,6 +28,7 @@ FEATURES = (
     'dispatch',
     'rollout',
     'tuning',
+    'fleet_state',
 )
 
 # Packages beside `features/` that have a manifest. They add nodes, ROS names and sections of

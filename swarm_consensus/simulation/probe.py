@@ -19,6 +19,7 @@ from swarm_consensus.core.raft.status import Role
 from swarm_consensus.features.agreed.protocol.agreement import Agreement
 from swarm_consensus.features.agreed.protocol.broadcast import PieceRules
 from swarm_consensus.features.agreed.runtime.feature import AgreedFeature
+from swarm_consensus.features.missions.protocol.state import with_missions
 from swarm_consensus.features.shared_state.protocol.operations import SharedItem
 from swarm_consensus.features.shared_state.protocol.state import items_at
 from swarm_consensus.features.shared_state.runtime.feature import SharedFeature
@@ -82,7 +83,7 @@ class Probe:
     @property
     def missions(self) -> int:
         """Return how many missions are running."""
-        return len(self._state.missions.running)
+        return len(with_missions(self._state).missions.running)
 
     def policy(self, subject: str) -> Policy | None:
         """Return the policy by which the robot judges a subject."""
@@ -94,7 +95,7 @@ class Probe:
 
     def has_ended(self, mission: str) -> bool:
         """Return whether the robot has applied the end of a mission."""
-        row = self._state.missions.get(mission)
+        row = with_missions(self._state).missions.get(mission)
         return row is not None and row.status.closed
 
     @property

@@ -68,8 +68,13 @@ UPWARD_IMPORTS = {
     # A robot that loses its files keeps its generation.
     ('storage.recovery', 'recovery.following'),
 }
-# The released snapshot and command formats have fixed places for three features.
-CORE_WITH_FEATURES = frozenset({'core.state.commands', 'core.state.image', 'core.state.replicated'})
+# The only feature that the core imports: keys and leases are part of its state.
+CORE_FEATURE = 'features.keyvalue.protocol.'
+# The features of robots that work. The others, except for the assistant, do not depend on them.
+FLEET = frozenset(
+    'charging controls dispatch driving fleet_state missions routes schedules search '
+    'shift tasks'.split()
+)
 CORE_LIBRARIES = frozenset('cryptography mcap msgspec nacl numpy yaml zenoh zstandard'.split())
 
 PROTOCOL = re.compile(r'core\.raft\b|inference\.parameters\b|.*\.protocol\b')
@@ -169,7 +174,8 @@ def is_allowed(importer: str, imported: Import) -> bool:
         if WITH_ROS.match(imported.inner):
             return False
     if package == 'core' and target[0] == 'features':
-        return importer in CORE_WITH_FEATURES or target[1] not in FEATURES
+        is_store = importer.startswith('core.state.') and imported.inner.startswith(CORE_FEATURE)
+        return is_store or target[1] not in FEATURES
     if importer.endswith('.manifest') and package != 'core':
         return bool(re.match(r'core\.(manifest|graph|transport\.frame)\b', imported.inner))
     return target[0] in {'core', package, *PACKAGES[package].split()}
@@ -207,6 +213,9 @@ def test_every_module_imports_only_what_its_role_allows() -> None:
         ('core/runtime', 'from swarm_consensus.features.stop import messages'),
         ('core/node', 'from swarm_consensus.features import recall'),
         ('core/node', 'from swarm_consensus.cli import main'),
+        ('core/state', 'from swarm_consensus.features.fleet_state import layout'),
+        ('core/state', 'if TYPE_CHECKING:\n    import swarm_consensus.features.tasks.protocol'),
+        ('core/state', 'from swarm_consensus.features.keyvalue import runtime'),
         ('core/node', 'import onnxruntime'),
         ('core/client', 'from swarm_consensus.client import SwarmClient'),
         ('client', 'import swarm_consensus.cli.main'),
@@ -267,6 +276,17 @@ def test_features_import_exactly_the_features_that_they_require_and_no_cycle() -
             imported[own[1]] |= {each[1] for each in found if each} - {own[1]}
     assert imported == {each.name: set(each.requires) for each in manifests()}
     TopologicalSorter(imported).prepare()
+
+
+def test_only_the_fleet_and_the_assistant_require_the_fleet() -> None:
+    users = {feature.name for feature in manifests() if FLEET.intersection(feature.requires)}
+    assert users - FLEET == {'agents'}
+
+
+def test_core_names_no_module_of_a_feature_in_a_string() -> None:
+    named = re.compile(rf'features\.({"|".join(FEATURES)})\b')
+    texts = [text for path, text in sources().items() if inner(path).startswith('core.')]
+    assert {name for text in texts for name in named.findall(text)} == {'keyvalue'}
 
 
 def test_every_feature_has_a_manifest_and_a_readme() -> None:

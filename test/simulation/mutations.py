@@ -27,7 +27,7 @@ from swarm_consensus.core.raft.replication import LogReplicator
 from swarm_consensus.core.raft.state import RaftState
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.state.deduplication import Deduplication
-from swarm_consensus.core.state.image import StateImage, StateImageWithClientIds
+from swarm_consensus.core.state.image import StateImageWithClientIds
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.sessions import SessionAdmission
 from swarm_consensus.features.agreed.protocol.ballots import EpochOutcome
@@ -36,6 +36,7 @@ from swarm_consensus.features.agreed.protocol.instance import Instance
 from swarm_consensus.features.agreed.runtime.requests import AgreedRequests
 from swarm_consensus.features.agreed.runtime.subject import AgreedSubject
 from swarm_consensus.features.agreed.runtime.subjects import AgreedSubjects
+from swarm_consensus.features.fleet_state.layout import StateImage
 
 Mutation = Callable[[pytest.MonkeyPatch], None]
 
@@ -168,7 +169,7 @@ def session_table_left_out_of_the_snapshot(patch: pytest.MonkeyPatch) -> None:
         whole = original(state)
         if isinstance(whole, StateImageWithClientIds):
             whole = whole.state
-        return replace(whole, given_up_index=0, sessions=(), decided=(), results=())
+        return replace(whole, evicted_index=0, sessions=(), decided=(), results=())
 
     patch.setattr(ReplicatedState, 'image', image)
 
@@ -176,7 +177,7 @@ def session_table_left_out_of_the_snapshot(patch: pytest.MonkeyPatch) -> None:
 def requests_applied_again(patch: pytest.MonkeyPatch) -> None:
     """The state machine does not remember the requests that it has applied."""
     patch.setattr(Deduplication, 'admit', lambda *_: (SessionAdmission.NEW, None))
-    patch.setattr(Deduplication, 'finish', lambda *_: None)
+    patch.setattr(Deduplication, 'store_outcome', lambda *_: None)
 
 
 def a_lost_robot_votes(patch: pytest.MonkeyPatch) -> None:

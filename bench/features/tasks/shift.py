@@ -42,7 +42,7 @@ FAULTS = ShiftFault.LEADER, ShiftFault.SPLIT, ShiftFault.KILL, ShiftFault.SPLIT
 RETAINED = {
     'ended tasks': ('TaskBook._ended', 'TaskBook.itineraries'),
     'ended missions': ('Missions._rows', 'Missions._ended_order', 'MissionRow.history'),
-    'one position for each mission': ('EventLogTrail._positions',),
+    'one position for each mission': ('StepReporter._positions',),
     'the log': ('RaftLog._entries', 'RaftLog.snapshot', '_Image.entries', 'Past._restored'),
     'changes for watches': ('Watches._events', 'Watches._sizes'),
     'shift figures': ('KeyValueStore._items', 'KeyValueStore._keys'),

@@ -33,7 +33,7 @@ from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.request_ids import RequestIds
 from swarm_consensus.core.state.commands import COMMANDS, AnyCommand
-from swarm_consensus.core.state.replicated import ReplicatedState
+from swarm_consensus.core.state.replicated import new_state
 from swarm_consensus.core.state.snapshots import restore_state
 from swarm_consensus.core.storage.port import Storage
 from swarm_consensus.core.subjects.coordinator import DecisionCoordinator
@@ -129,7 +129,7 @@ class CoreBuilder:
             self.restored = self._generation.start_from(self.restored, config.robot)
         self._boot = self._record_boot(now_ns)
         snapshot = self.restored.snapshot
-        self._state = ReplicatedState()
+        self._state = new_state()
         if snapshot is not None and snapshot.mark.index:
             restore_state(self._state, snapshot.data)
 

@@ -21,11 +21,11 @@ from swarm_consensus.core.state.commands import (
     KeyValueCommand,
     format_of,
 )
-from swarm_consensus.core.state.replicated import Event, ReplicatedState
+from swarm_consensus.core.state.replicated import Event, ReplicatedState, new_state
 from swarm_consensus.core.state.snapshots import (
     NewerSnapshotError,
     SnapshotError,
-    continues,
+    is_continuation,
     restore_state,
 )
 from swarm_consensus.core.transport.codec import Codec
@@ -102,7 +102,7 @@ class LogApplier:
             elif applied is not None:
                 changed += applied.events
                 self._results.on_entry_applied(entry, applied, now_ns, outputs)
-                if type(command) is not KeyValueCommand or applied.tasks:
+                if type(command) is not KeyValueCommand or applied.records:
                     for feature in self._observers:
                         feature.on_applied(applied, now_ns, outputs)
             if state.format != in_force:
@@ -193,7 +193,7 @@ class LogDecoder:
 
         :param entries: entries committed in an earlier boot and not yet applied in this one.
         """
-        state = ReplicatedState()
+        state = new_state()
         if self._state.index:
             state.restore(self._state.image())
         for entry in entries:
@@ -203,7 +203,7 @@ class LogDecoder:
             )
             state.apply(entry.index, entry.term, entry.data, command)
         try:
-            return continues(snapshot.data, snapshot.mark.index, state)
+            return is_continuation(snapshot.data, snapshot.mark.index, state)
         except NewerSnapshotError as error:
             self.outdated_reason = str(error)
         except SnapshotError:

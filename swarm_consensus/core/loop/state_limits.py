@@ -76,7 +76,7 @@ class StateLimits(Feature):
             return ''
         command = self._codec.decode(data)
         # A refusal would tell the caller that the original was not applied.
-        if state.knows(command.request_id):
+        if state.is_duplicate(command.request_id):
             return ''
         if isinstance(command, Command) and (reason := state.ledger.capacity_problem(command)):
             return reason

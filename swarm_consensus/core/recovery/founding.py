@@ -35,7 +35,7 @@ def found_generation(
     :raises ValueError: the state is too large for a snapshot; the storage is unchanged.
     :raises StorageError: see `Storage.write`.
     """
-    state.skip(INDEX_GAP, TERM_GAP, GENERATION_FORMAT)
+    state.skip_entries(INDEX_GAP, TERM_GAP, GENERATION_FORMAT)
     state.new_generation()
     data = encode_state(state)
     if len(data) > (bytes_max := snapshot_bytes_max(state.format)):

@@ -8,7 +8,7 @@ from typing import TypeVar
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.features import Feature
-from swarm_consensus.core.state.replicated import ReplicatedState
+from swarm_consensus.core.state.replicated import KeyValueStore
 
 KeyT = TypeVar('KeyT', bound=Hashable)
 
@@ -22,9 +22,9 @@ def acknowledged_key(code: str, robot: str = '') -> str:
     return ACKNOWLEDGED_PREFIX + (f'{code}/{robot}' if robot else code)
 
 
-def acknowledged(state: ReplicatedState, code: str, robot: str = '') -> int:
+def acknowledged(store: KeyValueStore, code: str, robot: str = '') -> int:
     """Return the last acknowledged `Finding.event` of a code, or 0."""
-    item = state.keyvalue.get(acknowledged_key(code, robot))
+    item = store.get(acknowledged_key(code, robot))
     return int(item.value) if item is not None and item.value.isdigit() else 0
 
 

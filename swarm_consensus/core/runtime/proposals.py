@@ -240,7 +240,9 @@ class Proposals:
         self._user_counts[kind] += 1
 
     def _is_repeated(self, request_id: str) -> bool:
-        return bool(request_id) and (request_id in self._waiting or self._state.knows(request_id))
+        return bool(request_id) and (
+            request_id in self._waiting or self._state.is_duplicate(request_id)
+        )
 
     def propose(
         self, kind: CommandKind, operation: object, ended: Ended, timeout_ns: int = 0

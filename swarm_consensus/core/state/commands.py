@@ -1,8 +1,8 @@
 """
 The log commands and their codec.
 
-Commands are persisted, so their numbers and fields never change (docs/wire.md). Those of the first
-releases are defined here; a feature declares any further command in its manifest.
+Commands are persisted, so their numbers and fields never change (docs/wire.md). Those of decisions
+and keys are defined here; the manifests declare all others.
 """
 
 from __future__ import annotations
@@ -11,10 +11,10 @@ from collections.abc import Iterable
 from enum import IntEnum
 from typing import Annotated, final
 
-from swarm_consensus.core.base.bounds import Bounds, Kinds
+from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import LIVE_FORMAT, Command
-from swarm_consensus.core.manifest import Manifest, check_unique, manifests
+from swarm_consensus.core.manifest import Manifest, check_unique, manifests, state_adapter
 from swarm_consensus.core.state.replicated_type import OperationCommand, ReplicatedType
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.features.keyvalue.protocol.operations import ELAPSED_MS_MAX as ELAPSED_MS_MAX
@@ -27,25 +27,6 @@ from swarm_consensus.features.keyvalue.protocol.operations import (
     Revoke,
     Transaction,
 )
-from swarm_consensus.features.missions.protocol.operations import (
-    AnyOperation,
-    EndActivity,
-    EndKind,
-    Pause,
-)
-from swarm_consensus.features.tasks.protocol.data import TASK_DATA_FORMAT
-from swarm_consensus.features.tasks.protocol.objects import TASK_OBJECTS_FORMAT
-from swarm_consensus.features.tasks.protocol.operations import (
-    AddTask,
-    AddTaskAtObject,
-    AddTaskWithData,
-    Award,
-    CancelTask,
-    MoveTasks,
-    Renew,
-    Report,
-)
-from swarm_consensus.features.tasks.protocol.operations import Operation as TaskOperation
 
 
 @value
@@ -136,132 +117,46 @@ class ForgetCommand:
     rows: tuple[ForgetRow, ...]
 
 
-@value
-class MissionCommand:
-    """
-    Log command for one operation on missions.
-
-    :param request_id: as in Command.
-    """
-
-    request_id: str
-    acked: int
-    base_index: int
-    operation: AnyOperation
-
-
-@value
-class TaskCommand:
-    """
-    Log command for one operation on the task book.
-
-    :param request_id: as in Command.
-    :raises ValueError: the command does not have exactly one operation.
-    """
-
-    request_id: str
-    acked: int = 0
-    base_index: int = 0
-    add: AddTask | None = None
-    cancel: CancelTask | None = None
-    renew: Renew | None = None
-    award: Award | None = None
-    report: Report | None = None
-
-    def __post_init__(self) -> None:
-        if sum(each is not None for each in self._operations) != 1:
-            raise ValueError('a task command has exactly one operation')
-
-    @property
-    def _operations(self) -> tuple[TaskOperation | None, ...]:
-        return self.add, self.cancel, self.renew, self.award, self.report
-
-    @property
-    def operation(self) -> TaskOperation:
-        """Return the operation that is set."""
-        operation = self.add or self.cancel or self.renew or self.award or self.report
-        assert operation is not None
-        return operation
-
-
-@value
-class TaskWithDataCommand:
-    """
-    Log command that adds a task with its data.
-
-    :param request_id: as in Command.
-    """
-
-    request_id: str
-    acked: int
-    base_index: int
-    operation: AddTaskWithData
-
-
-@value
-class ObjectTaskCommand:
-    """
-    Log command for an operation on tasks at map objects.
-
-    :param request_id: as in Command.
-    """
-
-    request_id: str
-    acked: int
-    base_index: int
-    operation: Annotated[AddTaskAtObject | MoveTasks, Kinds(((1, AddTaskAtObject), (2, MoveTasks)))]
-
-
 AnyCommand = (
-    Command
-    | KeyValueCommand
-    | TransactionCommand
-    | TimeCommand
-    | ForgetCommand
-    | MissionCommand
-    | TaskCommand
-    | TaskWithDataCommand
-    | ObjectTaskCommand
-    | OperationCommand
+    Command | KeyValueCommand | TransactionCommand | TimeCommand | ForgetCommand | OperationCommand
 )
 
+_ADAPTER_OWNER, _ADAPTER = state_adapter()
+_ADAPTER_COMMANDS = _ADAPTER_OWNER.load(_ADAPTER.commands)
 COMMAND_KINDS: dict[int, type[AnyCommand]] = {
     1: Command,
     2: KeyValueCommand,
     3: TimeCommand,
-    4: MissionCommand,
-    8: TaskCommand,
     9: TransactionCommand,
-    10: TaskWithDataCommand,
-    11: ObjectTaskCommand,
     12: ForgetCommand,
+    **{number: command for number, (command, _) in _ADAPTER_COMMANDS.items()},
 }
 
 
 def replicated_types(features: Iterable[Manifest]) -> dict[int, type[ReplicatedType]]:
     """
-    Import the replicated types that the features declare, by number.
+    Import the replicated types that the features declare, by number and in snapshot order.
 
     :raises ValueError: a number is declared twice.
     """
     released = [(number, cls.__name__) for number, cls in COMMAND_KINDS.items()]
     declared = [
-        (kind.number, each.load(kind.reference)) for each in features for kind in each.commands
+        (kind.number, feature.load(kind.reference))
+        for feature in features
+        for kind in feature.commands
     ]
     check_unique('command', released + [(number, cls.__name__) for number, cls in declared])
-    return dict(declared)
+    types = dict(declared)
+    return {number: types[number] for number in _ADAPTER.first_types} | types
 
 
 REPLICATED_TYPES = replicated_types(manifests())
-COMMAND_TABLE = COMMAND_KINDS | {number: each.command for number, each in REPLICATED_TYPES.items()}
+COMMAND_TABLE = COMMAND_KINDS | {number: kind.command for number, kind in REPLICATED_TYPES.items()}
 COMMANDS: Codec[AnyCommand] = Codec(COMMAND_TABLE)
-# From this format on, a stop can pause missions.
-PAUSE_FORMAT = 13
 _FORMATS: dict[type, int] = {
     TransactionCommand: 5,
     ForgetCommand: LIVE_FORMAT,
-    TaskWithDataCommand: TASK_DATA_FORMAT,
-    ObjectTaskCommand: TASK_OBJECTS_FORMAT,
+    **dict(_ADAPTER_COMMANDS.values()),
     **{
         REPLICATED_TYPES[kind.number].command: kind.format
         for manifest in manifests()
@@ -272,11 +167,10 @@ _FORMATS: dict[type, int] = {
 
 def format_of(command: AnyCommand) -> int:
     """Return the first format in which a command may be used."""
-    if isinstance(command, MissionCommand):
-        asked = command.operation
-        stopped = isinstance(asked, EndActivity) and asked.end is EndKind.STOPPED
-        return PAUSE_FORMAT if stopped or isinstance(asked, Pause) else 1
-    return _FORMATS.get(type(command), 1)
+    first_format = _FORMATS.get(type(command), 1)
+    if isinstance(command, OperationCommand):
+        return max(first_format, command.operation_format())
+    return first_format
 
 
 def keyvalue_command(
@@ -290,25 +184,10 @@ def keyvalue_command(
     return KeyValueCommand(request_id, acked, base_index, **{field: operation})  # type: ignore[arg-type]
 
 
-def task_command(
-    request_id: str, operation: TaskOperation, acked: int, base_index: int
-) -> TaskCommand:
-    """Wrap a task operation in a command."""
-    field = _TASK_FIELDS[type(operation)]
-    return TaskCommand(request_id, acked, base_index, **{field: operation})  # type: ignore[arg-type]
-
-
 _KEYVALUE_FIELDS: dict[type, str] = {
     Put: 'put',
     Delete: 'delete',
     Grant: 'grant',
     KeepAlive: 'keep_alive',
     Revoke: 'revoke',
-}
-_TASK_FIELDS: dict[type, str] = {
-    AddTask: 'add',
-    CancelTask: 'cancel',
-    Renew: 'renew',
-    Award: 'award',
-    Report: 'report',
 }

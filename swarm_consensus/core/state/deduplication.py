@@ -66,7 +66,7 @@ class Deduplication(Generic[OutcomeT]):
         self._cached: list[OrderedDict[tuple[str, int], OutcomeT]] = [
             OrderedDict() for _ in BUCKETS
         ]
-        self._bytes = [0 for _ in BUCKETS]
+        self._cached_bytes = [0 for _ in BUCKETS]
         self._admitted: tuple[tuple[str, int], IdPosition | None] = (('', 0), None)
 
     def outcome(self, request_id: str) -> OutcomeT | None:
@@ -77,12 +77,12 @@ class Deduplication(Generic[OutcomeT]):
                 return cached[key]
         return self.sessions.outcome(request_id)
 
-    def knows(self, request_id: str) -> bool:
+    def is_duplicate(self, request_id: str) -> bool:
         """Return whether a command with this id would be treated as a duplicate."""
         key = parse_request_id(request_id)
         return (
             self.outcome(request_id) is not None
-            or self.sessions.has_passed(*key)
+            or self.sessions.has_dropped(*key)
             or (self._seen is not None and position_in(*key) in self._seen)
         )
 
@@ -93,7 +93,7 @@ class Deduplication(Generic[OutcomeT]):
         Before format 18, only number 1 or an `acked` above 0 opens a session. The latter is safe if
         the session has never existed; `base_index` covers what happens after the proposal.
         """
-        if self._seen is not None or self.sessions.given_up_index:
+        if self._seen is not None or self.sessions.evicted_index:
             return 0
         name, number = parse_request_id(request_id)
         return int(number > 1 and name not in self.sessions and not _ROBOT_SESSION(name))
@@ -102,12 +102,12 @@ class Deduplication(Generic[OutcomeT]):
         self, index: int, format_: int, request_id: str, acked: int, base_index: int
     ) -> tuple[SessionAdmission, OutcomeT | None]:
         """
-        Decide how to handle a command, like `Sessions.admit`; call `finish` if it is NEW.
+        Decide how to handle a command, like `Sessions.admit`; call `store_outcome` if it is NEW.
 
         :param format_: the format in use.
         """
         if self._seen is None and format_ >= CLIENT_IDS_FORMAT:
-            self._take_over_clients()
+            self._migrate_client_outcomes()
         key = parse_request_id(request_id)
         name, number = key
         if self._seen is None or (acked and _ROBOT_SESSION(name)):
@@ -117,42 +117,46 @@ class Deduplication(Generic[OutcomeT]):
         outcome = self._cached[position[0]].get(key)
         if outcome is None and name in self.sessions:
             outcome = self.sessions.outcome(request_id)
-            if self.sessions.has_passed(name, number):
+            if self.sessions.has_dropped(name, number):
                 return _EXPIRED
         if outcome is not None:
             return SessionAdmission.REPEATED, outcome
         # The session table may have applied and evicted a command that is older than the format.
-        if position in self._seen or base_index < self.sessions.given_up_index:
+        if position in self._seen or base_index < self.sessions.evicted_index:
             return _EXPIRED
         self._admitted = key, position
         return _NEW
 
-    def finish(self, outcome: OutcomeT) -> None:
+    def store_outcome(self, outcome: OutcomeT) -> None:
         """Store the outcome of the command that was last admitted as NEW."""
         key, position = self._admitted
         if position is None:
-            self.sessions.finish(*key, outcome)
+            self.sessions.store_outcome(*key, outcome)
         else:
-            self._record(key, position, outcome)
+            self._record_client_id(key, position, outcome)
 
-    def _record(self, key: tuple[str, int], position: IdPosition, outcome: OutcomeT) -> None:
+    def _record_client_id(
+        self, key: tuple[str, int], position: IdPosition, outcome: OutcomeT
+    ) -> None:
         assert self._seen is not None
         self._seen.add(position)
-        self._cache(position[0], key, outcome)
+        self._cache_outcome(position[0], key, outcome)
 
-    def _cache(self, id_class: int, key: tuple[str, int], outcome: OutcomeT) -> None:
+    def _cache_outcome(self, id_class: int, key: tuple[str, int], outcome: OutcomeT) -> None:
         cached = self._cached[id_class]
         cached[key] = outcome
-        size = self._bytes[id_class] + self._cost(outcome)
+        size = self._cached_bytes[id_class] + self._cost(outcome)
         while len(cached) > CACHED_MAX or size > CACHED_BYTES_MAX:
             size -= self._cost(cached.popitem(last=False)[1])
-        self._bytes[id_class] = size
+        self._cached_bytes[id_class] = size
 
-    def _take_over_clients(self) -> None:
+    def _migrate_client_outcomes(self) -> None:
         """Move the clients' outcomes out of the session table."""
         self._seen = SeenIds()
-        for name, number, outcome in self.sessions.take(lambda name: not _ROBOT_SESSION(name)):
-            self._record((name, number), position_in(name, number), outcome)
+        for name, number, outcome in self.sessions.pop_outcomes(
+            lambda name: not _ROBOT_SESSION(name)
+        ):
+            self._record_client_id((name, number), position_in(name, number), outcome)
 
     # -- state images ------------------------------------------------------------------------------
 
@@ -175,7 +179,7 @@ class Deduplication(Generic[OutcomeT]):
     def restore(
         self,
         index: int,
-        given_up_index: int,
+        evicted_index: int,
         rows: Sequence[SessionRow],
         outcomes: Sequence[tuple[int, int, OutcomeT]],
         clients: ClientIdsImage | None,
@@ -189,7 +193,7 @@ class Deduplication(Generic[OutcomeT]):
         first = len(outcomes) - len(names)
         if first < 0:
             raise ImageError(f'{len(names)} request ids with {len(outcomes)} outcomes: too few ids')
-        self.sessions.restore(index, given_up_index, rows, outcomes[:first])
+        self.sessions.restore(index, evicted_index, rows, outcomes[:first])
         if clients is None:
             return
         self._seen = SeenIds(clients.seen)
@@ -198,4 +202,4 @@ class Deduplication(Generic[OutcomeT]):
             id_class = position_in(*key)[0]
             if place != len(rows) + offset or key in self._cached[id_class]:
                 raise ImageError(f'outcome {number} of session {key[0]!r} is misplaced')
-            self._cache(id_class, key, outcome)
+            self._cache_outcome(id_class, key, outcome)

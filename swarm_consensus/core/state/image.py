@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from typing import Annotated, Any
+from collections.abc import Callable, Iterable, Iterator
+from enum import IntEnum
+from typing import Annotated, Any, Protocol
 
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.images import ImageError
@@ -16,33 +17,27 @@ from swarm_consensus.core.state.seen_ids import BUCKETS
 from swarm_consensus.core.state.sessions import OUTCOMES_MAX, SessionRow
 from swarm_consensus.features.keyvalue.protocol.operations import Result, ResultStatus
 from swarm_consensus.features.keyvalue.protocol.store import KeyValueImage
-from swarm_consensus.features.missions.protocol.operations import MissionResult, MissionResultStatus
-from swarm_consensus.features.missions.protocol.rows import MissionsImage
-from swarm_consensus.features.tasks.protocol.book import BookImage
-from swarm_consensus.features.tasks.protocol.operations import TaskResult, TaskResultStatus
 
 DIGEST_BYTES = 16
 OUTCOME_ROWS_MAX = OUTCOMES_MAX + len(BUCKETS) * CACHED_MAX
-_OUTCOMES = Bounds(length_max=OUTCOME_ROWS_MAX)
+OUTCOME_ROWS = Bounds(length_max=OUTCOME_ROWS_MAX)
 
+Outcome = Decision | Result | OperationOutcome
+# session position, sequence number, outcome
+PlacedOutcome = tuple[int, int, Outcome]
 # session position, sequence number, status, index, version, modified index, lease, TTL in ms
 ResultRow = tuple[int, int, int, int, int, int, int, int]
-# session position, sequence number, status, index, epoch, history length
-MissionResultRow = tuple[int, int, int, int, int, int]
-# session position, sequence number, status, index, revision
-TaskResultRow = tuple[int, int, int, int, int]
 
 
 @value
-class StateImage:
+class CoreImage:
     """
-    The entire replicated state after an entry; equal states have equal images.
+    The tables of the core after an entry; equal states have equal images.
 
-    :param given_up_index: index of the last use of the most recently evicted session.
+    :param evicted_index: index of the last use of the most recently evicted session.
     :param sessions: (id, floor, base index, index of last use), least recently used first.
     :param decided: decision outcomes, as (session position, sequence number, decision).
     :param results: key-value outcomes, as (session position, sequence number, result ...).
-    :param task_results: task outcomes, in the same form.
     """
 
     index: int
@@ -50,25 +45,18 @@ class StateImage:
     digest: Annotated[bytes, Bounds(length_max=DIGEST_BYTES)]
     ledger: LedgerImage
     keyvalue: KeyValueImage
-    given_up_index: int
+    evicted_index: int
     sessions: tuple[SessionRow, ...]
-    decided: Annotated[tuple[tuple[int, int, DecisionRow], ...], _OUTCOMES]
-    results: Annotated[tuple[ResultRow, ...], _OUTCOMES]
-    tasks: BookImage
-    task_results: Annotated[tuple[TaskResultRow, ...], _OUTCOMES]
+    decided: Annotated[tuple[tuple[int, int, DecisionRow], ...], OUTCOME_ROWS]
+    results: Annotated[tuple[ResultRow, ...], OUTCOME_ROWS]
 
 
-@value
-class StateImageWithMissions:
-    """
-    State image used instead of StateImage once any mission has existed.
+class AdapterImage(Protocol):
+    """An image in the layout of the state adapter, which adds its tables to those of the core."""
 
-    :param mission_results: mission outcomes, as (session position, sequence number, result ...).
-    """
-
-    state: StateImage
-    missions: MissionsImage
-    mission_results: Annotated[tuple[MissionResultRow, ...], _OUTCOMES]
+    @property
+    def core(self) -> CoreImage:
+        """The tables of the core."""
 
 
 @value
@@ -90,7 +78,7 @@ class TypeImage:
 class StateImageWithTypes:
     """State image used once an additional replicated type has been used."""
 
-    state: StateImage | StateImageWithMissions
+    state: AdapterImage
     types: tuple[TypeImage, ...]
 
 
@@ -98,11 +86,11 @@ class StateImageWithTypes:
 class StateImageWithClientIds:
     """State image used once a command has been applied in format 18 or later."""
 
-    state: StateImage | StateImageWithMissions | StateImageWithTypes
+    state: AdapterImage | StateImageWithTypes
     clients: ClientIdsImage
 
 
-AnyImage = StateImage | StateImageWithMissions | StateImageWithTypes | StateImageWithClientIds
+AnyImage = AdapterImage | StateImageWithTypes | StateImageWithClientIds
 
 
 def result_row(place: int, sequence: int, result: Result) -> ResultRow:
@@ -119,32 +107,19 @@ def result_row(place: int, sequence: int, result: Result) -> ResultRow:
     )
 
 
-def mission_row(place: int, sequence: int, result: MissionResult) -> MissionResultRow:
-    """Convert the outcome of a mission operation to an image row."""
-    return (place, sequence, int(result.status), result.index, result.epoch, result.length)
-
-
-def task_row(place: int, sequence: int, result: TaskResult) -> TaskResultRow:
-    """Convert the outcome of a task operation to an image row."""
-    return (place, sequence, int(result.status), result.index, result.revision)
-
-
-def outcomes_in(
-    state: StateImage, mission_results: Sequence[MissionResultRow]
-) -> Iterator[tuple[int, int, Decision | Result | MissionResult | TaskResult]]:
-    """
-    Yield (session position, sequence number, outcome).
-
-    :raises ImageError: a status is invalid.
-    """
-    for place, sequence, row in state.decided:
+def core_outcomes(image: CoreImage) -> Iterator[PlacedOutcome]:
+    """Yield the outcomes of decisions and keys; raise ImageError if a status is invalid."""
+    for place, sequence, row in image.decided:
         yield place, sequence, decision_of_row(row)
+    yield from outcomes_of_rows(image.results, Result, ResultStatus)
+
+
+def outcomes_of_rows(
+    rows: Iterable[tuple[int, ...]], result_type: Callable[..., Outcome], status_type: type[IntEnum]
+) -> Iterator[PlacedOutcome]:
+    """Convert rows like `ResultRow` to outcomes; raise ImageError if a status is invalid."""
     try:
-        for place, sequence, status, *rest in state.results:
-            yield place, sequence, Result(ResultStatus(status), *rest)
-        for place, sequence, status, *rest in mission_results:
-            yield place, sequence, MissionResult(MissionResultStatus(status), *rest)
-        for place, sequence, status, *rest in state.task_results:
-            yield place, sequence, TaskResult(TaskResultStatus(status), *rest)
+        for place, sequence, status, *rest in rows:
+            yield place, sequence, result_type(status_type(status), *rest)
     except ValueError as error:
         raise ImageError(str(error)) from error

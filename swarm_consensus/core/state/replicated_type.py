@@ -1,14 +1,13 @@
 """
-Base classes for replicated types added after the first release.
+Base classes for the parts of the replicated state that features add.
 
-Every state image contains decisions, the key-value store, missions and tasks. An additional type is
-declared in a manifest (`Manifest.commands`). It appears in images only after its first
+A type is declared in a manifest (`Manifest.commands`). It appears in images only after its first
 command, so older releases can participate until then.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from typing import Any, ClassVar, Self
 
 from swarm_consensus.core.base.values import value
@@ -25,6 +24,10 @@ class OperationCommand:
     request_id: str
     acked: int
     base_index: int
+
+    def operation_format(self) -> int:
+        """Return the first format that has the operation, if that is newer than the command."""
+        return 1
 
 
 class OperationOutcome:
@@ -56,13 +59,13 @@ class ReplicatedType:
         """
         raise NotImplementedError
 
-    def apply_in(
+    def apply_with_state(
         self, state: Any, command: Any, perform: Callable[[Any], Any]
     ) -> tuple[OperationOutcome, bool]:
         """
         Like `apply`, for a type that reads the whole `ReplicatedState`.
 
-        :param perform: applies an operation on missions or tasks in this entry; returns its result.
+        :param perform: applies another feature's operation in this entry; returns its result.
         """
         return self.apply(state.index, state.keyvalue.leases.time_ms, command)
 
@@ -70,15 +73,12 @@ class ReplicatedType:
         """Return whether a command adds data or work, so that a full state must refuse it."""
         return True
 
-    def expired(self, index: int) -> OperationOutcome:
+    def expired_outcome(self, index: int) -> OperationOutcome:
         """Return the outcome for a command whose earlier result, if any, has expired."""
         raise NotImplementedError
 
     def elapse(self, index: int, time_ms: int) -> None:
         """Advance committed time."""
-
-    def work_changed(self, state: Any, tasks: Sequence[Any], missions: Sequence[Any]) -> None:
-        """Take note of the records of the tasks and missions that an entry has changed."""
 
     def new_generation(self) -> None:
         """Take note of a restore or a recovery, after which the state may be out of date."""

@@ -76,7 +76,7 @@ class SeenIds:
     def __contains__(self, position: IdPosition) -> bool:
         _, group, bit = position
         bucket = self._buckets.get(_bucket_of(position))
-        if bucket is None or (start := _find(bucket, group)) < 0:
+        if bucket is None or (start := _group_offset(bucket, group)) < 0:
             return False
         return bool(bucket[start + _HASH_BYTES + (bit >> 3)] >> (bit & 7) & 1)
 
@@ -88,7 +88,7 @@ class SeenIds:
         if bucket is None:
             bucket = bytearray()
             self._buckets[key] = bucket
-        start = _find(bucket, group)
+        start = _group_offset(bucket, group)
         if start < 0:
             if len(bucket) >= BUCKET_GROUPS_MAX * _GROUP_BYTES:
                 del bucket[:_GROUP_BYTES]
@@ -100,15 +100,16 @@ class SeenIds:
 
     def rows(self, only: Iterable[IdPosition] | None = None) -> tuple[BucketRow, ...]:
         """Return the buckets in order: all, or only those of some recorded ids."""
-        keys = self._buckets.keys() if only is None else {_bucket_of(each) for each in only}
+        keys = self._buckets.keys() if only is None else {_bucket_of(position) for position in only}
         return tuple([(*key, bytes(self._buckets[key])) for key in sorted(keys)])
 
 
 def _bucket_of(position: IdPosition) -> tuple[int, int]:
-    return position[0], position[1][0] % BUCKETS[position[0]]
+    id_class, group, _ = position
+    return id_class, group[0] % BUCKETS[id_class]
 
 
-def _find(bucket: bytearray, group: bytes) -> int:
+def _group_offset(bucket: bytearray, group: bytes) -> int:
     """Return the offset of a group in a bucket, or -1."""
     start = bucket.rfind(group)
     while start > 0 and start % _GROUP_BYTES:

@@ -87,17 +87,17 @@ class Sessions(Generic[OutcomeT]):
     Session table that deduplicates commands.
 
     :param cost: returns the size in bytes of an outcome; must be deterministic.
-    :ivar given_up_index: last log index used by the most recently evicted session; 0 if none was
+    :ivar evicted_index: last log index used by the most recently evicted session; 0 if none was
         evicted.
     :ivar _sessions: sessions by name, least recently used first.
     """
 
     def __init__(self, cost: Callable[[OutcomeT], int]) -> None:
-        self.given_up_index = 0
+        self.evicted_index = 0
         self._cost = cost
         self._sessions: OrderedDict[str, _Session[OutcomeT]] = OrderedDict()
-        self._outcomes = 0
-        self._bytes = 0
+        self._outcome_count = 0
+        self._outcome_bytes = 0
 
     def __len__(self) -> int:
         return len(self._sessions)
@@ -105,7 +105,7 @@ class Sessions(Generic[OutcomeT]):
     def __contains__(self, name: str) -> bool:
         return name in self._sessions
 
-    def has_passed(self, name: str, sequence: int) -> bool:
+    def has_dropped(self, name: str, sequence: int) -> bool:
         """Return whether a session has dropped the outcomes up to this sequence number."""
         session = self._sessions.get(name)
         return session is not None and sequence < session.floor
@@ -132,15 +132,15 @@ class Sessions(Generic[OutcomeT]):
         session = self._sessions.get(name)
         if session is None:
             opens = acked > 0 or sequence == 1
-            if not opens or base_index < self.given_up_index:
+            if not opens or base_index < self.evicted_index:
                 return _EXPIRED
-            session = _Session(1, self.given_up_index, index)
+            session = _Session(1, self.evicted_index, index)
             self._sessions[name] = session
         else:
             self._sessions.move_to_end(name)
             session.used_index = index
         if acked > session.floor:
-            self._acknowledge(session, min(acked, sequence))
+            self._drop_acknowledged(session, min(acked, sequence))
         outcome = session.outcomes.get(sequence)
         if outcome is not None:
             return SessionAdmission.REPEATED, outcome
@@ -148,29 +148,29 @@ class Sessions(Generic[OutcomeT]):
             return _EXPIRED
         return _NEW
 
-    def finish(self, name: str, sequence: int, outcome: OutcomeT) -> None:
+    def store_outcome(self, name: str, sequence: int, outcome: OutcomeT) -> None:
         """Store the outcome of a command admitted as NEW and enforce the limits."""
         session = self._sessions[name]
         cost = self._cost(outcome)
         session.outcomes[sequence] = outcome
         session.cost += cost
-        self._outcomes += 1
-        self._bytes += cost
+        self._outcome_count += 1
+        self._outcome_bytes += cost
         if len(session.outcomes) > SESSION_OUTCOMES_MAX:
-            self._forget_half(session)
+            self._drop_older_half(session)
         while (
             len(self._sessions) > SESSIONS_MAX
-            or self._outcomes > OUTCOMES_MAX
-            or self._bytes > OUTCOME_BYTES_MAX
+            or self._outcome_count > OUTCOMES_MAX
+            or self._outcome_bytes > OUTCOME_BYTES_MAX
         ):
             if len(self._sessions) > 1:
-                self._give_up_oldest()
+                self._evict_oldest_session()
             elif len(session.outcomes) > 1:
-                self._forget_half(session)
+                self._drop_older_half(session)
             else:
                 break
 
-    def take(self, chosen: Callable[[str], bool]) -> list[tuple[str, int, OutcomeT]]:
+    def pop_outcomes(self, chosen: Callable[[str], bool]) -> list[tuple[str, int, OutcomeT]]:
         """
         Remove the outcomes of the chosen sessions, and return them with name and sequence number.
 
@@ -180,54 +180,59 @@ class Sessions(Generic[OutcomeT]):
         for name, session in tuple(self._sessions.items()):
             if chosen(name):
                 sequences = sorted(session.outcomes)
-                taken += [(name, each, session.outcomes[each]) for each in sequences]
-                self._forget(session, sequences)
+                taken += [(name, sequence, session.outcomes[sequence]) for sequence in sequences]
+                self._drop_outcomes(session, sequences)
                 if session.floor == 1:
                     del self._sessions[name]
         return taken
 
-    def _acknowledge(self, session: _Session[OutcomeT], acked: int) -> None:
+    def _drop_acknowledged(self, session: _Session[OutcomeT], acked: int) -> None:
         if acked <= session.floor:
             return
         if acked - session.floor <= len(session.outcomes):
-            self._forget(session, range(session.floor, acked))
+            self._drop_outcomes(session, range(session.floor, acked))
         else:
-            self._forget(session, [each for each in session.outcomes if each < acked])
+            self._drop_outcomes(
+                session, [sequence for sequence in session.outcomes if sequence < acked]
+            )
         session.floor = acked
 
-    def _forget(self, session: _Session[OutcomeT], sequences: Iterable[int]) -> None:
-        take = session.outcomes.pop
+    def _drop_outcomes(self, session: _Session[OutcomeT], sequences: Iterable[int]) -> None:
+        pop_outcome = session.outcomes.pop
         cost_of = self._cost
         count = 0
         cost = 0
         for sequence in sequences:
-            outcome = take(sequence, None)
+            outcome = pop_outcome(sequence, None)
             if outcome is not None:
                 count += 1
                 cost += cost_of(outcome)
         session.cost -= cost
-        self._outcomes -= count
-        self._bytes -= cost
+        self._outcome_count -= count
+        self._outcome_bytes -= cost
 
-    def _forget_half(self, session: _Session[OutcomeT]) -> None:
+    def _drop_older_half(self, session: _Session[OutcomeT]) -> None:
         """Drop the older half of the outcomes of a session that holds too many."""
         sequences = sorted(session.outcomes)
         kept_from = sequences[len(sequences) // 2]
-        self._forget(session, sequences[: len(sequences) // 2])
+        self._drop_outcomes(session, sequences[: len(sequences) // 2])
         session.floor = max(session.floor, kept_from)
 
-    def _give_up_oldest(self) -> None:
+    def _evict_oldest_session(self) -> None:
         _, session = self._sessions.popitem(last=False)
-        self.given_up_index = session.used_index
-        self._outcomes -= len(session.outcomes)
-        self._bytes -= session.cost
+        self.evicted_index = session.used_index
+        self._outcome_count -= len(session.outcomes)
+        self._outcome_bytes -= session.cost
 
     # -- state images ------------------------------------------------------------------------------
 
     def rows(self) -> tuple[SessionRow, ...]:
         """Return the sessions without their outcomes, least recently used first."""
         return tuple(
-            [(name, x.floor, x.base_index, x.used_index) for name, x in self._sessions.items()]
+            [
+                (name, session.floor, session.base_index, session.used_index)
+                for name, session in self._sessions.items()
+            ]
         )
 
     def outcomes(self) -> Iterator[tuple[int, int, OutcomeT]]:
@@ -239,7 +244,7 @@ class Sessions(Generic[OutcomeT]):
     def restore(
         self,
         index: int,
-        given_up_index: int,
+        evicted_index: int,
         rows: Iterable[SessionRow],
         outcomes: Iterable[tuple[int, int, OutcomeT]],
     ) -> None:
@@ -249,10 +254,10 @@ class Sessions(Generic[OutcomeT]):
         :param index: log index of the image.
         :raises ImageError: if the image is inconsistent.
         """
-        self.given_up_index = given_up_index
-        used = given_up_index
+        self.evicted_index = evicted_index
+        used = evicted_index
         for name, floor, base_index, used_index in rows:
-            if not used < used_index <= index or base_index > given_up_index or floor < 1:
+            if not used < used_index <= index or base_index > evicted_index or floor < 1:
                 raise ImageError(f'session {name!r} contradicts the others')
             if name in self._sessions:
                 raise ImageError(f'duplicate session {name!r}')
@@ -270,7 +275,9 @@ class Sessions(Generic[OutcomeT]):
             cost = self._cost(outcome)
             session.outcomes[sequence] = outcome
             session.cost += cost
-            self._outcomes += 1
-            self._bytes += cost
-        if len(sessions) > SESSIONS_MAX or self._outcomes > OUTCOMES_MAX:
-            raise ImageError(f'too many sessions ({len(sessions)}) or outcomes ({self._outcomes})')
+            self._outcome_count += 1
+            self._outcome_bytes += cost
+        if len(sessions) > SESSIONS_MAX or self._outcome_count > OUTCOMES_MAX:
+            raise ImageError(
+                f'too many sessions ({len(sessions)}) or outcomes ({self._outcome_count})'
+            )

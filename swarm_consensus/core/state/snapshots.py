@@ -3,10 +3,9 @@ Serializes the replicated state to and from snapshot bytes.
 
     magic 'SWCS' | version, 1 byte | BLAKE2b of the rest, 16 bytes | image in MessagePack
 
-The image is a StateImage, or a StateImageWithMissions once a mission has existed. Once a command of
-an extension type has been applied, it is an array of that image and each such type's number, state
-and outcomes. That is version 2. Version 3, from format 18 on, is an array of those bytes and the
-request ids of clients.
+The state adapter defines the image. Once a command of a replicated type has been applied, it is an
+array of that image and each such type's number, state and outcomes. That is version 2. Version 3,
+from format 18 on, is an array of those bytes and the request ids of clients.
 
 Equal states produce equal bytes: the image order and the encoding are canonical.
 """
@@ -25,43 +24,43 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.state.deduplication import ClientIdsImage
 from swarm_consensus.core.state.image import (
     OUTCOME_ROWS_MAX,
+    AdapterImage,
     AnyImage,
-    StateImage,
+    CoreImage,
     StateImageWithClientIds,
-    StateImageWithMissions,
     StateImageWithTypes,
     TypeImage,
 )
-from swarm_consensus.core.state.replicated import ReplicatedState
+from swarm_consensus.core.state.replicated import ReplicatedState, state_class
 from swarm_consensus.core.state.replicated_type import OperationOutcome, ReplicatedType
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.core.transport.stepwise import Encoded, Steps, advance, encode_in_steps
 
 
-def descends(newer: AnyImage, older: AnyImage) -> bool:
+def may_descend_from(newer: AnyImage, older: AnyImage) -> bool:
     """
     Return whether the newer state can descend from the older one; this is a best-effort check.
 
     Everything that a command stores is tagged with its log index. If the newer state holds an item
     from an entry that the older state has also applied, the older state must hold it too.
     """
-    known = set(_traces(older))
-    last = _state_of(older).index
-    return all(each in known for each in _traces(newer) if each[0] <= last)
+    known = set(_indexed_items(older))
+    last = _core_image(older).index
+    return all(item in known for item in _indexed_items(newer) if item[0] <= last)
 
 
-def _state_of(image: AnyImage) -> StateImage:
+def _core_image(image: AnyImage) -> CoreImage:
     if isinstance(image, StateImageWithClientIds):
         image = image.state
     if isinstance(image, StateImageWithTypes):
         image = image.state
-    return image.state if isinstance(image, StateImageWithMissions) else image
+    return image.core
 
 
-def _traces(image: AnyImage) -> Iterator[tuple[int, object, object]]:
+def _indexed_items(image: AnyImage) -> Iterator[tuple[int, object, object]]:
     """Yield the log index and an identifier for each item that entries left in the state."""
-    state = _state_of(image)
+    state = _core_image(image)
     for name, _, _, used_index in state.sessions:
         yield used_index, 'session', name
     for row in (*state.ledger.older, *state.ledger.history):
@@ -105,7 +104,9 @@ class _ImageWithClientIds:
     clients: ClientIdsImage
 
 
-_IMAGES: Codec[Any] = Codec({1: StateImage, 2: StateImageWithMissions, 3: _ImageWithTypes})
+_ADAPTER_IMAGES = state_class().image_types
+_IMAGE_NUMBERS = {kind: number for number, kind in _ADAPTER_IMAGES.items()}
+_IMAGES: Codec[Any] = Codec({**_ADAPTER_IMAGES, 3: _ImageWithTypes})
 _WITH_CLIENT_IDS: Codec[_ImageWithClientIds] = Codec({4: _ImageWithClientIds})
 # Codec for the state and outcomes of each additional type, created on first use.
 _CODECS: dict[type[ReplicatedType], Codec[Any]] = {}
@@ -135,11 +136,11 @@ def encode_state_in_steps(state: ReplicatedState) -> Steps[bytes]:
     image = state.image(rows_later)
     if isinstance(image, StateImageWithClientIds):
         version = VERSION
-        inner = yield from _encode(image.state, state.types)
+        inner = yield from _encode_image(image.state, state.types)
         body = yield from encode_in_steps(4, _ImageWithClientIds(_as_part(inner), image.clients))
     else:
         version = _VERSION_WITHOUT_CLIENT_IDS
-        body = yield from _encode(image, state.types)
+        body = yield from _encode_image(image, state.types)
     # Unlike a join, the buffer copies in steps, and hands over its bytes without another copy.
     buffer = io.BytesIO()
     buffer.seek(_HEADER_BYTES)
@@ -159,17 +160,17 @@ def restore_state(state: ReplicatedState, data: bytes) -> None:
 
     :raises SnapshotError: if the data is corrupt, from a newer version, or not a snapshot.
     """
-    _restore(state, _image(data, state.types))
+    _restore_image(state, _decode_snapshot(data, state.types))
 
 
-def _restore(state: ReplicatedState, image: AnyImage) -> None:
+def _restore_image(state: ReplicatedState, image: AnyImage) -> None:
     try:
         state.restore(image)
     except ImageError as error:
         raise SnapshotError(f'the snapshot is intact, but its state is invalid: {error}') from error
 
 
-def continues(data: bytes, index: int, state: ReplicatedState) -> bool:
+def is_continuation(data: bytes, index: int, state: ReplicatedState) -> bool:
     """
     Return whether a snapshot can be a continuation of the log that produced `state`.
 
@@ -177,12 +178,12 @@ def continues(data: bytes, index: int, state: ReplicatedState) -> bool:
     :param state: a copy, which is overwritten to validate the snapshot.
     :raises SnapshotError: see `restore_state`; or the snapshot is of another index.
     """
-    newer = _image(data, state.types)
+    newer = _decode_snapshot(data, state.types)
     older = state.image()
-    _restore(state, newer)
+    _restore_image(state, newer)
     if state.index != index:
         raise SnapshotError(f'the snapshot of entry {index} has the state of entry {state.index}')
-    return descends(newer, older)
+    return may_descend_from(newer, older)
 
 
 def _codec_of(kind: type[ReplicatedType]) -> Codec[Any]:
@@ -191,14 +192,16 @@ def _codec_of(kind: type[ReplicatedType]) -> Codec[Any]:
     return _CODECS[kind]
 
 
-def _encode(image: AnyImage, types: Mapping[int, type[ReplicatedType]]) -> Steps[Encoded]:
+def _encode_image(
+    image: AdapterImage | StateImageWithTypes, types: Mapping[int, type[ReplicatedType]]
+) -> Steps[Encoded]:
     if not isinstance(image, StateImageWithTypes):
-        return (yield from encode_in_steps(1 if isinstance(image, StateImage) else 2, image))
+        return (yield from encode_in_steps(_IMAGE_NUMBERS[type(image)], image))
     rows = []
-    for each in image.types:
-        row = yield from _type_row(each, _codec_of(types[each.number]))
+    for type_image in image.types:
+        row = yield from _type_row(type_image, _codec_of(types[type_image.number]))
         rows.append(row)
-    inner = yield from _encode(image.state, types)
+    inner = yield from _encode_image(image.state, types)
     return (yield from encode_in_steps(3, _ImageWithTypes(_as_part(inner), tuple(rows))))
 
 
@@ -213,9 +216,9 @@ def _as_part(pieces: Encoded) -> bytes:
     return cast('bytes', pieces)
 
 
-def _opened(
+def _decode_types(
     image: Any, types: Mapping[int, type[ReplicatedType]]
-) -> StateImage | StateImageWithMissions | StateImageWithTypes:
+) -> AdapterImage | StateImageWithTypes:
     """
     Decode the nested parts of a snapshot's image.
 
@@ -223,9 +226,9 @@ def _opened(
     :raises SnapshotError: if the image contains an unknown type.
     """
     if not isinstance(image, _ImageWithTypes):
-        opened: StateImage | StateImageWithMissions = image
+        opened: AdapterImage = image
         return opened
-    found = []
+    type_images = []
     for row in image.types:
         if row.number not in types:
             raise NewerSnapshotError(
@@ -237,11 +240,11 @@ def _opened(
             (place, sequence, decode(data)) for place, sequence, data in row.outcomes
         ]
         state = decode(row.state) if row.state else None
-        found.append(TypeImage(row.number, state, tuple(outcomes)))
-    return StateImageWithTypes(_IMAGES.decode(image.image), tuple(found))
+        type_images.append(TypeImage(row.number, state, tuple(outcomes)))
+    return StateImageWithTypes(_IMAGES.decode(image.image), tuple(type_images))
 
 
-def _image(data: bytes, types: Mapping[int, type[ReplicatedType]]) -> AnyImage:
+def _decode_snapshot(data: bytes, types: Mapping[int, type[ReplicatedType]]) -> AnyImage:
     if len(data) < _HEADER_BYTES or data[: len(_MAGIC)] != _MAGIC:
         raise SnapshotError(f'{len(data)} bytes are not a snapshot of the replicated state')
     version = data[len(_MAGIC)]
@@ -251,16 +254,18 @@ def _image(data: bytes, types: Mapping[int, type[ReplicatedType]]) -> AnyImage:
             'the version of the other robots'
         )
     body = memoryview(data)[_HEADER_BYTES:]
-    if _check(body) != data[len(_MAGIC) + 1 : _HEADER_BYTES]:
+    if _checksum(body) != data[len(_MAGIC) + 1 : _HEADER_BYTES]:
         raise SnapshotError(f'the snapshot of {len(data)} bytes is damaged: its checksum is wrong')
     try:
         if version == _VERSION_WITHOUT_CLIENT_IDS:
-            return _opened(_IMAGES.decode(body), types)
+            return _decode_types(_IMAGES.decode(body), types)
         whole = _WITH_CLIENT_IDS.decode(body)
-        return StateImageWithClientIds(_opened(_IMAGES.decode(whole.image), types), whole.clients)
+        return StateImageWithClientIds(
+            _decode_types(_IMAGES.decode(whole.image), types), whole.clients
+        )
     except MalformedError as error:
         raise SnapshotError(f'the snapshot is intact, but its state is invalid: {error}') from error
 
 
-def _check(body: bytes | memoryview) -> bytes:
+def _checksum(body: bytes | memoryview) -> bytes:
     return hashlib.blake2b(body, digest_size=_CHECK_BYTES).digest()

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.features.controls.listing import ActivityCode, RobotSummary
 from swarm_consensus.features.routes.protocol.table import RouteTable
 from swarm_consensus.features.tasks.protocol.control_values import OrderState, RobotAction
@@ -12,6 +11,7 @@ from swarm_consensus.features.tasks.protocol.explainer import MISSION_CODE
 from swarm_consensus.features.tasks.protocol.itinerary import DISOWNED, DROPOFF, PICKUP
 from swarm_consensus.features.tasks.protocol.record import TaskStatus
 from swarm_consensus.features.tasks.protocol.roster_values import Availability
+from swarm_consensus.features.tasks.protocol.state import StateWithTasks
 
 
 class _Words(NamedTuple):
@@ -30,7 +30,7 @@ CHARGING_WORDS = {
 
 
 def robot_summary(
-    state: ReplicatedState, robot: str, *, reachable: bool, stopped: str
+    state: StateWithTasks, robot: str, *, reachable: bool, stopped: str
 ) -> RobotSummary:
     """
     Return the activity of a robot.
@@ -72,7 +72,7 @@ def robot_summary(
     )
 
 
-def _progress(state: ReplicatedState, robot: str, reachable: bool) -> str:
+def _progress(state: StateWithTasks, robot: str, reachable: bool) -> str:
     controls = state.controls
     if not controls.order_index(robot):
         return ''
@@ -83,7 +83,7 @@ def _progress(state: ReplicatedState, robot: str, reachable: bool) -> str:
     return 'unknown' if report is None else report.state.name.lower()
 
 
-def _waiting_load(state: ReplicatedState, load: str) -> _Words | None:
+def _waiting_load(state: StateWithTasks, load: str) -> _Words | None:
     book = state.tasks
     if not load or book.live[load].holders:
         return None
@@ -102,7 +102,7 @@ def _waiting_load(state: ReplicatedState, load: str) -> _Words | None:
     )
 
 
-def _work(state: ReplicatedState, robot: str, task: str) -> _Words | None:
+def _work(state: StateWithTasks, robot: str, task: str) -> _Words | None:
     book = state.tasks
     row = state.roster.rows.get(robot)
     if not book.tasks_of(robot) or (row and row.description.availability is Availability.SILENT):
@@ -123,7 +123,7 @@ def _work(state: ReplicatedState, robot: str, task: str) -> _Words | None:
     return words
 
 
-def _order(state: ReplicatedState, robot: str) -> _Words | None:
+def _order(state: StateWithTasks, robot: str) -> _Words | None:
     controls = state.controls
     if not controls.order_index(robot):
         return None
@@ -150,7 +150,7 @@ def _order(state: ReplicatedState, robot: str) -> _Words | None:
     )
 
 
-def _availability(state: ReplicatedState, robot: str) -> _Words:
+def _availability(state: StateWithTasks, robot: str) -> _Words:
     row = state.roster.rows.get(robot)
     if row is None:
         return _Words(ActivityCode.NO_WORKER, 'no worker')

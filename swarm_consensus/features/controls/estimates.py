@@ -30,6 +30,7 @@ from swarm_consensus.features.tasks.protocol.allocation.values import Task, Work
 from swarm_consensus.features.tasks.protocol.itinerary import APPROACH, DROPOFF, PICKUP
 from swarm_consensus.features.tasks.protocol.priorities import priority_of
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
+from swarm_consensus.features.tasks.protocol.state import with_tasks
 from swarm_consensus.features.tasks.runtime.distances import distances_of
 from swarm_consensus.features.tasks.runtime.explain import EXPLAIN_STEPS
 
@@ -71,7 +72,7 @@ class TaskEstimates:
     """The estimates of one robot."""
 
     def __init__(self, core: Core) -> None:
-        self._state = core.state
+        self._state = with_tasks(core.state)
         self._distances = distances_of(core)
         self._deliveries: deque[_Delivery] = deque(maxlen=DELIVERIES_KEPT)
         # When each robot set off with its load, in committed time.

@@ -15,6 +15,7 @@ from swarm_consensus.features.controls.finding_kinds import (
     ORDER_FAILED,
 )
 from swarm_consensus.features.controls.listing import RobotSummary
+from swarm_consensus.features.tasks.protocol.state import with_tasks
 
 # A failure of an order is reported after this long, since the robot tries again.
 FAILED_S = 10
@@ -27,7 +28,7 @@ class ControlFindings:
 
     def __init__(self, core: Core) -> None:
         self._core = core
-        self._state = core.state
+        self._state = with_tasks(core.state)
         # Since when each robot has failed its order, and since when it has not been parked.
         self._failed_ns: dict[str, int] = {}
         self._unparked_ns: dict[str, int] = {}

@@ -6,7 +6,14 @@ from typing import Any
 
 from swarm_consensus.core.graph.access import LOCAL, Right, Use, offer
 from swarm_consensus.core.graph.name import IN, service, topic
-from swarm_consensus.core.manifest import ClientAttribute, Manifest, Part, RuntimePart, Verb
+from swarm_consensus.core.manifest import (
+    ClientAttribute,
+    LogCommandKind,
+    Manifest,
+    Part,
+    RuntimePart,
+    Verb,
+)
 
 # The first format that has the controls.
 FORMAT = 26
@@ -28,8 +35,9 @@ def is_needed(core: Any) -> bool:
 
 MANIFEST = Manifest(
     name='controls',
-    requires=('routes', 'schedules', 'site', 'tasks'),
+    requires=('missions', 'routes', 'schedules', 'site', 'tasks'),
     findings='finding_kinds',
+    commands=(LogCommandKind(22, 'protocol.table:ControlTable', format=FORMAT),),
     runtime=(
         RuntimePart(
             'runtime:ControlFeature', requests=('messages:ControlInput',), needed=is_needed

@@ -25,7 +25,6 @@ from swarm_consensus.features.site.locations import NO_SITE, Location, canonical
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.tasks.client.places import task_place
 from swarm_consensus.features.tasks.messages import TaskResponse
-from swarm_consensus.features.tasks.protocol.control_table import location_at
 from swarm_consensus.features.tasks.protocol.control_values import (
     OperatorOperation,
     OrderRobot,
@@ -34,6 +33,7 @@ from swarm_consensus.features.tasks.protocol.control_values import (
     SetLocation,
 )
 from swarm_consensus.features.tasks.protocol.itinerary import TaskPlace
+from swarm_consensus.features.tasks.protocol.operator_controls import location_at
 from swarm_consensus.srv import ControlFleet, ListFleet
 
 BUTTON_DEPTH = 10

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.features.controls.messages import ControlRequest
 from swarm_consensus.features.schedules.protocol.table import ScheduleTable
 from swarm_consensus.features.site.locations import find_location
@@ -16,6 +15,7 @@ from swarm_consensus.features.tasks.protocol.control_values import (
     SetLocation,
 )
 from swarm_consensus.features.tasks.protocol.itinerary import TaskPlace
+from swarm_consensus.features.tasks.protocol.state import StateWithTasks, with_tasks
 from swarm_consensus.features.tasks.runtime.locations import locations_of
 from swarm_consensus.features.tasks.runtime.requests import NEEDS_UPDATE, robot_refusal
 
@@ -32,7 +32,7 @@ def format_refusal(core: Core) -> str:
 
 def change_refusal(core: Core, request: ControlRequest) -> str:
     """Check a request against the state."""
-    if request.request_id and core.state.knows(request.request_id):
+    if request.request_id and core.state.is_duplicate(request.request_id):
         # A retry gets the result of its first attempt.
         return ''
     if reason := format_refusal(core):
@@ -51,7 +51,11 @@ def _order_refusal(core: Core, order: OrderRobot) -> str:
     if order.place is not None and order.place.location in chargers:
         return f'the robot would block {order.place.location}; send it to charge instead'
     # The order of a former member can still be ended.
-    return '' if order.robot in core.state.controls.orders else robot_refusal(core, order.robot)
+    return (
+        ''
+        if order.robot in with_tasks(core.state).controls.orders
+        else robot_refusal(core, order.robot)
+    )
 
 
 def _location_refusal(core: Core, change: SetLocation, request: ControlRequest) -> str:
@@ -64,7 +68,7 @@ def _location_refusal(core: Core, change: SetLocation, request: ControlRequest) 
         return f'duplicate location "{name}"'
     if present.charger or present.parking:
         return f'"{name}" is a charger or a parking spot; change it in swarm.yaml'
-    users = [] if request.force else list(_users(core.state, change))
+    users = [] if request.force else list(_users(with_tasks(core.state), change))
     if not users:
         return ''
     more = f' and {len(users) - USERS_NAMED} more' if len(users) > USERS_NAMED else ''
@@ -72,7 +76,7 @@ def _location_refusal(core: Core, change: SetLocation, request: ControlRequest) 
     return f'"{name}" is used by {named}; if you force this, they keep their coordinates'
 
 
-def _users(state: ReplicatedState, change: SetLocation) -> Iterator[str]:
+def _users(state: StateWithTasks, change: SetLocation) -> Iterator[str]:
     """Yield the work that would keep the old place. Schedules follow a location that moves."""
 
     def uses(places: Iterable[TaskPlace]) -> bool:

@@ -26,6 +26,7 @@ from swarm_consensus.features.controls.listing import (
 )
 from swarm_consensus.features.controls.manifest import is_needed
 from swarm_consensus.features.controls.refusals import change_refusal, format_refusal
+from swarm_consensus.features.missions.protocol.state import with_missions
 from swarm_consensus.features.routes.protocol.table import RouteTable
 from swarm_consensus.features.site.locations import Location
 from swarm_consensus.features.tasks.protocol.control_values import (
@@ -60,7 +61,7 @@ class ControlFeature(Feature):
     def __init__(self, core: Core) -> None:
         self._core = core
         self.dormant = not is_needed(core)
-        self._state = core.state
+        self._state = with_missions(core.state)
         self._robot = core.config.robot
         self._estimates = TaskEstimates(core)
         self._findings = ControlFindings(core)
@@ -97,7 +98,7 @@ class ControlFeature(Feature):
     def on_applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
         """Time the deliveries."""
         self.dormant = self.dormant and not is_needed(self._core)
-        for record in applied.tasks:
+        for record in applied.records:
             self._estimates.observe(record)
 
     def on_snapshot_installed(self, now_ns: int, outputs: list[Output]) -> None:

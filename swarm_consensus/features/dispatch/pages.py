@@ -5,7 +5,6 @@ from __future__ import annotations
 from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.features.dispatch.documents import (
     EventPage,
     MissionDocument,
@@ -25,6 +24,7 @@ from swarm_consensus.features.dispatch.protocol.table import (
 )
 from swarm_consensus.features.missions.protocol.events import MissionStatus
 from swarm_consensus.features.missions.protocol.rows import MissionRow
+from swarm_consensus.features.missions.protocol.state import StateWithMissions, with_missions
 from swarm_consensus.features.missions.runtime.observer import MissionObserver
 from swarm_consensus.features.missions.runtime.requests import view
 from swarm_consensus.features.tasks.messages import TasksRequest
@@ -75,14 +75,17 @@ def _tasks(core: Core, request: WorkReadRequest, now_ns: int) -> tuple[list[Task
         count_max=request.count_max,
     )
     found = read_tasks(core, wanted)
-    tasks = [_task(core.state, record, not request.linearizable) for record in found.records]
-    if request.name in core.state.tasks.live:
+    tasks = [
+        _task(with_missions(core.state), record, not request.linearizable)
+        for record in found.records
+    ]
+    if request.name in with_missions(core.state).tasks.live:
         with distances_of(core).limited(EXPLAIN_STEPS):
             tasks[0].why = explainer(core, now_ns).explain(found.records[0]).text
     return tasks, found.more
 
 
-def _task(state: ReplicatedState, record: TaskRecord, stale: bool) -> TaskDocument:
+def _task(state: StateWithMissions, record: TaskRecord, stale: bool) -> TaskDocument:
     def from_now_s(time_ms: int) -> float | None:
         return (time_ms - state.keyvalue.leases.time_ms) / MS_PER_S if time_ms else None
 
@@ -133,7 +136,7 @@ def _task(state: ReplicatedState, record: TaskRecord, stale: bool) -> TaskDocume
 
 
 def _missions(core: Core, request: WorkReadRequest) -> tuple[list[MissionDocument], bool]:
-    missions = core.state.missions
+    missions = with_missions(core.state).missions
     if request.name:
         row = missions.get(request.name)
         return [_mission(core, row, request)] if row else [], False
@@ -161,7 +164,7 @@ def _mission(core: Core, row: MissionRow, request: WorkReadRequest) -> MissionDo
         parent=row.parent,
         cancel_requested=row.cancel_asked,
         under_way=tuple(name for name, _, _ in seen.under_way),
-        awaits=mission_event(core.state, row).awaits,
+        awaits=mission_event(with_missions(core.state), row).awaits,
         result=_result(seen.result) if request.name else None,
         may_be_stale=not request.linearizable,
     )

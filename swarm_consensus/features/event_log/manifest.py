@@ -32,7 +32,7 @@ _CONSUMER_KEYS = r'log/(?!@shared/).+?/(?P<stream>[^/]+)/(@members/[^/]+|[^/]+(/
 
 MANIFEST = Manifest(
     name='event_log',
-    requires=('keyvalue', 'missions'),
+    requires=('keyvalue',),
     consensus_settings=NodeSettings('settings:EventLogSettings', rank=1, before='autostart'),
     runtime=(
         RuntimePart(
@@ -44,11 +44,7 @@ MANIFEST = Manifest(
             on_demand=False,
         ),
         RuntimePart(
-            'runtime.trail:EventLogTrail',
-            order=130,
-            requests_at_boot=('messages:TrailRequest',),
-            # It must know which missions were already closed at boot.
-            needed=lambda core: core.state.missions_used,
+            'runtime.trail:EventLogTrail', order=130, requests_at_boot=('messages:TrailRequest',)
         ),
     ),
     messages=(

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from typing import Any
+
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.types import Decision, Vote
 from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.features.event_log.protocol.holders import ReplicationView
 from swarm_consensus.features.event_log.protocol.messages import Letter, StreamMessage
-from swarm_consensus.features.missions.protocol.events import Recorded
 
 
 @value
@@ -61,9 +64,26 @@ class EvidenceNotification(FeatureOutput):
 
 
 @value
-class StepsNotification(FeatureOutput):
+class StepRecord:
     """
-    New events in the history of a mission.
+    A mission event as in msg/MissionEvent.msg, with its `StepBatch` position.
+
+    :param data: the event's full input, result or payload.
+    """
+
+    mission: str
+    serial: int
+    run: int
+    number: int
+    kind: str
+    text: str
+    data: Any = None
+
+
+@value
+class StepBatch(FeatureOutput):
+    """
+    New events in the history of a mission; the feature `missions` defines the subclass.
 
     :param serial: swarm-wide sequence number of the mission, since names can be reused.
     :param first: number of the first event within its run, starting at 1.
@@ -73,4 +93,19 @@ class StepsNotification(FeatureOutput):
     serial: int
     run: int
     first: int
-    events: tuple[Recorded, ...]
+
+    def steps(self) -> Iterator[StepRecord]:
+        """Yield the events as records; called in the thread of the event log."""
+        raise NotImplementedError
+
+
+@dataclass(slots=True)
+class TrailQueue:
+    """
+    The notifications of the present step; shared through `Core.shared`.
+
+    :param is_enabled: whether the event log has asked for them.
+    """
+
+    is_enabled: bool = False
+    notifications: list[EvidenceNotification | StepBatch] = field(default_factory=list)

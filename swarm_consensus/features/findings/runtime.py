@@ -37,7 +37,7 @@ class Acknowledgements(Feature):
         """Return why a request is refused, or '' if it is valid."""
         state = self._core.state
         code = request.code
-        if request.request_id and state.knows(request.request_id):
+        if request.request_id and state.is_duplicate(request.request_id):
             # A retry gets the original's outcome, although the original has cleared the finding.
             return ''
         if code not in newest_events:
@@ -46,6 +46,6 @@ class Acknowledgements(Feature):
             return f"no finding '{quoted}' can be acknowledged; those that can: {known}"
         if request.event > newest_events[code]:
             return f'the newest event of {code} on this robot is {newest_events[code]}'
-        if 0 < request.event <= acknowledged(state, code):
+        if 0 < request.event <= acknowledged(state.keyvalue, code):
             return f'event {request.event} is already acknowledged; {code} has newer events'
         return ''

@@ -25,7 +25,7 @@ _CANCEL = Right('cancel_mission', Use.CHANGE, 'Cancel or forget a mission.', 'mi
 
 MANIFEST = Manifest(
     name='missions',
-    requires=('keyvalue', 'search', 'site', 'tasks'),
+    requires=('event_log', 'keyvalue', 'search', 'site', 'tasks'),
     findings='finding_kinds',
     consensus_settings=NodeSettings('settings:MissionSettings', rank=8),
     client=ClientAttribute(

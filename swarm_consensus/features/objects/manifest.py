@@ -23,13 +23,13 @@ _DETECT = Right('publish_detections', Use.CHANGE, 'Publish detections as those o
 
 MANIFEST = Manifest(
     name='objects',
-    requires=('recall', 'site', 'tasks'),
+    requires=('recall', 'site'),
     consensus_settings=NodeSettings('settings:ObjectSettings', rank=10),
     runtime=(
         RuntimePart(
             'runtime.feature:ObjectFeature',
             order=90,
-            requests=('messages:ObjectPagesUpdate', 'messages:ObjectSubjectsUpdate'),
+            requests=('messages:ObjectInput',),
             needed=lambda core: core.config.objects,
             on_demand=False,
         ),

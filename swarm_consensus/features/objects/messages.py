@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
+from swarm_consensus.features.site.object_places import ObjectPlace
 
 # Page body kinds: 32-bit coordinates and wider coordinates.
 PAGE_KIND, WIDE_PAGE_KIND = 1, 2
@@ -26,6 +27,16 @@ class ObjectSubjectsUpdate(FeatureInput):
     """The subjects of the objects on the map, which `keep` must not forget."""
 
     subjects: tuple[str, ...]
+
+
+@value
+class ObjectPlacesUpdate(FeatureInput):
+    """All objects currently in this robot's map; resent whenever the map changes."""
+
+    objects: tuple[ObjectPlace, ...]
+
+
+ObjectInput = ObjectPagesUpdate | ObjectSubjectsUpdate | ObjectPlacesUpdate
 
 
 @value

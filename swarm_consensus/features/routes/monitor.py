@@ -28,6 +28,7 @@ from swarm_consensus.features.routes.protocol.operations import FloorClosure
 from swarm_consensus.features.routes.protocol.parking import owners_near, wanted_steps
 from swarm_consensus.features.routes.protocol.view import RobotRoute, RouteView
 from swarm_consensus.features.site.settings import SiteSettings
+from swarm_consensus.features.tasks.protocol.state import with_tasks
 from swarm_consensus.features.tasks.runtime.locations import locations_of
 
 # A location names a point up to this distance.
@@ -207,7 +208,7 @@ class RouteMonitor:
         """Return whether a robot was switched off out of service, and hinders no other."""
         robot = lost.route.robot
         hinders = lost.route.unconfirmed or _queue(robot, observed)
-        return self._core.state.controls.may_be_off(robot) and not hinders
+        return with_tasks(self._core.state).controls.may_be_off(robot) and not hinders
 
     def _conflict_finding(
         self, view: RouteView, observed: list[_Observed], now_ns: int

@@ -50,6 +50,7 @@ from swarm_consensus.features.site.blockages import FloorState
 from swarm_consensus.features.site.settings import MARGIN_MIN_M, SiteSettings
 from swarm_consensus.features.tasks.protocol.directive import ParkingState
 from swarm_consensus.features.tasks.protocol.priorities import giving_way
+from swarm_consensus.features.tasks.protocol.state import with_tasks
 from swarm_consensus.features.tasks.runtime.next_leg import ExpectedGoal, NextLeg
 from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
 
@@ -304,7 +305,7 @@ class RouteFeature(Feature):
 
     def _change_refusal(self, request: messages.RouteRequest) -> str:
         """Return why an operator's change is not proposed, or ''."""
-        if request.request_id and self._core.state.knows(request.request_id):
+        if request.request_id and self._core.state.is_duplicate(request.request_id):
             # A retry gets the result of its first attempt.
             return ''
         if refusal := self.refusal():
@@ -411,7 +412,7 @@ class RouteFeature(Feature):
 
     def _planner_job(self, search: PlanWanted, view: RouteView) -> messages.RouteSearch:
         """Add the robots with less urgent tasks to a search; the agent knows no tasks."""
-        state = self._core.state
+        state = with_tasks(self._core.state)
         passes = giving_way(state.tasks, self._core.config.robot, state.keyvalue.leases.time_ms)
         query = replace(search.request, passes=passes)
         return messages.RouteSearch(

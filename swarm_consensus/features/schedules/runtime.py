@@ -16,6 +16,7 @@ from swarm_consensus.core.runtime.findings import first_seen
 from swarm_consensus.core.runtime.proposals import OperationKind
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.transport.guard import Receipt
+from swarm_consensus.features.missions.protocol.state import with_missions
 from swarm_consensus.features.schedules import messages
 from swarm_consensus.features.schedules.definition import next_after
 from swarm_consensus.features.schedules.finding_kinds import (
@@ -179,7 +180,7 @@ class ScheduleFeature(Feature):
     def _due_update(self, row: ScheduleRow, time_ms: int | None) -> table.UpdateSchedule | None:
         """Return the update that a schedule needs at the agreed time, or None."""
         update = partial(table.UpdateSchedule, row.name, revision=row.revision)
-        if row.buffered and not table.is_running(self._core.state, row.last):
+        if row.buffered and not table.is_running(with_missions(self._core.state), row.last):
             return update(ScheduleAction.FLUSH)
         if time_ms is None or row.phase is SchedulePhase.PAUSED:
             return None
@@ -227,7 +228,7 @@ class ScheduleFeature(Feature):
             paused=paused,
             upcoming=tuple(each_ms / MS_PER_S for each_ms in upcoming.times_ms),
             last=row.last,
-            running=table.is_running(self._core.state, row.last),
+            running=table.is_running(with_missions(self._core.state), row.last),
             buffered=bool(row.buffered),
             started=row.started,
             skipped=row.skipped,

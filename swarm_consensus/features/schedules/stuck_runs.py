@@ -9,6 +9,7 @@ import shlex
 from swarm_consensus.core.base.units import MILLISECOND, MS_PER_S
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.features.missions.protocol.state import with_missions
 from swarm_consensus.features.schedules.definition import next_after
 from swarm_consensus.features.schedules.finding_kinds import SCHEDULE_STUCK
 from swarm_consensus.features.schedules.protocol.table import OverlapPolicy, ScheduleRow, is_running
@@ -19,7 +20,7 @@ class StuckRuns:
     """A run is stuck once two later occurrences and `schedules_stuck_after` have passed."""
 
     def __init__(self, core: Core) -> None:
-        self._state = core.state
+        self._state = with_missions(core.state)
         self._stuck_ms = core.config.of(SchedulesSettings).schedules_stuck_after_ns // MILLISECOND
         # The time of each run that holds up its schedule.
         self._begun_ms: dict[str, int] = {}

@@ -49,6 +49,7 @@ from swarm_consensus.features.site.blockages import FloorState, titles_of
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.tasks.protocol.record import TaskStatus
 from swarm_consensus.features.tasks.protocol.roster_values import Availability
+from swarm_consensus.features.tasks.protocol.state import with_tasks
 
 if TYPE_CHECKING:
     from swarm_consensus.features.site.site import Site
@@ -95,6 +96,7 @@ class SearchFeature(Feature):
 
     def __init__(self, core: Core) -> None:
         self._core = core
+        self._state = with_tasks(core.state)
         self._settings = core.config.of(SearchSettings)
         self._site = searchable_site(core.config)
         self._floor = core.shared(FloorState)
@@ -107,11 +109,11 @@ class SearchFeature(Feature):
 
     @property
     def _table(self) -> SearchTable:
-        return self._core.state.of(SearchTable)
+        return self._state.of(SearchTable)
 
     @property
     def _now_ms(self) -> int:
-        return self._core.state.keyvalue.leases.time_ms
+        return self._state.keyvalue.leases.time_ms
 
     @property
     def _running(self) -> tuple[SearchRow, ...]:
@@ -139,7 +141,7 @@ class SearchFeature(Feature):
     def _checked(self, request: messages.SearchChangeRequest) -> messages.SearchChangeRequest:
         """Return the request with an operation for the log; raise ValueError if it is invalid."""
         asked = request.operation
-        if self._core.state.format < FORMAT:
+        if self._state.format < FORMAT:
             raise ValueError(OLD)
         for field in ('label', 'operator'):
             if len(getattr(asked, field, '')) > TEXT_CHARACTERS_MAX:
@@ -199,7 +201,7 @@ class SearchFeature(Feature):
         robot = self._core.config.robot
         looks = tuple(table.looks.values())
         own = next((each for each in looks if each.viewpoint.robot == robot), None)
-        record = self._core.state.tasks.record(own.task) if own else None
+        record = self._state.tasks.record(own.task) if own else None
         return messages.ScoutNotification(
             time_ms=self._now_ms,
             searches=self._running,
@@ -211,13 +213,13 @@ class SearchFeature(Feature):
             spent=len(table.spent(self._now_ms)),
             leads=leads,
             blocked=self._floor.blocked,
-            scores=self._scores.pages if self._core.state.format >= SCORES_FORMAT else None,
+            scores=self._scores.pages if self._state.format >= SCORES_FORMAT else None,
         )
 
     def _free_speed_mps(self, robot: str) -> float:
         """Return the speed of a robot that has nothing to do, and otherwise 0."""
-        book = self._core.state.tasks
-        row = self._core.state.roster.rows.get(robot)
+        book = self._state.tasks
+        row = self._state.roster.rows.get(robot)
         if row is None or row.suspensions or robot not in book.robots_on_duty:
             return 0.0
         description = row.description
@@ -247,7 +249,7 @@ class SearchFeature(Feature):
 
     def _overdue_result(self, look: PendingLook, now_ms: int) -> LookResult | None:
         """Return the result with which the leader ends a look; None if its robot still has time."""
-        record = self._core.state.tasks.record(look.task)
+        record = self._state.tasks.record(look.task)
         if record is None:
             return LookResult.DROPPED
         if record.holders:
@@ -280,7 +282,7 @@ class SearchFeature(Feature):
         )
 
     def _listing_status(self) -> tuple[Status, str]:
-        if self._core.state.format < FORMAT:
+        if self._state.format < FORMAT:
             return Status.REFUSED, OLD
         if not self._core.raft.has_quorum:
             return Status.NO_QUORUM, 'this robot has no quorum; it may be out of date'

@@ -72,7 +72,7 @@ MANIFEST = Manifest(
         RuntimePart(
             'runtime.objects:TaskObjectFeature',
             order=100,
-            requests=('messages:ObjectPlacesUpdate', 'messages:TaskAtObjectRequest'),
+            requests=('messages:TaskAtObjectRequest',),
             needed=lambda core: core.config.objects,
             on_demand=False,
         ),
@@ -86,7 +86,6 @@ MANIFEST = Manifest(
     commands=(
         LogCommandKind(17, 'protocol.roster:WorkerRoster', format=19),
         LogCommandKind(18, 'protocol.itinerary_table:ItineraryTable', format=20),
-        LogCommandKind(22, 'protocol.control_table:ControlTable', format=26),
     ),
     records=(
         RecordKind(LOAD_KEY, 1, 'runtime.records:KeptLoad'),

@@ -45,29 +45,6 @@ _OPERATIONS = Kinds(
 
 
 @value
-class ObjectPlace:
-    """
-    Position of a map object.
-
-    :param id: user-facing id of the object.
-    :param aliases: former ids of the object.
-    """
-
-    id: str
-    aliases: tuple[str, ...]
-    x_m: float
-    y_m: float
-    z_m: float
-
-
-@value
-class ObjectPlacesUpdate(FeatureInput):
-    """All objects currently in this robot's map; resent whenever the map changes."""
-
-    objects: tuple[ObjectPlace, ...]
-
-
-@value
 class TaskAtObjectRequest(FeatureInput):
     """
     Local request to add a task at an object; answered by a TaskResponse.

@@ -182,7 +182,7 @@ class TuningTable(ReplicatedType):
         """Return whether a full state must refuse the command."""
         return command.operation.action is TuningAction.TUNE
 
-    def expired(self, index: int) -> TuningResult:
+    def expired_outcome(self, index: int) -> TuningResult:
         """Report that the command may have been applied before."""
         return TuningResult(TuningStatus.SESSION_EXPIRED, self.revision)
 

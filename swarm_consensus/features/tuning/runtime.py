@@ -99,7 +99,7 @@ class TuningFeature(Feature):
         changes: tuple[SubjectChange, ...] = ()
         refusal = ''
         # A retry gets the original's outcome, even from a robot that has another file.
-        is_retry = bool(request.request_id) and self._core.state.knows(request.request_id)
+        is_retry = bool(request.request_id) and self._core.state.is_duplicate(request.request_id)
         if request.action is TuningAction.TUNE and not is_retry:
             try:
                 changes = requested_changes(request.subjects, self._core.config, self._policies)

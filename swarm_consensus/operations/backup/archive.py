@@ -22,7 +22,6 @@ import msgspec
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
-from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import SnapshotError, restore_state
 from swarm_consensus.core.storage.files import atomic_write
 from swarm_consensus.core.storage.folder import make_folder, sync_folder, validate_name
@@ -36,6 +35,7 @@ from swarm_consensus.features.backup.part import (
     tar_header,
     tar_padding,
 )
+from swarm_consensus.features.fleet_state.state import FleetState
 
 INDEX_NAME = 'backup.json'
 _FORMAT_NAME, _MAGIC, _VERSION = 'format', b'swarm_consensus backup ', 1
@@ -151,9 +151,9 @@ class Archive:
         """Return the robots that have a part."""
         return tuple(self._parts)
 
-    def state(self) -> ReplicatedState:
+    def state(self) -> FleetState:
         """Return a new copy of the replicated state."""
-        state = ReplicatedState()
+        state = FleetState()
         restore_state(state, self._read(self._parts[self.robots[0]][STATE]))
         return state
 

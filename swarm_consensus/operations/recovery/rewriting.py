@@ -14,11 +14,11 @@ from swarm_consensus.core.recovery.generation import (
 )
 from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 from swarm_consensus.core.state.commands import COMMANDS, AnyCommand, format_of
-from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import SnapshotError, restore_state
 from swarm_consensus.core.storage.port import Recovered, Storage
 from swarm_consensus.core.storage.recovery import StorageLocation
 from swarm_consensus.core.transport.errors import MalformedError
+from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.operations.recovery.plan import RecoveryError, RecoveryPlan
 
 # A joining robot stays bound by what it said in agreements, and keeps the changes of keys and its
@@ -37,15 +37,17 @@ def recover(storage: Storage, stored: Recovered, plan: RecoveryPlan) -> None:
     if kept.apart:
         # Start above the generation that fenced this robot, too.
         entries = max(0, kept.generation.last_index - state.index) + INDEX_GAP
-        state.skip(entries, max(0, kept.generation.last_term - state.term) + TERM_GAP, state.format)
+        state.skip_entries(
+            entries, max(0, kept.generation.last_term - state.term) + TERM_GAP, state.format
+        )
     try:
         found_generation(storage, state, plan.generation, plan.membership)
     except ValueError as error:
         raise RecoveryError(str(error)) from None
 
 
-def _final_state(stored: Recovered) -> ReplicatedState:
-    state = ReplicatedState()
+def _final_state(stored: Recovered) -> FleetState:
+    state = FleetState()
     if stored.snapshot is not None and stored.snapshot.mark.index:
         try:
             restore_state(state, stored.snapshot.data)

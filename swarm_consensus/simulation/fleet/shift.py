@@ -25,6 +25,7 @@ from swarm_consensus.features.tasks.protocol.itinerary import (
 )
 from swarm_consensus.features.tasks.protocol.operations import AddTask
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
+from swarm_consensus.features.tasks.protocol.state import with_tasks
 from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
 from swarm_consensus.simulation.fleet.body import KinematicBody
 from swarm_consensus.simulation.fleet.fleet import KinematicFleet
@@ -258,7 +259,7 @@ class TransportShift:
         runtime = self.swarm.world.runtime(robot)
         if runtime is None:
             return False
-        itinerary = runtime.state.tasks.itineraries.get(transport)
+        itinerary = with_tasks(runtime.state).tasks.itineraries.get(transport)
         return itinerary is not None and itinerary.load is LoadState.ON_ROBOT
 
     def _ends(self) -> tuple[TaskPlace, ...]:

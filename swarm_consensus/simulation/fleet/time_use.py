@@ -18,6 +18,7 @@ from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.routes.protocol.table import RouteTable
 from swarm_consensus.features.shift.protocol import figures
 from swarm_consensus.features.tasks.protocol.record import TaskStatus
+from swarm_consensus.features.tasks.protocol.state import with_tasks
 from swarm_consensus.simulation.fleet.robot import FleetRobot
 from swarm_consensus.simulation.nav2.mppi import HORIZON_S
 
@@ -107,7 +108,7 @@ class FleetTimes:
         if goal is None:
             self.seconds[_without_goal(robot, state)] += step_s
             return
-        use = TimeUse.LOADED if robot.name in state.tasks.loads else TimeUse.EMPTY
+        use = TimeUse.LOADED if robot.name in with_tasks(state).tasks.loads else TimeUse.EMPTY
         drive = self._drives.setdefault(robot.name, _Drive(robot.body.position, goal, use))
         path_s = step_s * min(1.0, abs(robot.body.speed_mps) / robot.top_speed_mps)
         drive.path_s += path_s
@@ -135,7 +136,7 @@ def _without_goal(robot: FleetRobot, state: ReplicatedState) -> TimeUse:
         return TimeUse.CHARGING
     if robot.routes and robot.routes.held.phase is RoutePhase.CUT_OFF:
         return TimeUse.UNAVAILABLE
-    book = state.tasks
+    book = with_tasks(state).tasks
     if book.is_busy(robot.name):
         return TimeUse.COMMITS
     if any(x.status is TaskStatus.OPEN and not book.carried(x.name) for x in book.live.values()):

@@ -14,11 +14,11 @@ from swarm_consensus.core.membership.messages import DepartureRequest, Departure
 from swarm_consensus.core.recovery.founding import found_generation
 from swarm_consensus.core.recovery.generation import restored_generation
 from swarm_consensus.core.settings.swarm_file import parse_swarm
-from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
 from swarm_consensus.features.controls.messages import ControlRequest
 from swarm_consensus.features.controls.runtime import ControlFeature
 from swarm_consensus.features.findings.messages import AcknowledgeRequest
+from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.routes.areas import closure_of
 from swarm_consensus.features.routes.messages import RouteRequest
 from swarm_consensus.features.routes.protocol.operations import CloseFloor, ReopenFloor
@@ -257,7 +257,7 @@ class Depot:
             with closing(self.world.disk(robot).open()) as old:
                 kept = [each for each in old.load().records if keeps_loads and each.key == LOAD_KEY]
             self._replace_disk(robot)
-            state = ReplicatedState()
+            state = FleetState()
             restore_state(state, backup)
             membership = first_membership(self.world.config(robot))
             with closing(self.world.disk(robot).open()) as storage:

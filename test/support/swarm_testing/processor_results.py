@@ -29,10 +29,10 @@ from swarm_consensus.core.recording.replay import replay
 from swarm_consensus.core.recording.rounded import RoundingFilter
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.core.state.commands import COMMANDS
-from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state
 from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome
 from swarm_consensus.features.agreed.protocol.rules import judge
+from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.site.checks import site_settings
 from swarm_consensus.missions import Interpreter
 from swarm_consensus.simulation.observer import Observer
@@ -75,7 +75,7 @@ def write_inputs(directory: Path) -> None:
 
 
 def _snapshots(entries: list[Entry]) -> list[str]:
-    state = ReplicatedState()
+    state = FleetState()
     digests = []
     for entry in entries:
         command = COMMANDS.decode(entry.data) if entry.kind is EntryKind.COMMAND else None

@@ -14,17 +14,16 @@ from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.state.commands import (
     COMMANDS,
     KeyValueCommand,
-    MissionCommand,
-    TaskCommand,
-    TaskWithDataCommand,
     TimeCommand,
     TransactionCommand,
 )
 from swarm_consensus.core.transport.frame import FrameHeader, TrafficClass
 from swarm_consensus.core.transport.pieces import BatchPiece, OutgoingLane
 from swarm_consensus.features.keyvalue.protocol.operations import Put, Transaction
+from swarm_consensus.features.missions.protocol.log_command import MissionCommand
 from swarm_consensus.features.missions.protocol.operations import CancelMission
 from swarm_consensus.features.tasks.protocol.allocation.values import Task
+from swarm_consensus.features.tasks.protocol.commands import TaskCommand, TaskWithDataCommand
 from swarm_consensus.features.tasks.protocol.operations import AddTask, AddTaskWithData, CancelTask
 
 

@@ -29,10 +29,10 @@ from swarm_consensus.core.recovery.generation import (
     stored_generation,
 )
 from swarm_consensus.core.state.commands import COMMANDS, KeyValueCommand
-from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import restore_state
 from swarm_consensus.core.storage.errors import StorageError
 from swarm_consensus.core.storage.recovery import SqlitePlace, open_recovering
+from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 
 ROBOTS = ('r1', 'r2', 'r3', 'r4', 'r5')
@@ -96,7 +96,7 @@ def test_the_most_advanced_log_is_recovered_once_and_a_copy_is_kept(machine):
     assert code == 0 and 'continues from entry 3 of r2' in text, text
     assert 'fenced if they return: r3, r4, r5' in text and 'The last 2 entries' in text
     assert 'no running robot was heard' in text
-    after, state = machine.load('r2'), ReplicatedState()
+    after, state = machine.load('r2'), FleetState()
     restore_state(state, after.snapshot.data)
     assert after.snapshot.mark.membership == Membership(('r2',), ('r1', 'r3', 'r4', 'r5'))
     assert state.keyvalue.get('key2') and not state.keyvalue.get('key3')

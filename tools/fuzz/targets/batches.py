@@ -111,7 +111,7 @@ def _log_changes() -> Iterator[bytes]:
 
 
 def _snapshot(image: bytes) -> bytes:
-    return snapshots._MAGIC + bytes([snapshots.VERSION]) + snapshots._check(image) + image
+    return snapshots._MAGIC + bytes([snapshots.VERSION]) + snapshots._checksum(image) + image
 
 
 def _signed(change: KeyringChange) -> KeyringChange:

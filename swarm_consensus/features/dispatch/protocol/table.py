@@ -124,7 +124,7 @@ class DispatchTable(ReplicatedType):
             return DispatchResult(TaskResultStatus.DONE, receipt.index, repeated=True)
         return DispatchResult(TaskResultStatus.EXISTS)
 
-    def apply_in(
+    def apply_with_state(
         self, state: Any, command: DispatchCommand, perform: Callable[[Any], Any]
     ) -> tuple[DispatchResult, bool]:
         """Apply one command."""
@@ -152,7 +152,7 @@ class DispatchTable(ReplicatedType):
             }
         return DispatchResult(TaskResultStatus.DONE, state.index), True
 
-    def work_changed(
+    def on_work_changed(
         self, state: Any, tasks: Sequence[TaskRecord], missions: Sequence[MissionRow]
     ) -> None:
         """Record the changes of an entry, once the journal has started."""
@@ -172,7 +172,7 @@ class DispatchTable(ReplicatedType):
         """Return whether a command adds work."""
         return command.operation is not None
 
-    def expired(self, index: int) -> DispatchResult:
+    def expired_outcome(self, index: int) -> DispatchResult:
         """Return the outcome of a command whose result has expired."""
         return DispatchResult(TaskResultStatus.SESSION_EXPIRED)
 

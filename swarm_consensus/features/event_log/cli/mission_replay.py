@@ -20,7 +20,8 @@ from swarm_consensus.core.base.confidence import format_confidence
 from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.core.ros.convert import decision_from_message
 from swarm_consensus.core.ros.definitions import type_name
-from swarm_consensus.features.event_log.node.trail import StepRecord, without_votes
+from swarm_consensus.features.event_log.messages import StepRecord
+from swarm_consensus.features.event_log.node.trail import without_votes
 from swarm_consensus.features.event_log.protocol.evidence import EvidenceRecord
 from swarm_consensus.features.event_log.protocol.records import Reason, StreamRecord
 from swarm_consensus.features.event_log.store.errors import StreamError

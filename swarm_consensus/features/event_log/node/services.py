@@ -33,7 +33,7 @@ from swarm_consensus.features.event_log.channel import (
 )
 from swarm_consensus.features.event_log.messages import (
     EvidenceNotification,
-    StepsNotification,
+    StepBatch,
     StreamLetters,
     StreamMessageReceived,
     SwarmSeen,
@@ -64,7 +64,7 @@ LOOK_S = 1.0
 # Maximum numbers of topic and peer messages buffered until the thread starts.
 EARLY_MAX, EARLY_NEWS_MAX = 10_000, 100
 
-News = StreamMessageReceived | SwarmSeen | EvidenceNotification | StepsNotification
+News = StreamMessageReceived | SwarmSeen | EvidenceNotification | StepBatch
 
 
 class StreamServices(NodePart):
@@ -271,9 +271,13 @@ class StreamServices(NodePart):
 
     # -- from the runtime, in its thread ----------------------------------------------------------
 
+    def handles(self, kind: type) -> bool:
+        """Also take the subclass of `StepBatch`."""
+        return issubclass(kind, self.outputs)
+
     def deliver(self, output: News) -> None:
         """Forward records to write, peer messages about copies, and membership updates."""
-        if isinstance(output, EvidenceNotification | StepsNotification):
+        if isinstance(output, EvidenceNotification | StepBatch):
             time_ns = time.time_ns()
             self._hand_over(lambda store: store.keep_trail(output, time_ns))
             return

@@ -29,7 +29,7 @@ from swarm_consensus.features.event_log.channel import (
 )
 from swarm_consensus.features.event_log.messages import (
     EvidenceNotification,
-    StepsNotification,
+    StepBatch,
     StreamLetters,
     StreamMessageReceived,
     SwarmSeen,
@@ -268,9 +268,9 @@ class StreamStore:
             for some in [messages] if together else [[each] for each in messages]:
                 self._worker.keep(stream, partial(make, some))
 
-    def keep_trail(self, news: EvidenceNotification | StepsNotification, time_ns: int) -> None:
+    def keep_trail(self, news: EvidenceNotification | StepBatch, time_ns: int) -> None:
         """Queue evidence or mission steps for writing."""
-        if isinstance(news, StepsNotification):
+        if isinstance(news, StepBatch):
             self._worker.keep('mission_steps', partial(steps_append, news, time_ns))
         else:
             self._worker.keep('evidence', partial(evidence_append, news, self._config, time_ns))

@@ -3,24 +3,21 @@
 from __future__ import annotations
 
 import math
-from typing import Any
 
 import msgspec
 
-from swarm_consensus.core.base.values import replace, value
+from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.decisions.policy import Policies
 from swarm_consensus.core.decisions.summary import BEST_LABELS, WHOLE_LABELS_MAX
 from swarm_consensus.core.decisions.types import Decision, Level, Vote
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.features.event_log.messages import EvidenceNotification, StepsNotification
+from swarm_consensus.features.event_log.messages import EvidenceNotification, StepBatch
 from swarm_consensus.features.event_log.protocol.evidence import (
     EvidenceRecord,
     PolicyRecord,
     VoteRecord,
 )
 from swarm_consensus.features.event_log.protocol.records import Channel, NewRecord, RecordAppend
-from swarm_consensus.features.missions.engine.texts import describe
-from swarm_consensus.features.missions.protocol.events import Event
 
 EVIDENCE = Channel('/evidence', 'json')
 STEPS = Channel('/mission_steps', 'json')
@@ -30,25 +27,6 @@ LABELS_MAX = 3
 MISSING_MAX = 10
 # Exceeds the number of events in any run.
 _RUN_NUMBERS = 1 << 20
-# An event has at most one of these fields, which hold JSON.
-_PAYLOADS = ('input', 'result', 'payload', 'value')
-
-
-@value
-class StepRecord:
-    """
-    A mission event as in msg/MissionEvent.msg, with its `StepsNotification` position.
-
-    :param data: the event's full input, result or payload.
-    """
-
-    mission: str
-    serial: int
-    run: int
-    number: int
-    kind: str
-    text: str
-    data: Any = None
 
 
 def without_votes(decision: Decision) -> EvidenceRecord:
@@ -101,25 +79,11 @@ def _vote(vote: Vote, labels: tuple[str, ...], choice: str, summarized: bool) ->
     return VoteRecord(vote.robot, vote.weight, {x: round(odds[x] / total, 6) for x in kept})
 
 
-def steps_append(news: StepsNotification, time_ns: int) -> RecordAppend:
+def steps_append(news: StepBatch, time_ns: int) -> RecordAppend:
     """Return an append for mission steps, numbered because a reboot repeats them."""
-    records = []
-    for number, recorded in enumerate(news.events, start=news.first):
-        event = recorded.event
-        step = StepRecord(
-            *(news.mission, news.serial, news.run, number),
-            *(type(event).__name__, describe(event), _data(event)),
-        )
-        records.append(NewRecord(msgspec.json.encode(step), STEPS, published_ns=time_ns))
+    records = [
+        NewRecord(msgspec.json.encode(step), STEPS, published_ns=time_ns) for step in news.steps()
+    ]
     return RecordAppend(
         tuple(records), f'mission/{news.serial}', news.run * _RUN_NUMBERS + news.first
     )
-
-
-def _data(event: Event) -> Any:
-    data = b''.join([getattr(event, name, b'') for name in _PAYLOADS])
-    try:
-        return msgspec.json.decode(data or b'null')
-    except (msgspec.DecodeError, ValueError, RecursionError):
-        # Python accepts more than standard JSON, such as NaN.
-        return data.decode(errors='replace')

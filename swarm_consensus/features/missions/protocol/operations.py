@@ -14,6 +14,7 @@ from typing import Annotated
 
 from swarm_consensus.core.base.bounds import Bounds, Kinds
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.state.replicated_type import OperationOutcome
 from swarm_consensus.features.missions.protocol.bounds import (
     APPEND_EVENTS_MAX,
     AttemptNumber,
@@ -244,7 +245,7 @@ class MissionResultStatus(IntEnum):
 
 
 @value
-class MissionResult:
+class MissionResult(OperationOutcome):
     """
     Result of one operation.
 

@@ -109,4 +109,4 @@ class SearchSteps:
 
     def _apply(self, state: Any, asked: op.StartSearch | op.EndSearch) -> op.SearchCommandOutcome:
         table: SearchTable = state.of(SearchTable)
-        return table.apply_in(state, op.SearchCommand('', 0, 0, asked), self._cancel)[0]
+        return table.apply_with_state(state, op.SearchCommand('', 0, 0, asked), self._cancel)[0]

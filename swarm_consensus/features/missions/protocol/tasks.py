@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 import json
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import TYPE_CHECKING, Any
 
 from swarm_consensus.features.keyvalue.protocol.operations import Event as KeyEvent
 from swarm_consensus.features.missions.protocol.activity_policy import (
@@ -42,11 +42,10 @@ from swarm_consensus.features.tasks.protocol.operations import (
     new_task,
 )
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus, data_key
+from swarm_consensus.features.tasks.protocol.state import StateWithTasks
 
 if TYPE_CHECKING:
-    from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
-    from swarm_consensus.features.tasks.protocol.book import TaskBook
-    from swarm_consensus.features.tasks.protocol.roster import WorkerRoster
+    pass
 
 # Leaves room for the numbers in a generated task name.
 _MISSION_CHARACTERS = 80
@@ -65,18 +64,6 @@ _OPTIONS: dict[str, object] = {
     'closes_in': 0.0,
     'deadline_in': 0.0,
 }
-
-
-class WorkState(Protocol):
-    """The parts of the replicated state that begin and end tasks."""
-
-    index: int
-    format: int
-    tasks: TaskBook
-    keyvalue: KeyValueStore
-
-    @property
-    def roster(self) -> WorkerRoster: ...
 
 
 def task_operation(step_input: bytes, default_name: str) -> AddTaskWithPlaces:
@@ -162,7 +149,7 @@ class TaskSteps:
             self._cancels.append(CancelTask(task, f"its mission '{row.mission}' {why}"))
 
     def finish_entry(
-        self, state: WorkState, changed: Iterable[TaskRecord]
+        self, state: StateWithTasks, changed: Iterable[TaskRecord]
     ) -> Iterator[tuple[Sequence[TaskRecord], Sequence[KeyEvent]]]:
         """End the steps of ended tasks, cancel and add tasks, and yield what has changed."""
         self._note_ends(changed)
@@ -182,7 +169,7 @@ class TaskSteps:
             yield tasks, events
 
     def _add(
-        self, state: WorkState, row: MissionRow, number: int
+        self, state: StateWithTasks, row: MissionRow, number: int
     ) -> tuple[list[TaskRecord], Sequence[KeyEvent]]:
         activity = row.activities.get(number)
         if activity is None or not _is_new(activity):

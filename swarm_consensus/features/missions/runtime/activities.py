@@ -13,7 +13,6 @@ from dataclasses import dataclass, replace
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime_types.events import Notice, Output
-from swarm_consensus.core.state.commands import PAUSE_FORMAT
 from swarm_consensus.core.state.replicated import Outcome
 from swarm_consensus.features.missions.engine.registry import Registry
 from swarm_consensus.features.missions.engine.texts import short
@@ -38,6 +37,7 @@ from swarm_consensus.features.missions.protocol.bounds import (
     NAME_CHARACTERS_MAX,
     PAYLOAD_BYTES_MAX,
 )
+from swarm_consensus.features.missions.protocol.log_command import PAUSE_FORMAT
 from swarm_consensus.features.missions.protocol.operations import (
     Attempt,
     AttemptHeartbeat,
@@ -48,6 +48,7 @@ from swarm_consensus.features.missions.protocol.operations import (
     StartActivity,
 )
 from swarm_consensus.features.missions.protocol.rows import Activity, ActivityState, MissionRow
+from swarm_consensus.features.missions.protocol.state import with_missions
 from swarm_consensus.features.missions.runtime.lease import MissionLease
 from swarm_consensus.features.missions.runtime.requests import MISSIONS
 from swarm_consensus.features.missions.settings import MissionSettings
@@ -94,7 +95,7 @@ class ActivityHost:
 
     def __init__(self, core: Core, registry: Registry, lease: MissionLease) -> None:
         self._robot = core.config.robot
-        self._state = core.state
+        self._state = with_missions(core.state)
         self._registry = registry
         self._lease = lease
         self._proposals = core.proposals

@@ -18,7 +18,6 @@ from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import Feature, ticks_until
 from swarm_consensus.core.runtime_types.events import Notice, Output
-from swarm_consensus.core.state.commands import PAUSE_FORMAT
 from swarm_consensus.core.state.replicated import Applied, Outcome
 from swarm_consensus.core.transport.errors import EncodeError
 from swarm_consensus.features.missions.engine.errors import NonDeterminismError
@@ -43,6 +42,7 @@ from swarm_consensus.features.missions.protocol.events import (
     MissionStatus,
     event_bytes,
 )
+from swarm_consensus.features.missions.protocol.log_command import PAUSE_FORMAT
 from swarm_consensus.features.missions.protocol.operations import (
     PAUSE_MS,
     AppendCommands,
@@ -53,12 +53,14 @@ from swarm_consensus.features.missions.protocol.operations import (
     Pause,
 )
 from swarm_consensus.features.missions.protocol.rows import ActivityState, MissionRow
+from swarm_consensus.features.missions.protocol.state import with_missions
 from swarm_consensus.features.missions.runtime.activities import ActivityHost
 from swarm_consensus.features.missions.runtime.findings import MissionFindings
 from swarm_consensus.features.missions.runtime.lease import MissionLease
 from swarm_consensus.features.missions.runtime.observer import MissionObserver
 from swarm_consensus.features.missions.runtime.requests import MISSIONS, MissionRequests
 from swarm_consensus.features.missions.runtime.robots import MissionRobots
+from swarm_consensus.features.missions.runtime.steps import StepReporter
 from swarm_consensus.features.missions.runtime.trials import ReplayTrials
 from swarm_consensus.features.missions.settings import MissionSettings
 from swarm_consensus.features.tasks.protocol.control_values import (
@@ -99,6 +101,7 @@ class MissionPauses:
 
     def __init__(self, core: Core, interpreter: Callable[[MissionRow], Interpreter | None]) -> None:
         self._core = core
+        self._state = with_missions(core.state)
         self._harmless = core.config.of(MissionSettings).harmless_activities
         self._interpreter = interpreter
         # The pauses that were proposed, and when each is due again.
@@ -116,8 +119,10 @@ class MissionPauses:
         self._due_ns = {}
         if core.state.format < PAUSE_FORMAT:
             return
-        for row in core.state.missions.running.values():
-            numbers = sorted(core.state.missions.timers.numbers(row.mission) & {*self._own(row)})
+        for row in with_missions(core.state).missions.running.values():
+            numbers = sorted(
+                with_missions(core.state).missions.timers.numbers(row.mission) & {*self._own(row)}
+            )
             for first in range(0, len(numbers), APPEND_EVENTS_MAX):
                 pause = Pause(row.mission, row.run, tuple(numbers[first:][:APPEND_EVENTS_MAX]))
                 self._due_ns[pause] = before.get(pause, now_ns)
@@ -147,7 +152,7 @@ class MissionPauses:
         ]
 
     def _waits(self, row: MissionRow) -> bool:
-        children = map(self._core.state.missions.running.get, row.children.values())
+        children = map(self._state.missions.running.get, row.children.values())
         return bool(self._held(row)) or any(self._waits(each) for each in children if each)
 
 
@@ -173,13 +178,15 @@ class MissionFeature(Feature):
 
     def __init__(self, core: Core) -> None:
         config = core.config
-        state = core.state
+        state = with_missions(core.state)
         proposals = core.proposals
         registry = core.arguments.get('missions') or Registry()
         self._robot = config.robot
         self._core = core
+        self._state = state
         self._registry = registry
         self._observer = core.shared(MissionObserver)
+        self._steps = StepReporter(core)
         self._lease = MissionLease(proposals, config.of(MissionSettings).mission_lease_ns)
         self._activities = ActivityHost(core, registry, self._lease)
         self._pauses = MissionPauses(core, self._interpreter)
@@ -213,6 +220,10 @@ class MissionFeature(Feature):
         self._replayed = 0
         self.dormant = not state.missions.used
 
+    def on_boot(self) -> None:
+        """Take over the restored missions."""
+        self._steps.on_boot()
+
     def findings(self, now_ns: int) -> Iterator[Finding]:
         """Yield the findings about failed and stalled missions."""
         return self._findings.findings(now_ns)
@@ -225,7 +236,7 @@ class MissionFeature(Feature):
             or self._robots.waits
             or self._free_ns
             or (self._core.interlock.paused and self._needs_lease)
-            or self._core.state.missions.was_touched
+            or self._state.missions.was_touched
         ):
             return 1
         due_ns = self._lease.due_ns if self._needs_lease else None
@@ -257,31 +268,32 @@ class MissionFeature(Feature):
 
     def needs_time(self) -> bool:
         """Return whether any mission has a pending timer."""
-        return self._core.state.missions.timers.any
+        return self._state.missions.timers.any
 
     def on_applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
         """Leave the dormant state when the first mission appears."""
-        self.dormant = not self._core.state.missions.used
+        self.dormant = not self._state.missions.used
 
     def on_snapshot_installed(self, now_ns: int, outputs: list[Output]) -> None:
         """Handle the installation of a snapshot."""
-        self.dormant = not self._core.state.missions.used
+        self.dormant = not self._state.missions.used
         self._observer.installed(outputs)
+        self._steps.on_snapshot_installed()
         # Missions that ended or were forgotten in the meantime produce no other notification.
         known = (*self._locals, *self._free_ns, *sorted(self._mine), *self._trials.missions())
         for mission in dict.fromkeys(known):
-            if mission not in self._core.state.missions.running:
+            if mission not in self._state.missions.running:
                 self._let_go(mission)
 
     # -- every step -------------------------------------------------------------------------------
 
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
         """Run the due work."""
-        missions = self._core.state.missions
+        missions = self._state.missions
         touched = missions.take_touched()
         if touched:
             self._observer.notify(touched, outputs)
-            self._observer.touched(touched)
+            self._steps.report_steps(touched)
         if not self._works:
             return
         if not (missions.running or touched or self._locals or self._activities.any):
@@ -311,7 +323,7 @@ class MissionFeature(Feature):
         searches = self._searches
         if moving := self._activities.moving():
             searches.mover = moving[-1].key.mission
-        if searches.holder or searches.mover not in self._core.state.missions.running:
+        if searches.holder or searches.mover not in self._state.missions.running:
             searches.mover = ''
 
     @property
@@ -455,7 +467,7 @@ class MissionFeature(Feature):
 
     def _describe_signals(self, row: MissionRow, local: _Local, now_ns: int) -> None:
         """Tell the swarm which signals a mission awaits, since only its worker runs its code."""
-        state = self._core.state
+        state = self._state
         signals = local.interpreter.signals
         described = MissionSignals(
             row.mission, row.begun, _names(signals.awaited), _names(signals.handled)

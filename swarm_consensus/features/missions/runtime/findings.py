@@ -20,6 +20,7 @@ from swarm_consensus.features.missions.protocol.activity_policy import (
 )
 from swarm_consensus.features.missions.protocol.events import MissionFailed, MissionStatus
 from swarm_consensus.features.missions.protocol.rows import Activity, ActivityState, MissionRow
+from swarm_consensus.features.missions.protocol.state import with_missions
 from swarm_consensus.features.missions.runtime.requests import (
     SEARCH_NEEDS_UPDATE,
     TASK_NEEDS_UPDATE,
@@ -61,13 +62,14 @@ class MissionFindings:
 
     def __init__(self, core: Core) -> None:
         self._core = core
+        self._state = with_missions(core.state)
         self._activities_max = core.config.of(MissionSettings).mission_activities_max
         self._since_ns: dict[_Blockage, int] = {}
 
     def findings(self, now_ns: int) -> Iterator[Finding]:
         """Yield the current findings."""
-        state = self._core.state
-        seen = acknowledged(state, MISSION_FAILED.code)
+        state = self._state
+        seen = acknowledged(state.keyvalue, MISSION_FAILED.code)
         # The failure of a child is an exception in its parent, which may handle it.
         failed = [
             row
@@ -107,7 +109,7 @@ class MissionFindings:
 
     def _blocked(self) -> Iterator[_Blockage]:
         """Yield everything that cannot proceed now."""
-        rows = self._core.state.missions.running.values()
+        rows = self._state.missions.running.values()
         for row in rows:
             if row.status is MissionStatus.NONDETERMINISTIC:
                 yield _Blockage(row.mission, row.run, None, 'its code differs from its history')
@@ -122,7 +124,7 @@ class MissionFindings:
                     yield _Blockage(row.mission, row.run, activity.scheduled.number, reason)
 
     def _workload(self) -> _Workload:
-        state = self._core.state
+        state = self._state
         running = [
             activity
             for row in state.missions.running.values()
@@ -158,7 +160,7 @@ class MissionFindings:
             return False
         if activity.state is not ActivityState.RUNNING:
             return True
-        return self._core.state.missions.time_ms - row.history[-1].time_ms < ATTEMPT_MS
+        return self._state.missions.time_ms - row.history[-1].time_ms < ATTEMPT_MS
 
 
 def _why_built_in_waits(activity: Activity, workload: _Workload) -> str:

@@ -23,13 +23,11 @@ class MissionObserver:
     """
     Shared through `Core.shared`.
 
-    :param touched: called with the names of the missions that have changed.
     :param view: returns a mission's state, or None. The first mission loads the engine, which
         sets it.
     :param watches: the mission of each watch, by key; '' watches all missions.
     """
 
-    touched: Callable[[Iterable[str]], None] = lambda names: None
     view: Callable[[str], MissionView | None] = lambda mission: None
     watches: dict[int, str] = field(default_factory=dict)
 

@@ -12,8 +12,6 @@ from swarm_consensus.core.membership.log_members import LogMembers
 from swarm_consensus.core.runtime.proposals import OperationKind, Proposals
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import Output
-from swarm_consensus.core.state.commands import MissionCommand
-from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.features.missions.engine.errors import MissionError
 from swarm_consensus.features.missions.engine.interpreter import Interpreter
 from swarm_consensus.features.missions.engine.registry import Registry
@@ -38,6 +36,7 @@ from swarm_consensus.features.missions.protocol.events import (
     MissionFailed,
     MissionStatus,
 )
+from swarm_consensus.features.missions.protocol.log_command import MissionCommand
 from swarm_consensus.features.missions.protocol.operations import (
     BeginMission,
     MissionResult,
@@ -46,6 +45,7 @@ from swarm_consensus.features.missions.protocol.operations import (
     Signal,
 )
 from swarm_consensus.features.missions.protocol.rows import MissionRow
+from swarm_consensus.features.missions.protocol.state import StateWithMissions
 from swarm_consensus.features.tasks.protocol.control_values import CONTROL_FORMAT, MissionSignals
 
 # Maximum number of items in one response.
@@ -89,7 +89,7 @@ class MissionRequests:
     def __init__(
         self,
         config: RuntimeConfig,
-        state: ReplicatedState,
+        state: StateWithMissions,
         proposals: Proposals,
         registry: Registry,
         log_members: LogMembers,
@@ -132,7 +132,7 @@ class MissionRequests:
         if isinstance(operation, Signal) and self._state.format >= CONTROL_FORMAT:
             kind = self._signals
             # The original of a retry has ended the wait.
-            if not (request.request_id and self._state.knows(request.request_id)):
+            if not (request.request_id and self._state.is_duplicate(request.request_id)):
                 self._warnings[request.key] = self._warning(operation)
         self._proposals.request(kind, request, now_ns, outputs)
 

@@ -14,12 +14,14 @@ from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.features.objects.messages import (
     WIDE_PAGE_FORMAT,
     WIDE_PAGE_KIND,
+    ObjectInput,
     ObjectPageNotification,
-    ObjectPagesUpdate,
+    ObjectPlacesUpdate,
     ObjectSubjectsUpdate,
     WidePagesNotification,
 )
 from swarm_consensus.features.objects.settings import ObjectSettings
+from swarm_consensus.features.site.object_places import ObjectPlaceListener
 
 NAME = 'objects'
 # Format that introduced object pages.
@@ -35,6 +37,7 @@ class ObjectFeature(Feature):
 
     def __init__(self, core: Core) -> None:
         self._state = core.state
+        self._place_listener = core.shared(ObjectPlaceListener)
         self._carried = core.carried
         self._carried.listen(NAME, self._take)
         self._dropped = core.coordinator.dropped
@@ -52,10 +55,11 @@ class ObjectFeature(Feature):
             return subject.startswith(self._subject_prefix)
         return subject in self._subjects
 
-    def handle(
-        self, request: ObjectPagesUpdate | ObjectSubjectsUpdate, now_ns: int, outputs: list[Output]
-    ) -> None:
-        """Queue new pages for the peers, or record the subjects on the map."""
+    def handle(self, request: ObjectInput, now_ns: int, outputs: list[Output]) -> None:
+        """Queue new pages for the peers, or take the places or subjects on the map."""
+        if isinstance(request, ObjectPlacesUpdate):
+            self._place_listener.on_update(request.objects)
+            return
         if isinstance(request, ObjectSubjectsUpdate):
             self._subjects = frozenset(request.subjects)
             return

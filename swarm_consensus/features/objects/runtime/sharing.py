@@ -22,13 +22,14 @@ from swarm_consensus.features.objects.messages import (
     WIDE_PAGE_FORMAT,
     ObjectPageNotification,
     ObjectPagesUpdate,
+    ObjectPlacesUpdate,
 )
 from swarm_consensus.features.objects.perception.detections import FieldOfView
 from swarm_consensus.features.objects.perception.tracker import Tracks
 from swarm_consensus.features.objects.runtime.labels import ObjectLabels, label_scores, object_name
 from swarm_consensus.features.objects.runtime.pages import decode_page, encode_page
 from swarm_consensus.features.recall.store.sightings import ObjectSighting
-from swarm_consensus.features.tasks.messages import ObjectPlace, ObjectPlacesUpdate
+from swarm_consensus.features.site.object_places import ObjectPlace
 
 # Interval for checking unchanged tracks for pages that are due.
 REPEAT_NS = 500_000_000

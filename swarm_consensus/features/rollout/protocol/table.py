@@ -136,7 +136,7 @@ class RolloutTable(ReplicatedType):
         """Return whether a command adds a file."""
         return isinstance(command.operation, PushFile)
 
-    def expired(self, index: int) -> RolloutResult:
+    def expired_outcome(self, index: int) -> RolloutResult:
         """Return the outcome of a command whose result has expired."""
         return RolloutResult(RolloutStatus.SESSION_EXPIRED)
 

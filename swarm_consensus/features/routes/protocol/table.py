@@ -58,7 +58,7 @@ class RouteTable(ReplicatedType):
         """Return False: the table is small, and robots must go on driving."""
         return False
 
-    def expired(self, index: int) -> RouteOutcome:
+    def expired_outcome(self, index: int) -> RouteOutcome:
         """Report that the session expired, so the operation may already have been applied."""
         return RouteOutcome(RouteStatus.SESSION_EXPIRED)
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from enum import IntEnum
-from typing import TYPE_CHECKING, Annotated, Any, Protocol, Self
+from typing import TYPE_CHECKING, Annotated, Any, Self
 
 import numpy as np
 
@@ -19,13 +19,12 @@ from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.state import replicated_type as base
 from swarm_consensus.features.missions.protocol.bounds import Name, Payload
 from swarm_consensus.features.missions.protocol.operations import BeginMission, CancelMission
-from swarm_consensus.features.tasks.protocol.control_table import ControlTable
+from swarm_consensus.features.missions.protocol.state import StateWithMissions
 from swarm_consensus.features.tasks.protocol.itinerary import AddTaskWithPlaces
 from swarm_consensus.features.tasks.protocol.operations import CancelTask
 
 if TYPE_CHECKING:
-    from swarm_consensus.features.missions.protocol.table import Missions
-    from swarm_consensus.features.tasks.protocol.book import TaskBook
+    pass
 
 SCHEDULES_MAX = 100
 NAME_CHARACTERS_MAX = 64
@@ -34,22 +33,6 @@ TIME_MS_MAX = 2 * 10**14
 TimeMs = Annotated[int, Bounds(maximum=TIME_MS_MAX)]
 _Name = Annotated[str, Bounds(length_max=NAME_CHARACTERS_MAX)]
 _Perform = Callable[[Any], Any]
-
-
-class _State(Protocol):
-    """The parts of the replicated state that schedules read."""
-
-    index: int
-    tasks: TaskBook
-
-    @property
-    def missions_used(self) -> bool: ...
-
-    @property
-    def missions(self) -> Missions: ...
-
-    @property
-    def controls(self) -> ControlTable: ...
 
 
 # The numbers of these enums are stored in the log and in snapshots.
@@ -195,7 +178,7 @@ def utc_text(time_ms: int) -> str:
     return f'{np.datetime64(time_ms // MS_PER_S, "s")}Z'
 
 
-def is_running(state: _State, work: str) -> bool:
+def is_running(state: StateWithMissions, work: str) -> bool:
     """Return whether a task or mission with this id has not ended."""
     return work in state.tasks.live or (state.missions_used and work in state.missions.running)
 
@@ -214,8 +197,8 @@ class ScheduleTable(base.ReplicatedType):
         """Return the schedules, sorted by name."""
         return tuple(self.rows[name] for name in sorted(self.rows))
 
-    def apply_in(
-        self, state: _State, command: ScheduleCommand, perform: _Perform
+    def apply_with_state(
+        self, state: StateWithMissions, command: ScheduleCommand, perform: _Perform
     ) -> tuple[ScheduleOutcome, bool]:
         """Apply an operation, with the mission or task that it begins or cancels."""
         asked = command.operation
@@ -265,7 +248,7 @@ class ScheduleTable(base.ReplicatedType):
         occurrences = (ScheduleAction.TRIGGER, ScheduleAction.OCCUR)
         return isinstance(asked, DefineSchedule) or asked.action in occurrences
 
-    def expired(self, index: int) -> ScheduleOutcome:
+    def expired_outcome(self, index: int) -> ScheduleOutcome:
         """Return the outcome of a command whose result has expired."""
         return ScheduleOutcome(ScheduleStatus.SESSION_EXPIRED)
 
@@ -298,7 +281,7 @@ def _restarted(row: ScheduleRow) -> ScheduleRow:
     return replace(row, phase=SchedulePhase.STARTING) if row.phase is SchedulePhase.ACTIVE else row
 
 
-def _work_id(state: _State, asked: UpdateSchedule) -> str:
+def _work_id(state: StateWithMissions, asked: UpdateSchedule) -> str:
     """Return the id for the mission or task of an occurrence."""
     if asked.action is ScheduleAction.TRIGGER:
         return f'{asked.name}@trigger-{state.index}'
@@ -306,7 +289,7 @@ def _work_id(state: _State, asked: UpdateSchedule) -> str:
 
 
 def _outcome(
-    state: _State, asked: UpdateSchedule, before: ScheduleRow, after: ScheduleRow
+    state: StateWithMissions, asked: UpdateSchedule, before: ScheduleRow, after: ScheduleRow
 ) -> ScheduleOutcome:
     """Return the outcome of an update. Only a trigger reports that its work did not begin."""
     work = _work_id(state, asked)
@@ -320,7 +303,7 @@ def _outcome(
 
 
 def _updated(
-    state: _State, row: ScheduleRow, asked: UpdateSchedule, perform: _Perform
+    state: StateWithMissions, row: ScheduleRow, asked: UpdateSchedule, perform: _Perform
 ) -> ScheduleRow:
     """Return a row after an action that does not remove it."""
     match asked.action:
@@ -343,7 +326,7 @@ def _updated(
     return _add_occurrence(state, row, _work_id(state, asked), perform)
 
 
-def _flush(state: _State, row: ScheduleRow, perform: _Perform) -> ScheduleRow:
+def _flush(state: StateWithMissions, row: ScheduleRow, perform: _Perform) -> ScheduleRow:
     """Begin the buffered occurrence if the one before it has ended."""
     if row.buffered and not is_running(state, row.last):
         return _begin(state, replace(row, buffered=''), row.buffered, perform)
@@ -354,7 +337,9 @@ def _skip_buffered(row: ScheduleRow) -> ScheduleRow:
     return replace(row, buffered='', skipped=row.skipped + 1) if row.buffered else row
 
 
-def _add_occurrence(state: _State, row: ScheduleRow, work: str, perform: _Perform) -> ScheduleRow:
+def _add_occurrence(
+    state: StateWithMissions, row: ScheduleRow, work: str, perform: _Perform
+) -> ScheduleRow:
     """Begin, buffer or skip an occurrence, as the overlap policy says."""
     policy = row.spec.overlap
     if policy is OverlapPolicy.ALLOW_ALL or not is_running(state, row.last):
@@ -369,7 +354,7 @@ def _add_occurrence(state: _State, row: ScheduleRow, work: str, perform: _Perfor
     return replace(row, skipped=row.skipped + 1)
 
 
-def _begin(state: _State, row: ScheduleRow, work: str, perform: _Perform) -> ScheduleRow:
+def _begin(state: StateWithMissions, row: ScheduleRow, work: str, perform: _Perform) -> ScheduleRow:
     """Begin the mission or task of a schedule with the id `work`, and count the result."""
     if (task := row.spec.task) is None:
         status = perform(BeginMission(work, row.spec.mission, row.spec.input)).status

@@ -161,7 +161,7 @@ class SearchTable(ReplicatedType):
         """Return the times of the looks at questions in the last hour."""
         return [each for each in self._spent_ms if now_ms - each < HOUR_MS]
 
-    def apply_in(
+    def apply_with_state(
         self, state: Any, command: op.SearchCommand, perform: _Perform
     ) -> tuple[op.SearchCommandOutcome, bool]:
         """Apply an operation, with the tasks that it adds or cancels."""
@@ -376,7 +376,7 @@ class SearchTable(ReplicatedType):
         """Return whether a command adds a search, a question or a look."""
         return isinstance(command.operation, op.StartSearch | op.OpenQuestion | op.AddLook)
 
-    def expired(self, index: int) -> op.SearchCommandOutcome:
+    def expired_outcome(self, index: int) -> op.SearchCommandOutcome:
         """Return the outcome of a command whose result has expired."""
         return op.SearchCommandOutcome(SearchStatus.SESSION_EXPIRED)
 

@@ -87,7 +87,7 @@ class StopReleases(ReplicatedType):
         """Return False: the table is small, and a stop must be releasable."""
         return False
 
-    def expired(self, index: int) -> ReleaseOutcome:
+    def expired_outcome(self, index: int) -> ReleaseOutcome:
         """Report that the session expired, so the release may already have been applied."""
         return ReleaseOutcome(ReleaseStatus.SESSION_EXPIRED)
 

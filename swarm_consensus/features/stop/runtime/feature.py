@@ -21,7 +21,6 @@ from swarm_consensus.core.runtime.formats import known_format
 from swarm_consensus.core.runtime.proposals import OperationKind
 from swarm_consensus.core.runtime.wire import KINDS
 from swarm_consensus.core.runtime_types.events import Notice, Output
-from swarm_consensus.core.state.commands import PAUSE_FORMAT
 from swarm_consensus.core.storage.errors import StorageFull
 from swarm_consensus.core.transport.guard import Receipt
 from swarm_consensus.features.stop.messages import (
@@ -67,6 +66,8 @@ REQUESTS_MAX = 256
 # A robot that knows this format persists a stop even before all robots of a new swarm have started.
 # With a lower `format_max` it does not, so that old recordings replay and a rollback is possible.
 ALWAYS_PERSIST_FORMAT = 25
+# From this format on, a robot may ask its peers for stops before a step of a mission starts.
+STEP_QUERY_FORMAT = 13
 
 _MAJORITY_HEARD = (
     'this robot hears a majority of the swarm, which can release the stop for all: release it '
@@ -175,7 +176,9 @@ class StopFeature(Feature):
 
     def _may_start_mission_step(self, now_ns: int) -> bool:
         self._update_contact_if_idle(now_ns)
-        return self.fleet.may_start_mission_step(needs_majority=self._state.format >= PAUSE_FORMAT)
+        return self.fleet.may_start_mission_step(
+            needs_majority=self._state.format >= STEP_QUERY_FORMAT
+        )
 
     def _is_duplicate_request(self, request_id: str) -> bool:
         if not request_id:

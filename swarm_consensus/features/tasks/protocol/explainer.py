@@ -18,7 +18,6 @@ from swarm_consensus.features.tasks.protocol.allocation.distances import (
 )
 from swarm_consensus.features.tasks.protocol.allocation.values import ONE_ROBOT, Task, Worker
 from swarm_consensus.features.tasks.protocol.book import TaskBook
-from swarm_consensus.features.tasks.protocol.control_table import ControlTable
 from swarm_consensus.features.tasks.protocol.explanations import (
     TEXT_CHARACTERS_MAX,
     TaskCause,
@@ -33,6 +32,7 @@ from swarm_consensus.features.tasks.protocol.itinerary import (
     Itinerary,
     shown_capabilities,
 )
+from swarm_consensus.features.tasks.protocol.operator_controls import OperatorControls
 from swarm_consensus.features.tasks.protocol.priorities import priority_of, task_ranks
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
 from swarm_consensus.features.tasks.protocol.roster import WorkerRoster
@@ -106,7 +106,7 @@ class WorkExplainer:
         distances: TaskDistances = STRAIGHT,
         aging_ms: int = 0,
         repeats: Collection[str] = (),
-        controls: ControlTable | None = None,
+        controls: OperatorControls,
     ) -> None:
         self._book = book
         self._roster = roster
@@ -116,7 +116,7 @@ class WorkExplainer:
         self._distances = distances
         self._aging_ms = aging_ms
         self._repeats = repeats
-        self._controls = controls or ControlTable()
+        self._controls = controls
         self.queue: TaskQueue | None = None
         rows = {name: row for name, row in roster.rows.items() if name in members or name in alive}
         robots = sorted({*rows, *book.robots_on_duty})

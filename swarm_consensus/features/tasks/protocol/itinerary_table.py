@@ -86,7 +86,7 @@ class ItineraryTable(ReplicatedType):
         """Return whether a command adds a task."""
         return isinstance(command.operation, AddTaskWithPlaces)
 
-    def expired(self, index: int) -> ItineraryOutcome:
+    def expired_outcome(self, index: int) -> ItineraryOutcome:
         """Return the outcome of a command whose result has expired."""
         return ItineraryOutcome(TaskResult(TaskResultStatus.SESSION_EXPIRED, index))
 

@@ -11,6 +11,7 @@ from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.state.replicated_type import OperationOutcome
 from swarm_consensus.features.tasks.protocol.allocation.errors import AllocationError
 from swarm_consensus.features.tasks.protocol.allocation.values import (
     ID_CHARACTERS_MAX,
@@ -238,7 +239,7 @@ class TaskResultStatus(IntEnum):
 
 
 @value
-class TaskResult:
+class TaskResult(OperationOutcome):
     """
     Result of one operation.
 

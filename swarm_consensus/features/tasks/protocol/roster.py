@@ -21,7 +21,6 @@ from swarm_consensus.core.state.replicated_type import ReplicatedType
 from swarm_consensus.features.tasks.protocol.allocation.distances import TaskDistances
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
 from swarm_consensus.features.tasks.protocol.book import ROBOTS_MAX, Changes, TaskBook
-from swarm_consensus.features.tasks.protocol.control_table import ControlTable
 from swarm_consensus.features.tasks.protocol.itinerary import DROPOFF
 from swarm_consensus.features.tasks.protocol.operations import (
     Operation,
@@ -29,6 +28,7 @@ from swarm_consensus.features.tasks.protocol.operations import (
     ReportKind,
     TaskResult,
 )
+from swarm_consensus.features.tasks.protocol.operator_controls import OperatorControls
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
 from swarm_consensus.features.tasks.protocol.roster_values import (
     NOT_ABSENT,
@@ -131,7 +131,7 @@ class WorkerRoster(ReplicatedType):
         index: int,
         now_ms: int,
         operation: Operation,
-        controls: ControlTable | None = None,
+        controls: OperatorControls | None = None,
     ) -> tuple[TaskResult, Changes]:
         """Apply an operation to the task book, and record its effect on the workers."""
         retry = False
@@ -248,7 +248,7 @@ class WorkerRoster(ReplicatedType):
         """Return False: the rows describe robots and tasks that exist already."""
         return False
 
-    def expired(self, index: int) -> RosterOutcome:
+    def expired_outcome(self, index: int) -> RosterOutcome:
         """Return the outcome of a command whose result has expired."""
         return RosterOutcome(False)
 

@@ -9,6 +9,7 @@ from swarm_consensus.features.tasks.protocol.allocation.bidder import Bidder
 from swarm_consensus.features.tasks.protocol.allocation.errors import ScoringError
 from swarm_consensus.features.tasks.protocol.allocation.messages import Bids, BidsHash, Message
 from swarm_consensus.features.tasks.protocol.allocation.values import Worker
+from swarm_consensus.features.tasks.protocol.state import with_tasks
 from swarm_consensus.features.tasks.runtime.distances import distances_of
 from swarm_consensus.features.tasks.runtime.explain import explainer
 from swarm_consensus.features.tasks.runtime.offers import TaskOffers
@@ -30,6 +31,7 @@ class TaskBidding:
         settings = core.config.of(TaskSettings)
         scoring = settings.load_scoring()
         self._core = core
+        self._state = with_tasks(core.state)
         self._robot = core.config.robot
         self._searches = core.shared(RobotSearches)
         self._floor = core.shared(FloorState)
@@ -69,7 +71,7 @@ class TaskBidding:
         """Update the blocked floor, the ranks and reservations, and this robot's suspension."""
         self.bidder.set_blocked(self._floor.blocked)
         self.offers.refresh()
-        suspended = self._core.state.roster.suspended(self._robot)
+        suspended = self._state.roster.suspended(self._robot)
         if suspended and not self._suspended:
             workers = explainer(self._core, now_ns).workers
             (own,) = [each for each in workers if each.robot == self._robot]
@@ -78,7 +80,7 @@ class TaskBidding:
 
     def tick(self, now_ns: int, outputs: list[Output]) -> None:
         """Do the periodic work: limit the caches, and check the presence and settings of peers."""
-        self.bidder.distances.trim(len(self._core.state.tasks.live))
+        self.bidder.distances.trim(len(self._state.tasks.live))
         self._update_absent(now_ns)
         self.reports.check_settings(outputs)
 
@@ -122,7 +124,7 @@ class TaskBidding:
         core = self._core
         alive = set(core.log_members.among(core.members.alive(now_ns)))
         known = frozenset([statement.robot for statement in self.bidder.board.statements])
-        absent = known - alive.intersection(core.state.tasks.robots_on_duty)
+        absent = known - alive.intersection(with_tasks(core.state).tasks.robots_on_duty)
         if absent != self.bidder.absent:
             self.bidder.set_absent(absent)
 

@@ -20,6 +20,7 @@ from swarm_consensus.features.tasks.protocol.explanations import UNKNOWN
 from swarm_consensus.features.tasks.protocol.operations import Award, TaskResult, TaskResultStatus
 from swarm_consensus.features.tasks.protocol.record import TaskRecord
 from swarm_consensus.features.tasks.protocol.roster_values import DescribeAward
+from swarm_consensus.features.tasks.protocol.state import with_tasks
 from swarm_consensus.features.tasks.runtime.commands import TASKS
 from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
 from swarm_consensus.features.tasks.settings import TaskSettings
@@ -49,7 +50,7 @@ class TaskClaims:
     ) -> None:
         self._robot = core.config.robot
         self._settings = core.config.of(TaskSettings)
-        self._state = core.state
+        self._state = with_tasks(core.state)
         self._proposals = core.proposals
         self._searches = core.shared(RobotSearches)
         self._bidder = bidder

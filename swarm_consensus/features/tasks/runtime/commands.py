@@ -6,13 +6,13 @@ from collections.abc import Callable
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.proposals import OperationKind
-from swarm_consensus.core.state.commands import (
-    AnyCommand,
+from swarm_consensus.core.state.commands import AnyCommand
+from swarm_consensus.features.tasks.messages import TaskResponse
+from swarm_consensus.features.tasks.protocol.commands import (
     ObjectTaskCommand,
     TaskWithDataCommand,
     task_command,
 )
-from swarm_consensus.features.tasks.messages import TaskResponse
 from swarm_consensus.features.tasks.protocol.control_values import ControlCommand, ControlResult
 from swarm_consensus.features.tasks.protocol.itinerary_table import (
     ItineraryCommand,

@@ -24,6 +24,7 @@ from swarm_consensus.features.tasks.protocol.roster_values import (
     DescribeWorker,
     RosterOperation,
 )
+from swarm_consensus.features.tasks.protocol.state import with_tasks
 from swarm_consensus.features.tasks.runtime.commands import ROSTER
 from swarm_consensus.features.tasks.runtime.load_memory import LoadMemory
 from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
@@ -63,7 +64,7 @@ class WorkerDescriptions:
     def __init__(self, core: Core, memory: LoadMemory) -> None:
         self._memory = memory
         self._robot = core.config.robot
-        self._state = core.state
+        self._state = with_tasks(core.state)
         self._proposals = core.proposals
         self._interlock = core.interlock
         self._searches = core.shared(RobotSearches)

@@ -29,6 +29,7 @@ from swarm_consensus.features.tasks.protocol.directive import (
 )
 from swarm_consensus.features.tasks.protocol.itinerary import DISOWNED, DROPOFF, PICKUP
 from swarm_consensus.features.tasks.protocol.operations import REASON_CHARACTERS_MAX
+from swarm_consensus.features.tasks.protocol.state import with_tasks
 from swarm_consensus.features.tasks.runtime.commands import CONTROLS
 from swarm_consensus.features.tasks.runtime.descriptions import WorkerDescriptions
 from swarm_consensus.features.tasks.runtime.held_tasks import HeldTask
@@ -54,7 +55,7 @@ class WorkerDirectives:
     def __init__(self, core: Core, work: TaskWork, descriptions: WorkerDescriptions) -> None:
         self.directive = Directive()
         self._core = core
-        self._state = core.state
+        self._state = with_tasks(core.state)
         self._robot = core.config.robot
         self._work = work
         self._descriptions = descriptions

@@ -12,6 +12,7 @@ from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.features.tasks.protocol.explainer import WorkExplainer
 from swarm_consensus.features.tasks.protocol.operations import TaskResult
 from swarm_consensus.features.tasks.protocol.roster import ROSTER_FORMAT
+from swarm_consensus.features.tasks.protocol.state import with_tasks
 from swarm_consensus.features.tasks.runtime.distances import distances_of
 from swarm_consensus.features.tasks.runtime.repeats import possible_repeats
 from swarm_consensus.features.tasks.settings import TaskSettings
@@ -22,7 +23,7 @@ EXPLAIN_STEPS = 4
 
 def explainer(core: Core, now_ns: int) -> WorkExplainer:
     """Return an explainer that is valid until the next log entry is applied."""
-    state = core.state
+    state = with_tasks(core.state)
     return WorkExplainer(
         state.tasks,
         state.roster,
@@ -39,7 +40,7 @@ def explainer(core: Core, now_ns: int) -> WorkExplainer:
 
 def unreachable_warning(core: Core, index: int) -> str:
     """Return why no robot can reach the task that a log entry has added, or ''."""
-    record = core.state.tasks.added_at(index)
+    record = with_tasks(core.state).tasks.added_at(index)
     if record is None or not distances_of(core).digest:
         return ''
     return explainer(core, core.sender.now_ns).unreachable(record)

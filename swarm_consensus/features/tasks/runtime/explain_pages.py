@@ -11,6 +11,7 @@ from swarm_consensus.features.tasks.messages import ExplainRequest, ExplainRespo
 from swarm_consensus.features.tasks.protocol.explainer import WorkExplainer
 from swarm_consensus.features.tasks.protocol.explanations import TaskExplanation
 from swarm_consensus.features.tasks.protocol.itinerary import Itinerary
+from swarm_consensus.features.tasks.protocol.state import with_tasks
 from swarm_consensus.features.tasks.runtime.distances import distances_of
 from swarm_consensus.features.tasks.runtime.explain import EXPLAIN_STEPS, explainer
 from swarm_consensus.features.tasks.runtime.requests import read_tasks
@@ -53,7 +54,7 @@ class _Page:
         self._explain_some(work)
 
     def _explain_some(self, work: WorkExplainer) -> None:
-        book = self._core.state.tasks
+        book = with_tasks(self._core.state).tasks
         count = len(self.names_left)
         if self._core.behaviour.explains_tasks_in_steps:
             count = min(count, 1 + STEP_PAIRS // (1 + len(work.workers)))

@@ -57,6 +57,7 @@ from swarm_consensus.features.tasks.protocol.allocation.messages import Bids, Me
 from swarm_consensus.features.tasks.protocol.control_values import CONTROL_FORMAT, ControlResult
 from swarm_consensus.features.tasks.protocol.record import TaskRecord
 from swarm_consensus.features.tasks.protocol.roster import ROSTER_FORMAT
+from swarm_consensus.features.tasks.protocol.state import with_tasks
 from swarm_consensus.features.tasks.runtime.bidding import TaskBidding
 from swarm_consensus.features.tasks.runtime.claims import TaskClaims
 from swarm_consensus.features.tasks.runtime.closed_off import ClosedOffTasks
@@ -95,7 +96,7 @@ class TaskFeature(Feature):
     def __init__(self, core: Core) -> None:
         self._core = core
         self._config = core.config
-        self._state = core.state
+        self._state = with_tasks(core.state)
         self._distances = distances_of(core)
         self._searches = core.shared(RobotSearches)
         self._bidding = TaskBidding(core)
@@ -183,8 +184,8 @@ class TaskFeature(Feature):
         """Process the task changes of a log entry."""
         if isinstance(applied.outcome, ControlResult):
             self._follow_controls(outputs)
-        if applied.tasks:
-            self._changed(applied.tasks, outputs)
+        if applied.records:
+            self._changed(applied.records, outputs)
 
     def on_snapshot_installed(self, now_ns: int, outputs: list[Output]) -> None:
         """Handle the installation of a snapshot."""

@@ -21,6 +21,7 @@ from swarm_consensus.features.tasks.protocol.explainer import WorkExplainer
 from swarm_consensus.features.tasks.protocol.explanations import TaskCause
 from swarm_consensus.features.tasks.protocol.itinerary import DISOWNED
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
+from swarm_consensus.features.tasks.protocol.state import with_tasks
 
 # The causes that make a task impossible, and how long each must last until it is reported.
 _IMPOSSIBLE_S: dict[str, int] = {
@@ -65,6 +66,7 @@ class TaskFindings:
 
     def __init__(self, core: Core) -> None:
         self._core = core
+        self._state = with_tasks(core.state)
         # Since when each watched task has had its cause without interruption.
         self._since_ns: dict[_Watched, int] = {}
         # The live tasks that the current round of sampling has not reached yet.
@@ -76,8 +78,8 @@ class TaskFindings:
 
     def failed(self) -> Iterator[Finding]:
         """Yield the finding about the failed and expired tasks that are not acknowledged."""
-        state = self._core.state
-        seen_index = acknowledged(state, TASKS_FAILED.code)
+        state = self._state
+        seen_index = acknowledged(state.keyvalue, TASKS_FAILED.code)
         unseen = takewhile(lambda each: each.changed_index > seen_index, state.tasks.newest_ended())
         failed = [record for record in unseen if record.status in _FAILED_OR_EXPIRED]
         if not failed:
@@ -94,8 +96,8 @@ class TaskFindings:
 
     def loads(self, explainer: WorkExplainer) -> Iterator[Finding]:
         """Yield the finding about the transports whose loads are waiting."""
-        book = self._core.state.tasks
-        now_ms = self._core.state.keyvalue.leases.time_ms
+        book = self._state.tasks
+        now_ms = self._state.keyvalue.leases.time_ms
         carried = book.carried_tasks()
         self._away_ms = {name: self._away_ms.get(name, 0) for name in carried}
         texts: dict[str, str] = {}
@@ -130,7 +132,7 @@ class TaskFindings:
             return True
         if record.holders:
             return False
-        if not self._core.state.tasks.itineraries[record.name].resumable:
+        if not self._state.tasks.itineraries[record.name].resumable:
             return True
         # The award that follows a charge or a stop takes a moment.
         waited_ms = now_ms - max(record.changed_ms, self._away_ms[record.name])
@@ -147,7 +149,7 @@ class TaskFindings:
         for watched, cause in causes.items():
             if now_ns - self._since_ns[watched] >= cause.grace_s * SECOND:
                 texts[watched.code][watched.task] = cause.text
-        for record in self._core.state.tasks.live.values():
+        for record in self._state.tasks.live.values():
             if record.failures >= FAILURES_MAX:
                 texts[TASKS_STALLED.code][record.name] = f'it has failed {record.failures} times'
         hint = '`swarm tasks list` says why each task waits'
@@ -163,7 +165,7 @@ class TaskFindings:
 
     def _causes(self, explainer: WorkExplainer) -> dict[_Watched, _Cause]:
         """Return the sampled tasks that are impossible or stalled at present."""
-        now_ms = self._core.state.keyvalue.leases.time_ms
+        now_ms = self._state.keyvalue.leases.time_ms
         stalling = self._stalling_causes()
         causes: dict[_Watched, _Cause] = {}
         for record in self._sample():
@@ -180,7 +182,7 @@ class TaskFindings:
 
     def _stalling_causes(self) -> set[str]:
         """Record the swarm's progress since the last call; return the causes that mean a stall."""
-        book = self._core.state.tasks
+        book = self._state.tasks
         newest_award = max([record.award for record in book.held()], default=0)
         newest_index = newest_award
         # A short task is awarded and done between two calls.
@@ -197,7 +199,7 @@ class TaskFindings:
 
     def _sample(self) -> list[TaskRecord]:
         """Return open tasks: those watched longest, the next in turn, and one of each kind."""
-        live = self._core.state.tasks.live
+        live = self._state.tasks.live
         longest_first = sorted(self._since_ns, key=lambda watched: self._since_ns[watched])
         names: list[str] = []
         for code in (TASK_IMPOSSIBLE.code, TASKS_STALLED.code):
@@ -217,7 +219,7 @@ class TaskFindings:
         """Return the next names of the current round over all live tasks, or of a new round."""
         names = list(islice(self._unvisited, SAMPLE))
         if not names:
-            self._unvisited = iter(list(self._core.state.tasks.live))
+            self._unvisited = iter(list(self._state.tasks.live))
             names = list(islice(self._unvisited, SAMPLE))
         return names
 

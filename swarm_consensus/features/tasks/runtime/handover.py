@@ -17,6 +17,7 @@ from swarm_consensus.features.tasks.protocol.allocation.distances import Distanc
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
 from swarm_consensus.features.tasks.protocol.itinerary import APPROACH
 from swarm_consensus.features.tasks.protocol.roster_values import Availability
+from swarm_consensus.features.tasks.protocol.state import with_tasks
 from swarm_consensus.features.tasks.runtime.distances import distances_of
 from swarm_consensus.features.tasks.runtime.held_tasks import needs_s
 from swarm_consensus.features.tasks.runtime.work import TaskWork
@@ -31,7 +32,7 @@ class TaskHandover:
     """Compares this robot's approach with that of the robots that have nothing to do."""
 
     def __init__(self, core: Core, work: TaskWork) -> None:
-        self._state = core.state
+        self._state = with_tasks(core.state)
         self._work = work
         self._distances = distances_of(core)
         gain_ns = core.config.of(TaskSettings).handover_gain_ns

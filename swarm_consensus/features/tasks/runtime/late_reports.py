@@ -15,6 +15,7 @@ from swarm_consensus.features.tasks.messages import TaskEnded
 from swarm_consensus.features.tasks.protocol.itinerary import PICKUP, Itinerary
 from swarm_consensus.features.tasks.protocol.operations import Award, ReportKind
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
+from swarm_consensus.features.tasks.protocol.state import with_tasks
 from swarm_consensus.features.tasks.runtime.commands import TASKS
 from swarm_consensus.features.tasks.runtime.held_tasks import FinalReport
 
@@ -30,7 +31,7 @@ class LateReports:
     def __init__(self, core: Core) -> None:
         self._robot = core.config.robot
         self._incarnation = core.boot.incarnation
-        self._state = core.state
+        self._state = with_tasks(core.state)
         self._proposals = core.proposals
         # Latest report for each task.
         self._reports: dict[str, TaskEnded] = {}

@@ -17,6 +17,7 @@ from swarm_consensus.core.runtime.own_record import OwnRecord
 from swarm_consensus.features.tasks.finding_kinds import LOAD_UNKNOWN
 from swarm_consensus.features.tasks.manifest import LOAD_KEY, MANIFEST, NEW_DISK_KEY
 from swarm_consensus.features.tasks.protocol.itinerary import DISOWNED, ITINERARY_FORMAT
+from swarm_consensus.features.tasks.protocol.state import with_tasks
 from swarm_consensus.features.tasks.runtime.records import KeptLoad, LoadUnchecked
 
 
@@ -30,7 +31,7 @@ class LoadMemory:
     def __init__(self, core: Core) -> None:
         self._core = core
         self._robot = core.config.robot
-        self._state = core.state
+        self._state = with_tasks(core.state)
         self._load: OwnRecord[KeptLoad] = OwnRecord(core, MANIFEST, LOAD_KEY)
         self._unchecked: OwnRecord[LoadUnchecked] = OwnRecord(core, MANIFEST, NEW_DISK_KEY)
         has_no_history = (
@@ -67,7 +68,9 @@ class LoadMemory:
             self._unchecked.store(LoadUnchecked() if self.is_new else None)
         kept = self._load.value
         if self.unknown_load:
-            if acknowledged(state, LOAD_UNKNOWN.code, self._robot) >= generation_start(state.index):
+            if acknowledged(state.keyvalue, LOAD_UNKNOWN.code, self._robot) >= generation_start(
+                state.index
+            ):
                 self._load.store(None)
         elif kept is not None and self._is_delivered(kept, task):
             self._load.store(None)

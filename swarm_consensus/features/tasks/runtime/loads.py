@@ -10,6 +10,7 @@ from swarm_consensus.features.tasks.protocol.allocation.values import Worker
 from swarm_consensus.features.tasks.protocol.itinerary import DISOWNED, PICKUP
 from swarm_consensus.features.tasks.protocol.operations import Award, Report, ReportKind
 from swarm_consensus.features.tasks.protocol.record import TaskRecord
+from swarm_consensus.features.tasks.protocol.state import with_tasks
 from swarm_consensus.features.tasks.runtime.commands import TASKS
 from swarm_consensus.features.tasks.runtime.held_tasks import FinalReport
 from swarm_consensus.features.tasks.runtime.late_reports import LateReports
@@ -26,7 +27,7 @@ class LoadRecovery:
     def __init__(self, core: Core, late: LateReports) -> None:
         self._robot = core.config.robot
         self._incarnation = core.boot.incarnation
-        self._state = core.state
+        self._state = with_tasks(core.state)
         self._proposals = core.proposals
         self._late = late
         self._due_ns = 0

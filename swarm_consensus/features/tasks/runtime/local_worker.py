@@ -16,6 +16,7 @@ from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.features.tasks.messages import DrainRequest, DrainResponse
 from swarm_consensus.features.tasks.protocol.allocation.values import Worker
 from swarm_consensus.features.tasks.protocol.explanations import WorkerSummary
+from swarm_consensus.features.tasks.protocol.state import with_tasks
 from swarm_consensus.features.tasks.runtime.descriptions import WorkerDescriptions
 from swarm_consensus.features.tasks.runtime.duty import TaskDuty
 from swarm_consensus.features.tasks.runtime.reports import TaskReports
@@ -86,7 +87,7 @@ class LocalWorker:
             self._go_off_duty(PAUSED if paused else OFF_DUTY, now_ns, outputs)
             return
         if appeared:
-            tasks = [record.task for record in self._core.state.tasks.live.values()]
+            tasks = [record.task for record in with_tasks(self._core.state).tasks.live.values()]
             self._reports.check_needs(tasks, worker, outputs)
         self.worker = worker
         self._duty.leaving = False

@@ -8,6 +8,7 @@ from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.features.site.locations import Location
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.tasks.protocol.control_values import SetLocation
+from swarm_consensus.features.tasks.protocol.state import with_tasks
 
 
 class _Cache:
@@ -20,7 +21,7 @@ class _Cache:
 def locations_of(core: Core) -> tuple[Location, ...]:
     """Return the present locations."""
     cache = core.shared(_Cache)
-    controls = core.state.controls
+    controls = with_tasks(core.state).controls
     if cache.changes is not controls.locations:
         cache.changes = controls.locations
         cache.locations = controls.current_locations(core.config.of(SiteSettings).named())

@@ -16,11 +16,8 @@ from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import Feature, ticks_until
 from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.state.replicated import Outcome
-from swarm_consensus.features.tasks.messages import (
-    ObjectPlace,
-    ObjectPlacesUpdate,
-    TaskAtObjectRequest,
-)
+from swarm_consensus.features.site.object_places import ObjectPlace, ObjectPlaceListener
+from swarm_consensus.features.tasks.messages import TaskAtObjectRequest
 from swarm_consensus.features.tasks.protocol.objects import tasks_at_objects
 from swarm_consensus.features.tasks.protocol.operations import (
     MOVES_MAX,
@@ -30,6 +27,7 @@ from swarm_consensus.features.tasks.protocol.operations import (
     TaskMove,
 )
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
+from swarm_consensus.features.tasks.protocol.state import with_tasks
 from swarm_consensus.features.tasks.runtime.commands import TASKS, TASKS_AT_OBJECTS
 from swarm_consensus.features.tasks.runtime.explain import with_warning
 from swarm_consensus.features.tasks.runtime.requests import size_refusal
@@ -85,7 +83,7 @@ class TaskObjectFeature(Feature):
     def __init__(self, core: Core) -> None:
         self._core = core
         self._config = core.config
-        self._state = core.state
+        self._state = with_tasks(core.state)
         self._raft = core.raft
         self._proposals = core.proposals
         self._objects = core.shared(KnownObjects)
@@ -95,25 +93,21 @@ class TaskObjectFeature(Feature):
         self._checked_ns = 0
         # Whether a `MoveTasks` is in flight.
         self._moving = False
+        core.shared(ObjectPlaceListener).on_update = self._on_places
 
-    def handle(
-        self, request: ObjectPlacesUpdate | TaskAtObjectRequest, now_ns: int, outputs: list[Output]
-    ) -> None:
-        """Process an update of object positions, or a request for a task at an object."""
-        if isinstance(request, ObjectPlacesUpdate):
-            self._objects.update(request.objects)
-            self._check_at_ns = min(self._check_at_ns, self._checked_ns + FOLLOW_NS)
-        else:
-            self._add(request, now_ns, outputs)
+    def _on_places(self, objects: tuple[ObjectPlace, ...]) -> None:
+        self._objects.update(objects)
+        self._check_at_ns = min(self._check_at_ns, self._checked_ns + FOLLOW_NS)
 
-    def _add(self, request: TaskAtObjectRequest, now_ns: int, outputs: list[Output]) -> None:
+    def handle(self, request: TaskAtObjectRequest, now_ns: int, outputs: list[Output]) -> None:
+        """Propose a task at the present place of its object, or refuse the request."""
         operation = request.operation
         asked = operation.object
         refusal_reason = ''
         try:
             operation = self._objects.placed(operation)
         except ValueError as error:
-            if not (request.request_id and self._state.knows(request.request_id)):
+            if not (request.request_id and self._state.is_duplicate(request.request_id)):
                 refusal_reason = str(error)
         refusal_reason = size_refusal(self._core, operation.data) or refusal_reason
         if operation.object != asked:

@@ -25,6 +25,7 @@ from swarm_consensus.features.tasks.protocol.allocation.values import (
 )
 from swarm_consensus.features.tasks.protocol.priorities import priority_of, task_ranks
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
+from swarm_consensus.features.tasks.protocol.state import with_tasks
 from swarm_consensus.features.tasks.runtime.repeats import possible_repeats
 from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
 from swarm_consensus.features.tasks.settings import TaskSettings
@@ -45,7 +46,7 @@ class TaskOffers:
     """Keeps the bidder's tasks equal to those for which robots may bid."""
 
     def __init__(self, core: Core, bidder: Bidder) -> None:
-        self._state = core.state
+        self._state = with_tasks(core.state)
         self._searches = core.shared(RobotSearches)
         self._aging_ms = core.config.of(TaskSettings).aging_ns // MILLISECOND
         self._bidder = bidder

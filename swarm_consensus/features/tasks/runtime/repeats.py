@@ -6,26 +6,29 @@ from collections.abc import Iterator
 
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.findings import acknowledged, and_more
-from swarm_consensus.core.state.replicated import RESTORED_MISSIONS_KEY, ReplicatedState
 from swarm_consensus.features.tasks.finding_kinds import TRANSPORT_MAY_REPEAT
 from swarm_consensus.features.tasks.protocol.explainer import MAY_REPEAT
+from swarm_consensus.features.tasks.protocol.state import RESTORED_MISSIONS_KEY, StateWithTasks
 
 
-def possible_repeats(state: ReplicatedState) -> frozenset[str]:
+def possible_repeats(state: StateWithTasks) -> frozenset[str]:
     """Return the new transports of the missions that have outlasted a restore or a recovery."""
     mark = state.keyvalue.get(RESTORED_MISSIONS_KEY)
-    if mark is None or acknowledged(state, TRANSPORT_MAY_REPEAT.code) >= mark.modified_index:
+    if (
+        mark is None
+        or acknowledged(state.keyvalue, TRANSPORT_MAY_REPEAT.code) >= mark.modified_index
+    ):
         return frozenset()
     book = state.tasks
     return frozenset(
         name
-        for name in state.missions.tasks_of_oldest(int(mark.value))
+        for name in state.tasks_of_oldest_missions(int(mark.value))
         # An earlier transport is unconfirmed, and waits for `swarm tasks resolve`.
         if book.step_of(name) and book.live[name].added_index > mark.modified_index
     )
 
 
-def repeat_findings(state: ReplicatedState) -> Iterator[Finding]:
+def repeat_findings(state: StateWithTasks) -> Iterator[Finding]:
     """Yield the finding about those transports."""
     mark = state.keyvalue.get(RESTORED_MISSIONS_KEY)
     if mark is not None and (names := possible_repeats(state)):

@@ -20,6 +20,7 @@ from swarm_consensus.features.tasks.protocol.itinerary import (
     ItineraryOperation,
 )
 from swarm_consensus.features.tasks.protocol.operations import AddTaskWithData
+from swarm_consensus.features.tasks.protocol.state import with_tasks
 from swarm_consensus.features.tasks.runtime.commands import (
     CONTROLS,
     TASKS,
@@ -92,7 +93,7 @@ def _format_refusal(core: Core, operation: ItineraryOperation) -> str:
 
 def read_tasks(core: Core, request: TasksRequest) -> TasksResponse:
     """Return one task, or a page of tasks, from the applied log."""
-    book = core.state.tasks
+    book = with_tasks(core.state).tasks
     index = core.state.index
     if request.name:
         record = book.record(request.name)

@@ -28,6 +28,7 @@ from swarm_consensus.features.tasks.protocol.operations import (
 )
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
 from swarm_consensus.features.tasks.protocol.roster_values import STOP_CODE, CountHandBack
+from swarm_consensus.features.tasks.protocol.state import with_tasks
 from swarm_consensus.features.tasks.runtime.commands import TASKS
 from swarm_consensus.features.tasks.runtime.descriptions import SHUTDOWN_CODE, WorkerDescriptions
 from swarm_consensus.features.tasks.runtime.distances import distances_of
@@ -70,7 +71,7 @@ class TaskWork:
         self._robot = core.config.robot
         self._incarnation = core.boot.incarnation
         self._settings = core.config.of(TaskSettings)
-        self._state = core.state
+        self._state = with_tasks(core.state)
         self._proposals = core.proposals
         self._searches = core.shared(RobotSearches)
         self._distances = distances_of(core)

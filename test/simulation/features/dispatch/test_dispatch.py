@@ -14,7 +14,8 @@ from swarm_consensus.features.dispatch.messages import (
 )
 from swarm_consensus.features.missions.messages import MissionRequest
 from swarm_consensus.features.missions.protocol.operations import Signal
-from swarm_consensus.features.tasks.messages import ObjectPlace, ObjectPlacesUpdate
+from swarm_consensus.features.objects.messages import ObjectPlacesUpdate
+from swarm_consensus.features.site.object_places import ObjectPlace
 from swarm_consensus.features.tasks.protocol.control_values import SetLocation
 
 

@@ -19,9 +19,9 @@ from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.raft.entry import Membership
 from swarm_consensus.core.recovery.founding import found_generation
 from swarm_consensus.core.recovery.generation import restored_generation
-from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
 from swarm_consensus.features.driving.protocol.calls import CallEnd
+from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.routes import messages, searches
 from swarm_consensus.features.routes.protocol import operations as ops
 from swarm_consensus.features.routes.protocol.agent_tracker import nearest
@@ -386,7 +386,7 @@ def test_a_stop_keeps_an_idle_robot_from_parking():
 def restore(floor, backup):
     for name in ROBOTS:
         floor.world.replace_disk(name, clock_ms=100)
-        state = ReplicatedState()
+        state = FleetState()
         restore_state(state, backup)
         with closing(floor.world.disk(name).open()) as storage:
             found_generation(storage, state, restored_generation(b'a'), Membership(ROBOTS))

@@ -11,8 +11,8 @@ from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.raft.entry import Membership
 from swarm_consensus.core.recovery.founding import found_generation
 from swarm_consensus.core.recovery.generation import restored_generation
-from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
+from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.routes.areas import closure_of
 from swarm_consensus.features.routes.messages import RouteRequest, RouteResponse
 from swarm_consensus.features.routes.protocol.operations import CloseFloor, ReopenFloor
@@ -124,7 +124,7 @@ def test_search_continues_from_a_backup(tmp_path):
     searchers = Searchers(tmp_path, robots=1, **ROOM)
     name = searchers.start()
     searchers.until(lambda: any(searchers.table().search(name).seen) and searchers.table().looks)
-    restore_state(state := ReplicatedState(), encode_state(searchers.state()))
+    restore_state(state := FleetState(), encode_state(searchers.state()))
     searchers.fleet.power_off('robot_1')
     searchers.swarm.world.replace_disk('robot_1', clock_ms=100)
     with closing(searchers.swarm.world.disk('robot_1').open()) as storage:

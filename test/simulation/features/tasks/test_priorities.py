@@ -6,9 +6,9 @@ import pytest
 from swarm_testing.carriers import PICKUP, Carriers
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
 from swarm_consensus.core.transport.codec import Codec
+from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.tasks.messages import ExplainRequest, ExplainResponse
 from swarm_consensus.features.tasks.protocol import priorities
 from swarm_consensus.features.tasks.protocol.allocation.values import Task
@@ -114,7 +114,7 @@ def test_only_less_urgent_robots_give_way_and_only_for_a_while():
     assert priorities.giving_way(book, high, now) == (low,)
     assert priorities.giving_way(book, low, now) == ()
     assert priorities.giving_way(book, high, now + priorities.GIVE_WAY_MS) == ()
-    copy = ReplicatedState()
+    copy = FleetState()
     restore_state(copy, encode_state(site.state))
     assert copy.tasks.itineraries['b'].priority == 3
 

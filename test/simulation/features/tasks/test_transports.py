@@ -7,8 +7,8 @@ from dataclasses import replace
 import pytest
 from swarm_testing.carriers import Carriers, run_with_faults
 
-from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
+from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.tasks.protocol.book import TaskBook
 from swarm_consensus.features.tasks.protocol.itinerary import (
     Itinerary,
@@ -84,7 +84,7 @@ def test_lost_carrier_is_reported_and_continues_before_other_tasks_when_it_retur
     site.power_off('r1')
     site.work(30)
     assert 'the load is on r1, last seen near (7.0, 0.0)' in findings(site)[0]
-    copy = ReplicatedState()
+    copy = FleetState()
     restore_state(copy, encode_state(site.state))
     assert copy.tasks.loads == {'r1': 't'} and copy.image() == site.state.image()
     site.workers['r2'].paused = site.workers['r3'].paused = True

@@ -64,7 +64,7 @@ class TallyState(ReplicatedType):
         self.total += command.amount
         return TallyOutcome(TallyStatus.DONE, self.total), True
 
-    def expired(self, index: int) -> TallyOutcome:
+    def expired_outcome(self, index: int) -> TallyOutcome:
         """Report that the addition may have been applied before."""
         return TallyOutcome(TallyStatus.SESSION_EXPIRED, self.total)
 

@@ -12,8 +12,9 @@ from swarm_testing.seeds import seeds
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.decisions.types import ANY_REVISION, Command, Decision, Status
 from swarm_consensus.core.state.commands import AnyCommand, TimeCommand, keyvalue_command
-from swarm_consensus.core.state.replicated import Applied, ReplicatedState
-from swarm_consensus.core.state.snapshots import descends
+from swarm_consensus.core.state.replicated import Applied
+from swarm_consensus.core.state.snapshots import may_descend_from
+from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.keyvalue.protocol.operations import (
     EventKind,
     Expected,
@@ -43,7 +44,7 @@ def command(
     )
 
 
-def put(state: ReplicatedState, *commands: AnyCommand | None) -> list[Applied]:
+def put(state: FleetState, *commands: AnyCommand | None) -> list[Applied]:
     """Apply commands to a state as the log would, and return the results."""
     results = [state.apply(state.index + 1, 1, repr(each).encode(), each) for each in commands]
     return [each for each in results if each is not None]
@@ -80,7 +81,7 @@ def random_log(draw: Random, length: int) -> Sequence[AnyCommand | None]:
 
 def test_duplicate_request_is_applied_once_with_same_outcome() -> None:
     """A retry gets the original outcome, even if the request is in the log twice."""
-    state = ReplicatedState()
+    state = FleetState()
     first, other, again = put(
         state, command(choice='x'), command(choice='y', request_id='r2'), command(choice='x')
     )
@@ -93,7 +94,7 @@ def test_duplicate_request_is_applied_once_with_same_outcome() -> None:
 
 def test_key_operation_is_applied_once_and_refusal_is_cached() -> None:
     """A retried compare-and-set stays refused even though it would now succeed."""
-    state = ReplicatedState()
+    state = FleetState()
     first = keyvalue_command('s#1', Put('k', b'1'), 0, 0)
     lost = keyvalue_command('s#2', Put('k', b'2', expected=Expected(version=2)), 0, 0)
     done, refused, again, more, late = put(
@@ -109,7 +110,7 @@ def test_key_operation_is_applied_once_and_refusal_is_cached() -> None:
 
 def test_a_command_of_an_unknown_session_is_refused_as_expired() -> None:
     """Proposals and key operations are both refused; a proposal gets the current decision."""
-    state = ReplicatedState()
+    state = FleetState()
     _, decided, put_result = put(
         state,
         command(),
@@ -126,7 +127,7 @@ def test_a_command_of_an_unknown_session_is_refused_as_expired() -> None:
 
 def test_request_id_reused_for_other_command_returns_first_outcome() -> None:
     """The log treats two commands with the same ID as the same request."""
-    state = ReplicatedState()
+    state = FleetState()
     first, second = put(state, command(), keyvalue_command('r1', Put('k', b''), 0, 0))
     assert second.outcome == first.outcome
     assert state.keyvalue.get('k') is None
@@ -134,7 +135,7 @@ def test_request_id_reused_for_other_command_returns_first_outcome() -> None:
 
 def test_time_commands_expire_leases() -> None:
     """A TimeCommand needs no session: of two with the same predecessor, only one counts."""
-    state = ReplicatedState()
+    state = FleetState()
     results = put(
         state,
         keyvalue_command('s#1', Grant(10, 1), 0, 0),
@@ -149,7 +150,7 @@ def test_time_commands_expire_leases() -> None:
 
 def test_log_index_gap_raises_error() -> None:
     """A gap in the log violates an invariant and is fatal."""
-    state = ReplicatedState()
+    state = FleetState()
     state.apply(1, 1, b'', None)
     with pytest.raises(ValueError, match='entry 3 applied after entry 1'):
         state.apply(3, 1, b'', None)
@@ -159,10 +160,10 @@ def test_log_index_gap_raises_error() -> None:
 def test_equal_logs_give_equal_states_and_digests(seed: int) -> None:
     """Equal logs give equal states, and changing one entry changes the digest."""
     log = random_log(Random(seed), 200)
-    one, two = ReplicatedState(), ReplicatedState()
+    one, two = FleetState(), FleetState()
     assert put(one, *log) == put(two, *log), f'seed {seed}'
     assert one.image() == two.image()
-    three = ReplicatedState()
+    three = FleetState()
     put(three, *log[:-1], command(choice='other', request_id='last'))
     assert three.digest != one.digest
 
@@ -170,9 +171,9 @@ def test_equal_logs_give_equal_states_and_digests(seed: int) -> None:
 @seeds(20)
 def test_descends_distinguishes_later_state_from_diverged_state(seed: int) -> None:
     log = random_log(Random(seed), 100)
-    early, late, other = ReplicatedState(), ReplicatedState(), ReplicatedState()
+    early, late, other = FleetState(), FleetState(), FleetState()
     put(early, *log[:60])
     put(late, *log)
-    assert descends(late.image(), early.image())
+    assert may_descend_from(late.image(), early.image())
     put(other, *log[:50], command(subject='elsewhere', request_id='other#1'), *log[51:])
-    assert not descends(other.image(), early.image())
+    assert not may_descend_from(other.image(), early.image())

@@ -27,7 +27,7 @@ class Log:
         base = self.index - 1 if base is None else base
         admission, outcome = self.table.admit(self.index, session, sequence, acked, base)
         if admission is SessionAdmission.NEW:
-            self.table.finish(session, sequence, self.index)
+            self.table.store_outcome(session, sequence, self.index)
         return admission, outcome
 
 
@@ -172,7 +172,7 @@ def test_no_command_is_applied_twice(seed: int, monkeypatch: pytest.MonkeyPatch)
         if step % 50 == 49:
             table: Sessions[int] = Sessions(lambda outcome: 10)
             old = log.table
-            table.restore(log.index, old.given_up_index, old.rows(), old.outcomes())
+            table.restore(log.index, old.evicted_index, old.rows(), old.outcomes())
             assert table.rows() == twin.table.rows()
             assert list(table.outcomes()) == list(twin.table.outcomes())
             log.table = table

@@ -13,9 +13,10 @@ from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.state import deduplication, seen_ids, sessions
 from swarm_consensus.core.state.commands import keyvalue_command
-from swarm_consensus.core.state.replicated import FORMAT_KEY, ReplicatedState
+from swarm_consensus.core.state.replicated import FORMAT_KEY
 from swarm_consensus.core.state.seen_ids import SeenIds, position_of
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
+from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.keyvalue.messages import KeyValueResponse, RangeResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put, ResultStatus
 
@@ -26,7 +27,7 @@ class Log:
     """A replicated state that applies puts as a robot proposes them."""
 
     def __init__(self, format_=18):
-        self.state = ReplicatedState()
+        self.state = FleetState()
         self.upgrade(format_)
 
     def upgrade(self, format_):
@@ -48,7 +49,7 @@ class Log:
 
     def restart(self):
         data = encode_state(self.state)
-        self.state = ReplicatedState()
+        self.state = FleetState()
         restore_state(self.state, data)
         assert encode_state(self.state) == data
 
@@ -73,7 +74,7 @@ def test_duplicate_is_refused_after_its_outcome_is_evicted():
     assert {log.put(each) for each in ids} == {'applied'}
     log.restart()
     assert [log.put(each) for each in ids] == ['expired'] * 2_000 + ['repeated'] * 10_000
-    assert log.state.knows(ids[0]) and not log.state.knows('session 0#2')
+    assert log.state.is_duplicate(ids[0]) and not log.state.is_duplicate('session 0#2')
     assert [log.put('session 0#2'), log.put(ids[0])] == ['applied', 'expired']
 
 

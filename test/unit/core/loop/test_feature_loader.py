@@ -26,11 +26,12 @@ from swarm_consensus.core.storage.memory import MemoryDisk
 from swarm_consensus.core.storage.recovery import open_recovering
 from swarm_consensus.features.agreed.runtime.feature import AgreedFeature
 from swarm_consensus.features.backup.runtime import BackupFeature
-from swarm_consensus.features.event_log.messages import StepsNotification, TrailRequest
+from swarm_consensus.features.event_log.messages import TrailRequest
 from swarm_consensus.features.keyvalue.protocol.operations import Grant, Put
 from swarm_consensus.features.missions.messages import MissionRequest
 from swarm_consensus.features.missions.protocol.operations import BeginMission
 from swarm_consensus.features.missions.runtime.feature import MissionFeature
+from swarm_consensus.features.missions.runtime.steps import StepsNotification
 from swarm_consensus.features.shared_state.messages import SharedRequest, SharedResponse
 from swarm_consensus.features.shared_state.protocol.operations import Action, SharedOperation
 from swarm_consensus.features.shared_state.runtime.feature import SharedFeature

@@ -11,8 +11,8 @@ from swarm_testing.finding_codes import produces
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions import ledger
 from swarm_consensus.core.state.commands import ForgetCommand, ForgetStep
-from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
+from swarm_consensus.features.fleet_state.state import FleetState
 
 
 def test_instances_are_forgotten_in_one_batch_and_the_subject_stays() -> None:
@@ -132,7 +132,7 @@ def test_command_spares_a_revised_decision_and_survives_a_snapshot(
     for term, forgotten in ((state.term - 1, []), (state.term, ['sign/1'])):
         command = ForgetCommand('id', term, ForgetStep.FORGET, rows)
         assert state.apply(state.index + 1, state.term, b'', command).forgotten == forgotten
-    copy = ReplicatedState()
+    copy = FleetState()
     restore_state(copy, encode_state(state))
     assert set(copy.ledger.in_force) == {'sign/2'}
     assert copy.ledger.history_page(0, 9, 9) == state.ledger.history_page(0, 9, 9)

@@ -14,8 +14,9 @@ import pytest
 from swarm_consensus.core.decisions.types import Command, Status
 from swarm_consensus.core.state import sessions as sessions_module
 from swarm_consensus.core.state.commands import COMMANDS, TimeCommand, keyvalue_command
-from swarm_consensus.core.state.replicated import FORMAT_KEY, ReplicatedState
+from swarm_consensus.core.state.replicated import FORMAT_KEY
 from swarm_consensus.core.state.snapshots import SnapshotError, encode_state, restore_state
+from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.keyvalue.protocol.operations import (
     Delete,
     Grant,
@@ -79,7 +80,7 @@ def random_entries(seed: int, length: int) -> list[bytes]:
     return entries
 
 
-def replay(state: ReplicatedState, entries: list[bytes]) -> None:
+def replay(state: FleetState, entries: list[bytes]) -> None:
     """Apply entries as the runtime does."""
     for data in entries[state.index :]:
         state.apply(state.index + 1, 1, data, COMMANDS.decode(data) if data else None)
@@ -92,14 +93,14 @@ def test_snapshot_plus_log_suffix_equals_full_replay(
     """Replaying through any number of snapshots gives a byte-identical state."""
     monkeypatch.setattr(sessions_module, 'SESSIONS_MAX', 20)
     entries = random_entries(seed, 400)
-    whole = ReplicatedState()
+    whole = FleetState()
     replay(whole, entries)
     cuts = sorted(Random(seed).sample(range(401), 3))
-    state = ReplicatedState()
+    state = FleetState()
     for cut in cuts:
         replay(state, entries[:cut])
         data = encode_state(state)
-        state = ReplicatedState()
+        state = FleetState()
         restore_state(state, data)
         assert encode_state(state) == data, f'seed {seed}, cut {cut}'
     replay(state, entries)
@@ -115,7 +116,7 @@ def test_state_encoding_is_independent_of_hash_seed() -> None:
         f'spec = importlib.util.spec_from_file_location("t", {__file__!r})\n'
         'module = importlib.util.module_from_spec(spec)\n'
         'spec.loader.exec_module(module)\n'
-        'state = module.ReplicatedState()\n'
+        'state = module.FleetState()\n'
         'module.replay(state, module.random_entries(7, 800))\n'
         'print(hashlib.sha256(module.encode_state(state)).hexdigest())\n'
     )
@@ -128,7 +129,7 @@ def test_state_encoding_is_independent_of_hash_seed() -> None:
         )
         assert result.returncode == 0, result.stderr
         digests.add(result.stdout)
-    state = ReplicatedState()
+    state = FleetState()
     replay(state, random_entries(7, 800))
     digests.add(hashlib.sha256(encode_state(state)).hexdigest() + '\n')
     assert len(digests) == 1
@@ -137,14 +138,14 @@ def test_state_encoding_is_independent_of_hash_seed() -> None:
 @pytest.fixture(scope='module')
 def snapshot() -> bytes:
     """Return a snapshot that contains every kind of state."""
-    state = ReplicatedState()
+    state = FleetState()
     replay(state, random_entries(3, 300))
     return encode_state(state)
 
 
 def test_corrupt_snapshot_is_rejected_and_state_is_unchanged(snapshot: bytes) -> None:
     """A snapshot with a flipped bit or a wrong length is rejected."""
-    state = ReplicatedState()
+    state = FleetState()
     state.apply(1, 1, b'', None)
     before = encode_state(state)
     draw = Random(1)
@@ -163,7 +164,7 @@ def test_corrupt_snapshot_is_rejected_and_state_is_unchanged(snapshot: bytes) ->
 
 def test_newer_snapshot_version_error_suggests_upgrade(snapshot: bytes) -> None:
     """The error distinguishes a newer snapshot from data that is not a snapshot."""
-    state = ReplicatedState()
+    state = FleetState()
     with pytest.raises(SnapshotError, match='version 4, this robot reads version 3; update it'):
         restore_state(state, snapshot[:4] + b'\4' + snapshot[5:])
     with pytest.raises(SnapshotError, match='not a snapshot'):
@@ -183,7 +184,7 @@ def test_corrupt_body_with_valid_checksum_raises_only_snapshot_error(
         for _ in range(draw.randint(1, 3)):
             body[draw.randrange(len(body))] = draw.randrange(256)
         check = hashlib.blake2b(body, digest_size=16).digest()
-        state = ReplicatedState()
+        state = FleetState()
         try:
             restore_state(state, snapshot[:5] + check + bytes(body))
         except SnapshotError:

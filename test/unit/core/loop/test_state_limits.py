@@ -15,15 +15,16 @@ from swarm_consensus.core.loop import snapshot_taker
 from swarm_consensus.core.runtime import raft_settings
 from swarm_consensus.core.state import deduplication, seen_ids, sessions
 from swarm_consensus.core.state.commands import REPLICATED_TYPES
-from swarm_consensus.core.state.image import StateImage
-from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state, encode_state_in_steps, restore_state
 from swarm_consensus.core.subjects.messages import DecisionMade
 from swarm_consensus.core.transport.schema import Limits
 from swarm_consensus.core.transport.stepwise import advance
 from swarm_consensus.features.backup.messages import BackupRequest, BackupResponse
+from swarm_consensus.features.controls.protocol.table import LOCATIONS_MAX
 from swarm_consensus.features.dispatch.protocol import journal
 from swarm_consensus.features.dispatch.protocol.table import PRUNE_EVERY
+from swarm_consensus.features.fleet_state.layout import StateImage
+from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest, KeyValueResponse
 from swarm_consensus.features.keyvalue.protocol import leases, store
 from swarm_consensus.features.keyvalue.protocol.operations import Delete, Put
@@ -38,7 +39,6 @@ from swarm_consensus.features.stop.protocol import releases
 from swarm_consensus.features.tasks.messages import TaskRequest, TaskResponse
 from swarm_consensus.features.tasks.protocol import book
 from swarm_consensus.features.tasks.protocol.allocation.values import Task
-from swarm_consensus.features.tasks.protocol.control_table import LOCATIONS_MAX
 from swarm_consensus.features.tasks.protocol.operations import AddTask, CancelTask
 from swarm_consensus.features.tuning import protocol as tuning
 
@@ -122,7 +122,7 @@ def test_full_ledger_warns_early_and_refuses_only_new_subjects(
     state = swarm.state()
     applied = state.apply(state.index + 1, state.term, b'', command('sign/logged'))
     assert applied.fresh == (format_max == 28)
-    copy = ReplicatedState()
+    copy = FleetState()
     restore_state(copy, encode_state(state))
     assert copy.ledger.in_force == state.ledger.in_force
 

@@ -27,12 +27,12 @@ from swarm_consensus.core.recovery.messages import GenerationNews
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.runtime_types.events import FrameArrived, Notice
 from swarm_consensus.core.runtime_types.robot_findings import robot_findings
-from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.storage.memory import DurabilityPoint, SimulatedCrash
 from swarm_consensus.core.transport.frame import DIRECT_BIT, FrameCounters
 from swarm_consensus.core.transport.framer import Framer
 from swarm_consensus.core.transport.hashes import recovery_hash, swarm_hash
 from swarm_consensus.core.transport.signing import Signer
+from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.keyvalue.messages import KeyValueResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.features.shared_state.messages import (
@@ -383,7 +383,7 @@ def test_a_restored_swarm_and_the_old_one_ignore_each_other():
     swarm.world.replace_disk('r3')
     with closing(swarm.world.disk('r3').open()) as storage:
         generation = restored_generation(b'archive')
-        found_generation(storage, ReplicatedState(), generation, Membership(('r3',)))
+        found_generation(storage, FleetState(), generation, Membership(('r3',)))
     start(swarm, 'r3')
     until(swarm, lambda: codes(swarm, 'r3').count('other-generation') == 2)
     put(swarm, 'r1', 'still')

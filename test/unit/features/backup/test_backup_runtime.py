@@ -4,8 +4,8 @@ from swarm_testing.archives import backup_response
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import restore_state
+from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.keyvalue.messages import KeyValueResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 
@@ -19,7 +19,7 @@ def test_lagging_robot_catches_up_before_backup():
     swarm.run(0.5)
     assert swarm.response(key, KeyValueResponse).status is Status.DECIDED
     swarm.world.start(behind)
-    response, state = backup_response(swarm, behind, with_state=True), ReplicatedState()
+    response, state = backup_response(swarm, behind, with_state=True), FleetState()
     restore_state(state, response.state)
     assert state.keyvalue.get('goal').value == b'dock'
     assert response.robots == swarm.robots

@@ -4,12 +4,12 @@ from random import Random
 
 import pytest
 
-from swarm_consensus.core.state.commands import task_command
-from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
+from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.tasks.protocol import control_values as values
 from swarm_consensus.features.tasks.protocol import operations
 from swarm_consensus.features.tasks.protocol.allocation.values import Task
+from swarm_consensus.features.tasks.protocol.commands import task_command
 from swarm_consensus.features.tasks.protocol.itinerary import (
     AddTaskWithPlaces,
     LoadResolution,
@@ -72,8 +72,8 @@ def apply(state, operation):
 @pytest.mark.parametrize('seed', range(5))
 def test_only_a_person_moves_the_load_on_and_a_snapshot_changes_nothing(seed):
     random = Random(seed)
-    state = ReplicatedState()
-    restored = ReplicatedState()
+    state = FleetState()
+    restored = FleetState()
     moved_by = set()
     for number in range(1500):
         operation = random_operation(random, state)

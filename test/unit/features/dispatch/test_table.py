@@ -5,8 +5,7 @@ import hashlib
 import pytest
 
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.state.commands import COMMANDS, task_command
-from swarm_consensus.core.state.replicated import ReplicatedState
+from swarm_consensus.core.state.commands import COMMANDS
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
 from swarm_consensus.features.dispatch.inputs import task_hash, task_input
 from swarm_consensus.features.dispatch.protocol import journal, table
@@ -17,8 +16,10 @@ from swarm_consensus.features.dispatch.protocol.table import (
     DispatchResult,
     DispatchTable,
 )
+from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.tasks.protocol import book
 from swarm_consensus.features.tasks.protocol.allocation.values import Task
+from swarm_consensus.features.tasks.protocol.commands import task_command
 from swarm_consensus.features.tasks.protocol.control_values import AddTaskWithTerms, TaskTerms
 from swarm_consensus.features.tasks.protocol.itinerary import AddTaskWithPlaces, TaskPlace
 from swarm_consensus.features.tasks.protocol.operations import AddTask, CancelTask, TaskResultStatus
@@ -40,7 +41,7 @@ def change(state, operation):
 
 
 def copy_of(state):
-    copy = ReplicatedState()
+    copy = FleetState()
     restore_state(copy, encode_state(state))
     return copy
 
@@ -55,7 +56,7 @@ def events(state, after):
 
 
 def test_receipt_outlasts_the_end_of_its_task_and_a_snapshot():
-    state = ReplicatedState()
+    state = FleetState()
     first = add(state, 'a')
     change(state, CancelTask('a'))
     state = copy_of(state)
@@ -67,7 +68,7 @@ def test_receipt_outlasts_the_end_of_its_task_and_a_snapshot():
 def test_receipt_of_a_forgotten_task_does_not_match_a_new_task_of_its_name(monkeypatch):
     monkeypatch.setattr(book, 'ENDED_MAX', 1)
     monkeypatch.setattr(table, 'PRUNE_EVERY', 3)
-    state = ReplicatedState()
+    state = FleetState()
     for name in 'ab':
         add(state, name)
         change(state, CancelTask(name))
@@ -79,7 +80,7 @@ def test_receipt_of_a_forgotten_task_does_not_match_a_new_task_of_its_name(monke
 
 def test_task_that_found_no_room_can_be_sent_again(monkeypatch):
     monkeypatch.setattr(book, 'TASKS_MAX', 1)
-    state = ReplicatedState()
+    state = FleetState()
     add(state, 'a')
     assert add(state, 'b').status is TaskResultStatus.FULL
     change(state, CancelTask('a'))
@@ -87,14 +88,14 @@ def test_task_that_found_no_room_can_be_sent_again(monkeypatch):
 
 
 def test_swarm_that_does_not_dispatch_stores_no_events():
-    state = ReplicatedState()
+    state = FleetState()
     change(state, AddTask(Task('a', 5.0, 5.0)))
     assert state.of(DispatchTable).to_image() is None
 
 
 @pytest.mark.parametrize('reason', ['', '€' * 500], ids=['count', 'bytes'])
 def test_full_journal_is_bounded_fits_a_snapshot_and_states_its_gap(reason):
-    state = ReplicatedState()
+    state = FleetState()
     add(state, 'a')
     dropped_id = last_id(state)
     for _ in range(journal.EVENTS_MAX + 1):
@@ -108,7 +109,7 @@ def test_full_journal_is_bounded_fits_a_snapshot_and_states_its_gap(reason):
 
 
 def test_every_reader_gets_a_gap_after_a_restore_and_no_event_twice():
-    state = ReplicatedState()
+    state = FleetState()
     add(state, 'kept')
     kept_id = last_id(state)
     restored = copy_of(state)

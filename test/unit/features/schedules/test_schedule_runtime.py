@@ -12,8 +12,8 @@ from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.raft.entry import Membership
 from swarm_consensus.core.recovery.founding import found_generation
 from swarm_consensus.core.recovery.generation import restored_generation
-from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
+from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.schedules import definition
 from swarm_consensus.features.schedules.messages import ScheduleListRequest, ScheduleListResponse
 from swarm_consensus.features.schedules.protocol import table
@@ -197,7 +197,7 @@ def test_a_restore_does_not_repeat_what_began_after_the_backup():
     for name in ROBOTS:
         driver.simulation.crash(name)
         driver.swarm.world.replace_disk(name, clock_ms=100)
-        restore_state(state := ReplicatedState(), backup)
+        restore_state(state := FleetState(), backup)
         with closing(driver.swarm.world.disk(name).open()) as storage:
             found_generation(storage, state, restored_generation(b'a'), Membership(ROBOTS))
     driver.restart()

@@ -5,7 +5,7 @@ from random import Random
 
 import pytest
 
-from swarm_consensus.core.state.replicated import ReplicatedState
+from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.search.protocol import operations as op
 from swarm_consensus.features.search.protocol import rows, table
 from swarm_consensus.features.tasks.protocol.itinerary import TaskPlace
@@ -37,11 +37,14 @@ def random_operation(random, known):
 @pytest.mark.parametrize('seed', range(5))
 def test_random_operations_keep_the_invariants(seed, monkeypatch):
     monkeypatch.setattr(table, 'QUESTIONS_MAX', 3)
-    random, state, done = Random(seed), ReplicatedState(), set()
+    random, state, done = Random(seed), FleetState(), set()
     known = state.of(table.SearchTable)
     for state.index in range(1, 2000):
         operation = random_operation(random, known)
-        if state._do(op.SearchCommand('', 0, 0, operation)).outcome.status is op.SearchStatus.DONE:
+        if (
+            state._execute(op.SearchCommand('', 0, 0, operation)).outcome.status
+            is op.SearchStatus.DONE
+        ):
             done.add(type(operation))
         assert known.looks.keys() == state.tasks.live.keys()
         looks = Counter(each.number for each in known.looks.values())

@@ -12,13 +12,13 @@ from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.features.charging.protocol.charging import Charging
 from swarm_consensus.features.charging.protocol.errand import Errand, ErrandKind
 from swarm_consensus.features.site.locations import Location
-from swarm_consensus.features.tasks.protocol.control_table import location_at
 from swarm_consensus.features.tasks.protocol.control_values import OrderState
 from swarm_consensus.features.tasks.protocol.directive import (
     Directive,
     DirectiveKind,
     DirectiveProgress,
 )
+from swarm_consensus.features.tasks.protocol.operator_controls import location_at
 
 if TYPE_CHECKING:
     from swarm_consensus.features.site.site import Site

@@ -11,8 +11,8 @@ from swarm_testing.patience import WAIT_S
 from swarm_consensus.core.node.runtime_requests import RuntimeRequests
 from swarm_consensus.core.node.topic_taps import TopicTaps
 from swarm_consensus.features.event_log.channel import ReadRecordsRequest
-from swarm_consensus.features.event_log.messages import StepsNotification
 from swarm_consensus.features.event_log.node import services, streams
+from swarm_consensus.features.missions.runtime.steps import StepsNotification
 
 
 class Part:

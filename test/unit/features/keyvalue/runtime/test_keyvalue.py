@@ -21,9 +21,9 @@ from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.runtime_types.request_ids import RequestIds
 from swarm_consensus.core.state.commands import COMMANDS, keyvalue_command
-from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
 from swarm_consensus.core.subjects.messages import DecisionReadResponse
+from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.keyvalue.messages import (
     KeyValueRequest,
     KeyValueResponse,
@@ -386,7 +386,7 @@ def test_log_read_reports_start_of_retained_history(monkeypatch: pytest.MonkeyPa
     assert [d.choice for d in first.decisions] == ['0']
 
 
-def requests_over(state: ReplicatedState) -> tuple[KeyValueRequests, Proposals]:
+def requests_over(state: FleetState) -> tuple[KeyValueRequests, Proposals]:
     """Create the request handlers for a state, with an unconnected Raft log."""
     config = RuntimeConfig('zoo', 'r1', ('r1', 'r2'), ())
     log = Raft(RaftConfig('r1', ('r1', 'r2')), Restored(), Random(1))
@@ -405,10 +405,10 @@ def requests_over(state: ReplicatedState) -> tuple[KeyValueRequests, Proposals]:
 
 def test_snapshot_completes_included_requests_and_ends_skipped_watches() -> None:
     """Requests not in the snapshot stay pending; after a restart, watches start after it."""
-    far = ReplicatedState()
+    far = FleetState()
     for request_id in ('mine#1', 'other#1'):
         far.apply(far.index + 1, 1, b'', keyvalue_command(request_id, Put('k', b''), 0, 0))
-    state = ReplicatedState()
+    state = FleetState()
     requests, proposals = requests_over(state)
     outputs: list[Output] = []
     for key, request_id in ((1, 'mine#1'), (2, 'late#1')):

@@ -8,14 +8,9 @@ import pytest
 from swarm_testing.seeds import seeds
 
 from swarm_consensus.core.base.images import ImageError
-from swarm_consensus.core.state.commands import (
-    COMMANDS,
-    MissionCommand,
-    TimeCommand,
-    keyvalue_command,
-)
-from swarm_consensus.core.state.replicated import ReplicatedState
+from swarm_consensus.core.state.commands import COMMANDS, TimeCommand, keyvalue_command
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
+from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.keyvalue.protocol.operations import Grant, KeepAlive, Revoke
 from swarm_consensus.features.missions.protocol import bounds
 from swarm_consensus.features.missions.protocol.activity_policy import Delivery, Retry
@@ -46,6 +41,7 @@ from swarm_consensus.features.missions.protocol.events import (
     VersionMarked,
     WorkerChanged,
 )
+from swarm_consensus.features.missions.protocol.log_command import MissionCommand
 from swarm_consensus.features.missions.protocol.operations import (
     AppendCommands,
     Attempt,
@@ -76,7 +72,7 @@ class Log:
     """Replicated state that applies a test's proposals through the codec."""
 
     def __init__(self) -> None:
-        self.state = ReplicatedState()
+        self.state = FleetState()
         self.requests = 0
 
     def _apply(self, command: object) -> object:
@@ -421,13 +417,13 @@ def test_results_of_children_count_against_the_limits_from_format_29(
     log: Log, in_force: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(bounds, 'HISTORY_BYTES_LIMIT', 10_000)
-    log.state.skip(0, 0, in_force)
+    log.state.skip_entries(0, 0, in_force)
     log.append(ChildStarted(1, 'dig', b''), ChildStarted(2, 'dig', b''))
     for child in ('m/1.1', 'm/1.2'):
         log.do(ClaimMission(child, 0, 'r2', 2, 0))
         log.append(MissionCompleted(1, bytes(6_000)), mission=child)
     assert (log.row().status is MissionStatus.FAILED) == (in_force == 29)
-    restore_state(ReplicatedState(), encode_state(log.state))
+    restore_state(FleetState(), encode_state(log.state))
 
 
 def test_child_that_cannot_start_is_reported_as_failed(log: Log) -> None:
@@ -611,7 +607,7 @@ def test_restored_state_evolves_identically(seed: int) -> None:
         image = encode_state(first.state)
         assert encode_state(second.state) == image, f'seed {seed}, step {step}'
         if step % 7 == 0:
-            second.state = ReplicatedState()
+            second.state = FleetState()
             restore_state(second.state, image)
 
 

@@ -9,8 +9,8 @@ from swarm_testing.simulations import search as simulation
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
+from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.missions.engine.payload import pack
 from swarm_consensus.features.missions.engine.searches import read_search
 from swarm_consensus.features.missions.messages import (
@@ -156,7 +156,7 @@ def test_step_waits_for_format_23_and_says_so(tmp_path):
 
 
 def test_result_says_what_is_left_out_or_lost():
-    core = SimpleNamespace(state=ReplicatedState())
+    core = SimpleNamespace(state=FleetState())
     with pytest.raises(LookupError, match='the result is lost'):
         read_search(core, 1)
     row = rows.SearchRow(1, 's', '', '', GRID, b'\xff', b'\x0f', 0, 0, 0)

@@ -12,8 +12,8 @@ from swarm_consensus.core.raft.entry import Membership
 from swarm_consensus.core.recovery.founding import found_generation
 from swarm_consensus.core.recovery.generation import restored_generation
 from swarm_consensus.core.state.commands import TimeCommand
-from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
+from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.missions.engine.payload import pack, unpack
 from swarm_consensus.features.missions.messages import (
     MissionRequest,
@@ -123,7 +123,7 @@ def test_restored_mission_waits_for_the_same_transport_and_says_why():
     for name in robots:
         site.carriers.power_off(name)
         site.swarm.world.replace_disk(name, clock_ms=100_000)
-        restore_state(state := ReplicatedState(), backup)
+        restore_state(state := FleetState(), backup)
         with closing(site.swarm.world.disk(name).open()) as storage:
             found_generation(storage, state, restored_generation(b'a'), Membership(tuple(robots)))
     for name in robots:
@@ -207,9 +207,9 @@ def test_step_waits_for_the_format_and_can_be_cancelled():
     site.carriers.work(2)
     assert not site.carriers.state.tasks.records() and 'update the robots' in site.reason()
     # A robot that starts from a snapshot adds the task in the first entry of the new format.
-    state = ReplicatedState()
+    state = FleetState()
     state.restore(site.carriers.state.image())
-    state.skip(0, 0, 22)
+    state.skip_entries(0, 0, 22)
     state.apply(state.index + 1, state.term, b'', TimeCommand('', 0, 0))
     assert list(state.tasks.live) == [TASK]
     site.change(CancelMission('m', 'enough'))

@@ -18,14 +18,17 @@ from swarm_consensus.core.subjects.messages import BeliefSeen, DecisionReadRespo
 from swarm_consensus.features.objects.landmarks.filter import rotation
 from swarm_consensus.features.objects.landmarks.slam import SlamSettings
 from swarm_consensus.features.objects.map.object_map import MapSettings
-from swarm_consensus.features.objects.messages import ObjectPageNotification, ObjectPagesUpdate
+from swarm_consensus.features.objects.messages import (
+    ObjectPageNotification,
+    ObjectPagesUpdate,
+    ObjectPlacesUpdate,
+)
 from swarm_consensus.features.objects.perception.tracking import Look, Tracking, TrackingSettings
 from swarm_consensus.features.objects.runtime.mapper import (
     MapperEffects,
     ObjectMapper,
     decision_request,
 )
-from swarm_consensus.features.tasks.messages import ObjectPlacesUpdate
 from swarm_consensus.simulation.network import Faults
 
 NAMES, POLICY, STEP_S = ('r1', 'r2', 'r3'), policy(3), 1.0

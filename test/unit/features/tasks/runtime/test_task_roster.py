@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 from swarm_testing.scripted_workers import ScriptedWorkers
 
-from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
+from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.tasks.messages import WorkerConditionUpdate, WorkerPause, WorkerUpdate
 from swarm_consensus.features.tasks.protocol import roster
 from swarm_consensus.features.tasks.protocol.allocation.config import Method
@@ -73,7 +73,7 @@ def test_suspect_survives_restarts_backs_off_and_returns_when_repaired(monkeypat
     assert site.states() == ['idle'] * 3
     assert site.add('b', 3, x=10.0) == 'DONE'
     assert site.states() == ['idle', 'suspect', 'idle']
-    copy = ReplicatedState()
+    copy = FleetState()
     restore_state(copy, encode_state(site.state))
     assert copy.roster.suspended('r2') and copy.image() == site.state.image()
     site.swarm.world.crash('r2')

@@ -9,11 +9,12 @@ the report that was held back. docs/wire.md specifies the rules.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Mapping
-from typing import Any, Protocol, Self, TypeVar
+from typing import Any, Self, TypeVar
 
 from swarm_consensus.core.base.images import ImageError
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.state.replicated_type import ReplicatedType
+from swarm_consensus.features.missions.protocol.state import StateWithMissions
 from swarm_consensus.features.site.locations import Location, is_location_name
 from swarm_consensus.features.tasks.protocol.allocation.values import ONE_ROBOT
 from swarm_consensus.features.tasks.protocol.book import ROBOTS_MAX, TaskBook
@@ -41,6 +42,7 @@ from swarm_consensus.features.tasks.protocol.operations import (
     TaskResult,
     TaskResultStatus,
 )
+from swarm_consensus.features.tasks.protocol.operator_controls import location_at
 from swarm_consensus.features.tasks.protocol.record import TaskRecord
 
 # Part of the state machine. Removed locations count too, since swarm.yaml may have their names.
@@ -50,23 +52,6 @@ UNCONFIRMED = 'it waits for a confirmation'
 # Applies an operation on the task book within the present entry.
 _Perform = Callable[[Any], TaskResult]
 _Row = TypeVar('_Row')
-
-
-class _Missions(Protocol):
-    @property
-    def running(self) -> Mapping[str, Any]: ...
-
-    def note_progress(self, row: Any) -> None: ...
-
-
-class _State(Protocol):
-    """The parts of the replicated state that the table reads."""
-
-    index: int
-    tasks: TaskBook
-
-    @property
-    def missions(self) -> _Missions: ...
 
 
 class ControlTable(ReplicatedType):
@@ -175,8 +160,8 @@ class ControlTable(ReplicatedType):
             self._confirmations[row.task] = replace(row, reached=trip.since, reached_ms=now_ms)
         return replace(report, kind=ReportKind.STOPPED, reason=UNCONFIRMED)
 
-    def apply_in(
-        self, state: _State, command: ControlCommand, perform: _Perform
+    def apply_with_state(
+        self, state: StateWithMissions, command: ControlCommand, perform: _Perform
     ) -> tuple[ControlResult, bool]:
         """Apply one operation."""
         match operation := command.operation:
@@ -193,7 +178,7 @@ class ControlTable(ReplicatedType):
             case ConfirmStep():
                 status = self._confirm(state.tasks, operation, perform)
             case MissionSignals():
-                status = self._note_signals(state.missions, operation)
+                status = self._note_signals(state, operation)
         return ControlResult(status, state.index), status is TaskResultStatus.DONE
 
     def _order(self, index: int, order: OrderRobot) -> TaskResultStatus:
@@ -239,7 +224,7 @@ class ControlTable(ReplicatedType):
         return TaskResultStatus.DONE
 
     def _add(
-        self, state: _State, operation: AddTaskWithTerms, perform: _Perform
+        self, state: StateWithMissions, operation: AddTaskWithTerms, perform: _Perform
     ) -> TaskResultStatus:
         terms = operation.terms
         add = operation.add.add
@@ -267,10 +252,10 @@ class ControlTable(ReplicatedType):
         self._confirmations[name] = row
         return status
 
-    def _note_signals(self, missions: _Missions, row: MissionSignals) -> TaskResultStatus:
-        running = missions.running
+    def _note_signals(self, state: StateWithMissions, row: MissionSignals) -> TaskResultStatus:
+        running = state.missions.running
         if row.mission in running and row.awaited != self.signals(row.mission, row.begun).awaited:
-            missions.note_progress(running[row.mission])
+            state.missions.note_progress(running[row.mission])
         self._signals[row.mission] = row
         _prune(self._signals, running)
         return TaskResultStatus.DONE
@@ -283,7 +268,7 @@ class ControlTable(ReplicatedType):
         """Return whether a command adds a task, a location or the names of signals."""
         return isinstance(command.operation, AddTaskWithTerms | SetLocation | MissionSignals)
 
-    def expired(self, index: int) -> ControlResult:
+    def expired_outcome(self, index: int) -> ControlResult:
         """Return the outcome of a command whose result has expired."""
         return ControlResult(TaskResultStatus.SESSION_EXPIRED, index)
 
@@ -312,11 +297,6 @@ class ControlTable(ReplicatedType):
         if self.to_image() != image:
             raise ImageError('the control table has invalid, duplicate or unsorted rows')
         return self
-
-
-def location_at(name: str, place: TaskPlace) -> Location:
-    """Return the location at a place; raise ValueError if the name is invalid."""
-    return Location(name, place.x, place.y, place.heading if place.has_heading else None)
 
 
 def _is_valid(row: SetLocation) -> bool:

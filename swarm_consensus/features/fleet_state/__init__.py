@@ -1,0 +1,1 @@
+"""The adapter that places tasks and missions in the replicated state."""
