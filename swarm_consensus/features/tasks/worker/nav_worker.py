@@ -42,8 +42,8 @@ from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.tasks.client.duty import DutyReason
 from swarm_consensus.features.tasks.client.methods import Tasks
 from swarm_consensus.features.tasks.protocol.directive import Directive
+from swarm_consensus.features.tasks.protocol.execution.gate_hold import IN_DOCK
 from swarm_consensus.features.tasks.protocol.execution.worker_core import (
-    IN_DOCK,
     WorkerAvailability,
     WorkerCore,
 )

@@ -9,7 +9,7 @@ from swarm_consensus.features.charging.protocol.board import HOLDERS
 from swarm_consensus.features.charging.protocol.readings import SupplyStatus
 from swarm_consensus.features.driving.protocol.calls import CallEnd
 from swarm_consensus.features.tasks.protocol.execution.execution import ExecutionPlan
-from swarm_consensus.features.tasks.protocol.execution.worker_core import IN_DOCK
+from swarm_consensus.features.tasks.protocol.execution.gate_hold import IN_DOCK
 
 IN_THE_DOCK = CHARGERS[0].ahead(0.7)
 

@@ -26,6 +26,7 @@ class Duty:
         self._failures = 0
         self._paused_until_ns = 0
         self._pause_reason = ''
+        self._driver_was_available = False
 
     def went_well(self) -> None:
         """Record a successful task."""
@@ -38,9 +39,11 @@ class Duty:
         self._paused_until_ns = now_ns + pause_ns
         self._pause_reason = reason
 
-    def resume(self) -> None:
-        """End the backoff, because its cause has been removed."""
-        self._paused_until_ns = 0
+    def observe_driver(self, *, is_available: bool) -> None:
+        """End the backoff when the driver becomes available, because that removes its cause."""
+        if is_available and not self._driver_was_available:
+            self._paused_until_ns = 0
+        self._driver_was_available = is_available
 
     def refusal(self, now_ns: int) -> TaskRefusal | None:
         """Return why the robot declines tasks, or None if it accepts them."""

@@ -12,6 +12,7 @@ from swarm_consensus.core.geometry.types import Point, Point3
 from swarm_consensus.features.driving.protocol.calls import EndCallback
 from swarm_consensus.features.driving.protocol.motion import MotionHistory, RobotLocation
 from swarm_consensus.features.driving.protocol.refusal import TaskRefusal
+from swarm_consensus.features.tasks.protocol.execution.arrival import standing_place
 from swarm_consensus.features.tasks.protocol.execution.execution import (
     DRIVE,
     FIRST_WORK,
@@ -205,3 +206,25 @@ class ExecutionRun:
 def _on_floor(place: Point3) -> Point:
     x_m, y_m, _ = place
     return x_m, y_m
+
+
+class RunFactory:
+    """Creates the runs of one robot."""
+
+    def __init__(self, driver: RobotDriver, roadmap: Roadmap | None) -> None:
+        self._driver = driver
+        self._roadmap = roadmap
+
+    def new_run(
+        self, now_ns: int, place: Point3, plan: ExecutionPlan, work: StartWork
+    ) -> ExecutionRun:
+        """Return a run that drives to a place and works there."""
+        return ExecutionRun(
+            now_ns, place, plan, start_work=work, driver=self._driver, roadmap=self._roadmap
+        )
+
+    def standing_place(self, place: Point3) -> Point3:
+        """Return the place itself, or a point next to it if it is in an obstacle."""
+        x_m, y_m, z_m = place
+        beside = None if self._roadmap is None else standing_place(self._roadmap, (x_m, y_m))
+        return place if beside is None else (*beside, z_m)

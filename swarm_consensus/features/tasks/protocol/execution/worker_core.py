@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable
 from dataclasses import replace
-import math
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.units import SECOND
@@ -13,30 +11,31 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.geometry.types import Point, Point3
 from swarm_consensus.features.charging.protocol.charging import Charging, RobotSituation
 from swarm_consensus.features.charging.protocol.errand import Errand, ErrandKind
-from swarm_consensus.features.driving.protocol.calls import EndCallback
-from swarm_consensus.features.driving.protocol.motion import MotionHistory, RobotLocation
+from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.driving.protocol.refusal import TaskRefusal
 from swarm_consensus.features.shift.protocol import figures as shift
 from swarm_consensus.features.shift.protocol.log import ShiftSample
 from swarm_consensus.features.tasks.protocol.allocation.values import NUMBER_MAX
 from swarm_consensus.features.tasks.protocol.control_values import OrderState
 from swarm_consensus.features.tasks.protocol.directive import DirectiveKind
-from swarm_consensus.features.tasks.protocol.execution.arrival import standing_place, trapped_text
 from swarm_consensus.features.tasks.protocol.execution.directed import DirectedDrive
+from swarm_consensus.features.tasks.protocol.execution.drive_progress import DriveProgress
 from swarm_consensus.features.tasks.protocol.execution.duty import Duty
+from swarm_consensus.features.tasks.protocol.execution.errands import ErrandRunner
 from swarm_consensus.features.tasks.protocol.execution.execution import (
-    ROLL_OUT_NS,
     ExecutionOutcome,
     ExecutionPlan,
     ExecutionResult,
 )
+from swarm_consensus.features.tasks.protocol.execution.floor_check import FloorCheck
+from swarm_consensus.features.tasks.protocol.execution.gate_hold import GateHold
 from swarm_consensus.features.tasks.protocol.execution.run import (
     ExecutionRun,
     RobotDriver,
+    RunFactory,
     StartWork,
 )
 from swarm_consensus.features.tasks.protocol.execution.sensor_wait import SensorWait
-from swarm_consensus.features.tasks.protocol.execution.stall import StallTimer
 from swarm_consensus.features.tasks.protocol.execution.survey import WorkerSurvey
 from swarm_consensus.features.tasks.protocol.itinerary import PICKUP
 
@@ -44,18 +43,10 @@ if TYPE_CHECKING:
     from swarm_consensus.features.site.graph.roadmap import Roadmap
 
 TAKEN_OVER = 'another client has sent the robot a navigation goal'
-RUNAWAY = 'the robot moved on after its navigation goal was cancelled or lost'
-IN_DOCK = 'the robot is docked, so the navigation goal of another client is cancelled'
-# A robot has reached a charger's location within this distance.
-AT_CHARGER_M = 0.45
 # The expected stay on a charger, by which other robots plan their routes.
 CHARGE_S = 600.0
 # The same for a robot that waits for a person.
 DIRECTED_S = 60.0
-# A robot with a goal waits if it has neither moved nor turned for this long.
-STANDS_NS = 2 * SECOND
-# The period at which an idle robot checks whether it is on the site's floor.
-FLOOR_CHECK_NS = 2 * SECOND
 # The oldest outcomes are dropped if no shift log takes them.
 OUTCOMES_MAX = 100
 # Codes of the driver's refusals that mean that Nav2 is down.
@@ -86,14 +77,6 @@ class WorkerAvailability:
         return self.pause or self.off_duty
 
 
-@value
-class _ErrandRun:
-    """A drive or call for charging or for a directive, and its execution."""
-
-    errand: Errand
-    run: ExecutionRun
-
-
 class WorkerCore:
     """
     One robot's worker. Call `locate` and `step` periodically, also without a task.
@@ -103,8 +86,6 @@ class WorkerCore:
     :param charging: decides about charging, if the site has chargers.
     :param survey: what the swarm knows, if there is a site.
     :param directed: follows the runtime's directives.
-    :ivar located: the robot's pose, or the reason why it is unknown.
-    :ivar gate_hold: why the gate must block the robot's velocities, or ''.
     """
 
     def __init__(
@@ -120,41 +101,30 @@ class WorkerCore:
         self.duty = duty
         self.charging = charging
         self.directed = directed or DirectedDrive()
-        self.located: RobotLocation | str = 'it is starting'
-        self.gate_hold = ''
         self._driver = driver
-        self._roadmap = roadmap
+        self._runs = RunFactory(driver, roadmap)
         self._survey = survey
         # The transport whose load the robot carries, or ''. Only the survey can tell its end.
         self._load = ''
-        self._motion = MotionHistory(now_ns)
-        self._stall = StallTimer()
+        self._progress = DriveProgress(now_ns, driver)
+        self._gate = GateHold(now_ns, driver, charging)
+        self._floor = FloorCheck(now_ns, roadmap)
         self._sensors = SensorWait()
         # If there are both, only the errand is executed, and the task waits for its end.
         self._task: ExecutionRun | None = None
-        self._errand: _ErrandRun | None = None
-        self._errands_suspended = False
+        self._errands = ErrandRunner(
+            self._runs, charging, self.directed, dock_timeout_s=duty.battery.settings.dock_timeout
+        )
         # Why a stop or the gate holds the robot, or ''.
         self._hold_reason = ''
-        # When the robot last moved against its orders; `gate_hold` ends ROLL_OUT_NS later.
-        self._runaway_ns = now_ns
         # How tasks have ended since the last sample for the shift log.
         self._outcomes: deque[str] = deque(maxlen=OUTCOMES_MAX)
-        # Why no task can begin where the idle robot stands, or ''; and when that is checked next.
-        self._trapped = ''
-        self._floor_due_ns = now_ns
-        # These three describe the last step.
-        self._stepped_ns = now_ns
-        self._driver_was_available = False
-        self._waits_in_traffic = False
 
     # -- the state of the robot --------------------------------------------------------------------
 
     def locate(self, now_ns: int, located: RobotLocation | str) -> None:
         """Record the robot's pose, or the reason why it is unknown."""
-        self.located = located
-        if not isinstance(located, str) and located.stamp_ns is not None:
-            self._motion.see(now_ns, located.stamp_ns, *located.smooth)
+        self._progress.locate(now_ns, located)
 
     def hold(self, now_ns: int, reason: str | None) -> None:
         """Record why a stop or the gate holds the robot; None if it may move."""
@@ -165,9 +135,17 @@ class WorkerCore:
 
     def suspend(self, now_ns: int, suspended: bool) -> None:
         """Forbid or allow errands; one in progress is stopped."""
-        self._errands_suspended = suspended
-        if suspended and self._errand is not None:
-            self._errand.run.stop(now_ns)
+        self._errands.suspend(now_ns, suspended)
+
+    @property
+    def located(self) -> RobotLocation | str:
+        """The robot's pose, or the reason why it is unknown."""
+        return self._progress.located
+
+    @property
+    def gate_hold(self) -> str:
+        """Why the gate must block the robot's velocities, or ''."""
+        return self._gate.reason
 
     @property
     def position(self) -> Point | None:
@@ -178,7 +156,7 @@ class WorkerCore:
     @property
     def busy(self) -> bool:
         """Whether a task or an errand is in progress."""
-        return self._task is not None or self._errand is not None
+        return self._task is not None or self._errands.is_running
 
     @property
     def overdue(self) -> str:
@@ -187,7 +165,7 @@ class WorkerCore:
 
     def stalled_s(self, now_ns: int) -> int:
         """Return how long the robot has had goals without moving; 0 unless that is a problem."""
-        return self._stall.reported_s(now_ns)
+        return self._progress.stall.reported_s(now_ns)
 
     def take_sample(self) -> ShiftSample:
         """Return a sample for the shift log."""
@@ -204,15 +182,15 @@ class WorkerCore:
 
     def activity(self) -> str:
         """Return what the robot did in the last step."""
-        now_ns = self._stepped_ns
+        now_ns = self._progress.stepped_ns
         charging_code = self._charging_code()
         if charging_code == 'charging':
             return shift.CHARGING
-        if self._errands_suspended or self._hindrance(now_ns) or charging_code == 'no_charger':
+        if self._errands.is_suspended or self._hindrance(now_ns) or charging_code == 'no_charger':
             return shift.UNAVAILABLE
         if self.directed.directive.order and not charging_code:
             return shift.UNAVAILABLE
-        if self._waits_in_traffic:
+        if self._progress.waits_in_traffic:
             return shift.WAITING
         if self._task is not None:
             return shift.WORKING
@@ -250,7 +228,7 @@ class WorkerCore:
             has_arrived = progress.state is OrderState.ARRIVED and self.position is not None
             return for_order if has_arrived else self._hindrance(now_ns) or for_order
         for_charging = self.charging.refusal() if self.charging else None
-        off_floor = TaskRefusal('off_floor', self._trapped) if self._trapped else None
+        off_floor = self._floor.refusal
         return self._hindrance(now_ns) or off_floor or for_charging or self.duty.refusal(now_ns)
 
     @property
@@ -293,14 +271,14 @@ class WorkerCore:
             # A mission may have just sent a goal; refuse tasks while it controls the robot.
             self.duty.went_wrong(now_ns, TAKEN_OVER)
             return ExecutionResult(ExecutionOutcome.HANDED_BACK, TAKEN_OVER, untouched)
-        self._task = self._new_run(now_ns, self._standing_place(place), plan, work)
-        self._stepped_ns = now_ns
+        self._task = self._runs.new_run(now_ns, self._runs.standing_place(place), plan, work)
+        self._progress.on_task_begun(now_ns)
         return None
 
     def move(self, now_ns: int, place: Point3) -> None:
         """Record the place of the task; it changes when the task's object moves."""
         if self._task is not None:
-            self._task.move(now_ns, self._standing_place(place))
+            self._task.move(now_ns, self._runs.standing_place(place))
 
     def stop(self, now_ns: int) -> None:
         """Stop the task by order of the swarm; `step` returns a result once the robot stands."""
@@ -309,32 +287,26 @@ class WorkerCore:
 
     def step(self, now_ns: int) -> ExecutionResult | None:
         """Advance; return the report of a task once. An empty reason means the stop order's."""
-        if self._driver.available and not self._driver_was_available:
-            self.duty.resume()
-        self._driver_was_available = self._driver.available
+        self.duty.observe_driver(is_available=self._driver.available)
         at_charger = self.charging is not None and self.charging.at_charger
-        self.duty.battery.step(now_ns, moved_ns=self._moved_ns, at_charger=at_charger)
+        self.duty.battery.step(now_ns, moved_ns=self._progress.moved_ns, at_charger=at_charger)
         if self._survey is not None:
             self._survey.step(now_ns, self._load, self._forget_load)
-        self._check_floor(now_ns)
+        # A dock is meant to be at a wall, and a drive ends by its own errors.
+        self._floor.step(now_ns, self.located, is_exempt=self._is_docked or self._task is not None)
         self._check_sensors(now_ns)
         run = self._select_run(now_ns)
         self._occupy_driver(run)
-        self._observe_progress(now_ns, driving=run is not None and run.has_goal)
+        self._progress.step(now_ns, driving=run is not None and run.has_goal)
         if run is not None:
-            run.step(now_ns, self.located, self._motion)
-        self._update_gate_hold(now_ns, runaway=run is not None and run.execution.runaway)
+            run.step(now_ns, self.located, self._progress.motion)
+        self._gate.update(now_ns, runaway=run is not None and run.execution.runaway)
         if run is None or run.execution.result is None:
             return None
-        if self._errand is not None and run is self._errand.run:
-            self._finish_errand(now_ns, self._errand, run.execution.result)
+        if self._errands.is_running:
+            self._errands.finish_errand(now_ns, self.position, run.execution.result)
             return None
         return self._finish_task(now_ns, run, run.execution.result)
-
-    @property
-    def _moved_ns(self) -> int:
-        """When the robot last drove or turned."""
-        return max(self._motion.moved_ns, self._motion.turned_ns)
 
     @property
     def _is_docked(self) -> bool:
@@ -347,31 +319,9 @@ class WorkerCore:
         if self._sensors.fault is not None and self._task is not None:
             self._task.execution.stop(now_ns)
 
-    def _check_floor(self, now_ns: int) -> None:
-        at = self.located
-        # A dock is meant to be at a wall, and a drive ends by its own errors.
-        is_exempt = self._is_docked or self._task is not None
-        if self._roadmap is None or isinstance(at, str) or is_exempt:
-            self._trapped = ''
-        elif now_ns >= self._floor_due_ns:
-            self._floor_due_ns = now_ns + FLOOR_CHECK_NS
-            self._trapped = trapped_text(self._roadmap, (at.x_m, at.y_m, at.yaw))
-
     def _forget_load(self, task: str) -> None:
         if self._load == task:
             self._load = ''
-
-    def _new_run(
-        self, now_ns: int, place: Point3, plan: ExecutionPlan, work: StartWork
-    ) -> ExecutionRun:
-        return ExecutionRun(
-            now_ns, place, plan, start_work=work, driver=self._driver, roadmap=self._roadmap
-        )
-
-    def _standing_place(self, place: Point3) -> Point3:
-        x_m, y_m, z_m = place
-        found = None if self._roadmap is None else standing_place(self._roadmap, (x_m, y_m))
-        return place if found is None else (*found, z_m)
 
     def _select_run(self, now_ns: int) -> ExecutionRun | None:
         """Return the errand or the task to execute now."""
@@ -379,12 +329,8 @@ class WorkerCore:
         errand = self._due_errand(now_ns)
         if errand is not None and self._sensors.waits and errand.kind not in DOCK_CALLS:
             errand = None
-        if self._errand is None and errand is not None:
-            self._errand = self._start_errand(now_ns, errand)
-        if self._errand is not None:
-            if self._errand.errand != errand:
-                self._errand.run.stop(now_ns)
-            return self._errand.run
+        if (errand_run := self._errands.switch_to(now_ns, errand)) is not None:
+            return errand_run
         must_wait = self._is_docked or self._sensors.waits
         if must_wait and task is not None and not task.stop_ordered:
             # The task waits until the robot has left its charger, and can see.
@@ -397,11 +343,11 @@ class WorkerCore:
         kind = self.directed.directive.kind
         if charging is None and kind is DirectiveKind.NONE:
             return None
-        hindered = self._errands_suspended or self._driver.taken_over or self._hindrance(now_ns)
+        hindered = self._errands.is_suspended or self._driver.taken_over or self._hindrance(now_ns)
         if charging is not None:
             situation = RobotSituation(
                 self.located,
-                moved_ns=self._moved_ns,
+                moved_ns=self._progress.moved_ns,
                 has_task=self._task is not None,
                 can_drive=not hindered and kind is not DirectiveKind.PARK_ALL,
                 lent=self._is_lent,
@@ -418,17 +364,6 @@ class WorkerCore:
             return None
         return self.directed.errand(now_ns, self.position)
 
-    def _start_errand(self, now_ns: int, errand: Errand) -> _ErrandRun:
-        def start_call(_: int, told: EndCallback) -> Callable[[], object]:
-            assert self.charging is not None
-            return self.charging.start_call(errand, told)
-
-        plan = _plan_of(errand, self.duty.battery.settings.dock_timeout)
-        place = (*errand.to.point, 0.0)
-        if errand.kind is ErrandKind.DIRECTED:
-            place = self._standing_place(place)
-        return _ErrandRun(errand, self._new_run(now_ns, place, plan, start_call))
-
     def _occupy_driver(self, run: ExecutionRun | None) -> None:
         """Keep the driver from parking the robot, and announce how long it stays at its goal."""
         if self.charging is not None and self.charging.stays:
@@ -439,40 +374,6 @@ class WorkerCore:
             self._driver.occupy(True, run.plan.stay_ns / SECOND)
         else:
             self._driver.occupy(self._task is not None or bool(self._hold_reason), 0.0)
-
-    def _observe_progress(self, now_ns: int, *, driving: bool) -> None:
-        """Account for the time since the last step; waiting for the right of way is no stall."""
-        yields = self._driver.waited_ns > self._stepped_ns
-        shows_motion = not isinstance(self.located, str) and self.located.stamp_ns is not None
-        self._stall.reset_if_moved(self._motion.moved_ns)
-        if driving and not yields and shows_motion:
-            self._stall.count(self._stepped_ns, now_ns)
-        self._stepped_ns = now_ns
-        stands = self._stall.stalled_ns > STANDS_NS and now_ns - self._motion.turned_ns > STANDS_NS
-        self._waits_in_traffic = driving and (yields or stands)
-
-    def _update_gate_hold(self, now_ns: int, *, runaway: bool) -> None:
-        dock = None if self.charging is None else self.charging.dock
-        if self._driver.taken_over and dock is not None and dock.has_evidence:
-            self.gate_hold = IN_DOCK
-            self._runaway_ns = now_ns
-        elif runaway and not self._driver.taken_over:
-            # Nav2's controller drives its whole path if bt_navigator dies.
-            self.gate_hold = RUNAWAY
-            self._runaway_ns = now_ns
-        elif now_ns - self._runaway_ns > ROLL_OUT_NS:
-            # The gate stays closed by itself while its input asks for motion.
-            self.gate_hold = ''
-
-    def _finish_errand(self, now_ns: int, ended: _ErrandRun, result: ExecutionResult) -> None:
-        self._errand = None
-        if ended.run.stop_ordered:
-            return
-        if ended.errand.kind is ErrandKind.DIRECTED:
-            self.directed.ended(now_ns, self.position, result.reason)
-        else:
-            assert self.charging is not None
-            self.charging.ended(now_ns, ended.errand, result.reason)
 
     def _finish_task(
         self, now_ns: int, run: ExecutionRun, result: ExecutionResult
@@ -493,7 +394,7 @@ class WorkerCore:
             self._outcomes.append(shift.DONE)
         if self._survey is not None:
             self._load = run.plan.task if run.plan.step == PICKUP else ''
-        self._stall.reset()
+        self._progress.stall.reset()
 
     def _assess_failure(
         self, now_ns: int, run: ExecutionRun, result: ExecutionResult
@@ -517,14 +418,3 @@ class WorkerCore:
             reason = f'{result.reason}; the robot was not seen to stop: {self.located}'
             return replace(result, reason=reason)
         return result
-
-
-def _plan_of(errand: Errand, timeout_s: float) -> ExecutionPlan:
-    """Return the plan of an errand; `timeout_s` is that of a call."""
-    if errand.kind in (ErrandKind.PARK, ErrandKind.DIRECTED):
-        return ExecutionPlan(heading=errand.to.heading)
-    if errand.kind is ErrandKind.DRIVE:
-        return ExecutionPlan(near_m=AT_CHARGER_M, heading=errand.to.heading)
-    name = 'docking' if errand.kind is ErrandKind.DOCK else 'undocking'
-    # A pickup does not drive if the robot is there, which with this tolerance it always is.
-    return ExecutionPlan((name,), near_m=math.inf, work_ns=round(timeout_s * SECOND), step=PICKUP)
