@@ -123,9 +123,9 @@ class FleetState(ReplicatedState):
         """Return whether any mission was ever started, without importing the mission table."""
         return self._missions is not None and self._missions.used
 
-    def tasks_of_oldest_missions(self, begun: int) -> Iterable[str]:
-        """Return the tasks of the missions whose `MissionRow.begun` is at most `begun`."""
-        return self.missions.tasks_of_oldest(begun)
+    def tasks_of_oldest_missions(self, begun_max: int) -> Iterable[str]:
+        """Return the tasks of the missions up to a place in the start order, and of descendants."""
+        return self.missions.tasks_of_oldest(begun_max)
 
     def is_addition(self, command: AnyCommand) -> bool:
         """Return whether a command adds data or work, so that a full state must refuse it."""

@@ -9,7 +9,11 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.features.tasks.protocol.allocation.values import ID_CHARACTERS_MAX, Worker
-from swarm_consensus.features.tasks.protocol.control_values import TermsOperation
+from swarm_consensus.features.tasks.protocol.control_values import (
+    AddTaskWithTerms,
+    ConfirmStep,
+    TermsOperation,
+)
 from swarm_consensus.features.tasks.protocol.directive import Directive
 from swarm_consensus.features.tasks.protocol.explanations import (
     UNKNOWN,
@@ -84,6 +88,22 @@ class TermsRequest(FeatureInput):
 
 
 TaskWithDataRequest = TaskRequest | TaskAtObjectRequest
+# One request with the same fields. The local channel and recordings store its three classes.
+TaskChangeRequest = TaskRequest | TaskAtObjectRequest | TermsRequest
+TaskChange = (
+    AddTask | AddTaskWithData | AddTaskAtObject | CancelTask | ItineraryOperation | TermsOperation
+)
+
+
+def change_request(
+    key: int, operation: TaskChange, request_id: str, timeout_ns: int
+) -> TaskChangeRequest:
+    """Return the request for any change of a task."""
+    if isinstance(operation, AddTaskAtObject):
+        return TaskAtObjectRequest(key, operation, request_id, timeout_ns)
+    if isinstance(operation, AddTaskWithTerms | ConfirmStep):
+        return TermsRequest(key, operation, request_id, timeout_ns)
+    return TaskRequest(key, operation, request_id, timeout_ns)
 
 
 @value

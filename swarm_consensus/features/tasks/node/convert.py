@@ -7,6 +7,7 @@ from typing import TypeAlias
 from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.ros.same_fields import fields_of, from_message, to_message
 from swarm_consensus.features.tasks.messages import (
+    TaskChange,
     TaskEnded,
     TaskRenewal,
     TaskStepRenewal,
@@ -41,16 +42,15 @@ from swarm_consensus.srv import (
     ResolveTransport,
 )
 
-TaskChange = (
-    AddTask
-    | operations.AddTaskWithData
-    | operations.AddTaskAtObject
-    | operations.CancelTask
-    | itinerary.ItineraryOperation
+AddRequest: TypeAlias = (
+    AddTaskService.Request
+    | AddTaskWithData.Request
+    | AddTaskWithPlaces.Request
+    | AddTaskWithTerms.Request
 )
-AddRequest: TypeAlias = AddTaskService.Request | AddTaskWithData.Request | AddTaskWithPlaces.Request
-ChangeRequest: TypeAlias = AddRequest | CancelTask.Request | ResolveTransport.Request
-TermsCall: TypeAlias = AddTaskWithTerms.Request | ConfirmStep.Request
+ChangeRequest: TypeAlias = (
+    AddRequest | CancelTask.Request | ResolveTransport.Request | ConfirmStep.Request
+)
 
 _KINDS = {
     ReportTask.Request.DONE: ReportKind.DONE,
@@ -68,7 +68,7 @@ SEE_STEP = 'see task_step'
 
 def operation_from_request(request: ChangeRequest) -> TaskChange:
     """
-    Convert a request that adds, cancels or resolves a task to its operation.
+    Convert a request that adds, cancels, resolves or confirms a task to its operation.
 
     :raises ValueError: the request is invalid; the message explains the fix.
     """
@@ -80,9 +80,17 @@ def operation_from_request(request: ChangeRequest) -> TaskChange:
         if isinstance(request, CancelTask.Request):
             return operations.CancelTask(request.task, request.why)
         return from_message(itinerary.ResolveTransport, request, reason=request.why)
-    add = add_from_request(request)
+    if isinstance(request, ConfirmStep.Request):
+        if request.step not in ('', itinerary.PICKUP, itinerary.DROPOFF):
+            raise ValueError('the step must be pickup or dropoff')
+        return from_message(control_values.ConfirmStep, request)
+    if isinstance(request, AddTaskWithTerms.Request):
+        timeout_ms = operations.milliseconds('confirm_timeout', request.confirm_timeout)
+        terms = from_message(control_values.TaskTerms, request, confirm_timeout_ms=timeout_ms)
+        return control_values.AddTaskWithTerms(_with_places(request), terms)
     if isinstance(request, AddTaskWithPlaces.Request):
-        return _with_places(add, request)
+        return _with_places(request)
+    add = add_from_request(request)
     if not isinstance(request, AddTaskWithData.Request):
         return add
     if request.object:
@@ -90,20 +98,10 @@ def operation_from_request(request: ChangeRequest) -> TaskChange:
     return operations.AddTaskWithData(add, bytes(request.data))
 
 
-def _with_places(add: AddTask, request: AddRequest) -> itinerary.AddTaskWithPlaces:
+def _with_places(request: AddRequest) -> itinerary.AddTaskWithPlaces:
+    add = add_from_request(request)
     places = tuple([from_message(itinerary.TaskPlace, each) for each in request.places])
     return itinerary.AddTaskWithPlaces(add, places, bytes(request.data), request.priority)
-
-
-def terms_from_request(request: TermsCall) -> control_values.TermsOperation:
-    """Convert a request to its operation; raise ValueError if it is invalid."""
-    if isinstance(request, ConfirmStep.Request):
-        if request.step not in ('', itinerary.PICKUP, itinerary.DROPOFF):
-            raise ValueError('the step must be pickup or dropoff')
-        return from_message(control_values.ConfirmStep, request)
-    timeout_ms = operations.milliseconds('confirm_timeout', request.confirm_timeout)
-    terms = from_message(control_values.TaskTerms, request, confirm_timeout_ms=timeout_ms)
-    return control_values.AddTaskWithTerms(_with_places(add_from_request(request), request), terms)
 
 
 def directive_to_message(directive: Directive) -> WorkerDirective:

@@ -29,18 +29,17 @@ from swarm_consensus.features.tasks.messages import (
     TaskChanged,
     TaskGo,
     TaskRenewal,
-    TaskRequest,
     TaskResponse,
     TasksRequest,
     TaskStepRenewal,
     TaskStop,
     TaskWithDataRequest,
-    TermsRequest,
     WorkerPause,
     WorkerUpdate,
+    change_request,
 )
 from swarm_consensus.features.tasks.node import convert as task_convert
-from swarm_consensus.features.tasks.protocol.control_values import ConfirmStep
+from swarm_consensus.features.tasks.protocol.control_values import AddTaskWithTerms, ConfirmStep
 from swarm_consensus.features.tasks.protocol.operations import AddTaskAtObject
 from swarm_consensus.features.tasks.settings import TaskSettings
 from swarm_consensus.msg import TaskExplanation, WorkerCondition, WorkerState, WorkerSummary
@@ -156,36 +155,21 @@ class TaskServices(NodePart):
             self._requests.submit(request, respond)
 
     async def on_change(self, request: task_convert.ChangeRequest, response: Any) -> Any:
-        """Serve the services that add, cancel and resolve tasks."""
+        """Serve the services that add, cancel, resolve and confirm tasks."""
         try:
             operation = task_convert.operation_from_request(request)
         except ValueError as error:
             return _fill(response, TaskResponse(0, Status.REFUSED, str(error)))
-        at_object = isinstance(operation, AddTaskAtObject)
-        if at_object and not self._has_objects:
+        if isinstance(operation, AddTaskAtObject) and not self._has_objects:
             return _fill(response, TaskResponse(0, Status.REFUSED, NO_MAP))
-        kind: Any = TaskAtObjectRequest if at_object else TaskRequest
         timeout_ns = duration_ns(request.timeout)
         answer = await self._requests.change(
-            lambda key: kind(key, operation, request.request_id, timeout_ns),
-            partial(TaskResponse, 0),
-        )
-        return _fill(response, answer)
-
-    async def on_terms(self, request: task_convert.TermsCall, response: Any) -> Any:
-        """Serve `add_task_with_terms` and `confirm_step`."""
-        try:
-            operation = task_convert.terms_from_request(request)
-        except ValueError as error:
-            return _fill(response, TaskResponse(0, Status.REFUSED, str(error)))
-        timeout_ns = duration_ns(request.timeout)
-        answer = await self._requests.change(
-            lambda key: TermsRequest(key, operation, request.request_id, timeout_ns),
+            lambda key: change_request(key, operation, request.request_id, timeout_ns),
             partial(TaskResponse, 0),
         )
         if isinstance(operation, ConfirmStep):
             audit_change(self._context, 'confirm_step', {'task': operation.task}, answer.status)
-        else:
+        elif isinstance(operation, AddTaskWithTerms):
             arguments = {'task': request.task.task, 'robot': operation.terms.robot}
             audit_change(self._context, 'add_task_with_terms', arguments, answer.status)
         return _fill(response, answer)

@@ -76,11 +76,7 @@ from swarm_consensus.features.tasks.runtime.loads import LoadRecovery
 from swarm_consensus.features.tasks.runtime.local_worker import LocalWorker
 from swarm_consensus.features.tasks.runtime.next_leg import NextLeg
 from swarm_consensus.features.tasks.runtime.repeats import repeat_findings
-from swarm_consensus.features.tasks.runtime.requests import (
-    propose_change,
-    propose_terms,
-    read_tasks,
-)
+from swarm_consensus.features.tasks.runtime.requests import propose_change, read_tasks
 from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
 from swarm_consensus.features.tasks.runtime.work import TaskWork
 
@@ -143,10 +139,8 @@ class TaskFeature(Feature):
             self._local.warn_guest(outputs)
             return
         self.dormant = False
-        if isinstance(request, TaskRequest):
+        if isinstance(request, TaskRequest | TermsRequest):
             propose_change(self._core, request, now_ns, outputs)
-        elif isinstance(request, TermsRequest):
-            propose_terms(self._core, request, now_ns, outputs)
         elif isinstance(request, TasksRequest):
             outputs.append(read_tasks(self._core, request))
         elif isinstance(request, ExplainRequest):

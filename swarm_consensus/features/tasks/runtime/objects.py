@@ -29,8 +29,7 @@ from swarm_consensus.features.tasks.protocol.operations import (
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
 from swarm_consensus.features.tasks.protocol.state import with_tasks
 from swarm_consensus.features.tasks.runtime.commands import TASKS, TASKS_AT_OBJECTS
-from swarm_consensus.features.tasks.runtime.explain import with_warning
-from swarm_consensus.features.tasks.runtime.requests import size_refusal
+from swarm_consensus.features.tasks.runtime.requests import propose_change
 
 # Minimum displacement that moves a task, since every move makes the robots rebid.
 MOVED_M = 0.25
@@ -109,14 +108,12 @@ class TaskObjectFeature(Feature):
         except ValueError as error:
             if not (request.request_id and self._state.is_duplicate(request.request_id)):
                 refusal_reason = str(error)
-        refusal_reason = size_refusal(self._core, operation.data) or refusal_reason
         if operation.object != asked:
             task = operation.add.task.task
             text = f"'{asked}' is {operation.object} now, and task '{task}' refers to that object"
             outputs.append(Notice(text))
         request = replace(request, operation=operation)
-        kind = with_warning(self._core, TASKS_AT_OBJECTS)
-        self._proposals.request(kind, request, now_ns, outputs, refusal_reason)
+        propose_change(self._core, request, now_ns, outputs, refusal_reason)
 
     # -- effects -----------------------------------------------------------------------------------
 

@@ -3,27 +3,34 @@
 from __future__ import annotations
 
 from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.proposals import OperationKind
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.settings.problems import did_you_mean
 from swarm_consensus.features.tasks.messages import (
-    TaskRequest,
+    TaskChange,
+    TaskChangeRequest,
     TasksRequest,
     TasksResponse,
-    TermsRequest,
 )
 from swarm_consensus.features.tasks.protocol.allocation.values import ID_CHARACTERS_MAX
-from swarm_consensus.features.tasks.protocol.control_values import CONTROL_FORMAT, AddTaskWithTerms
+from swarm_consensus.features.tasks.protocol.control_values import (
+    CONTROL_FORMAT,
+    AddTaskWithTerms,
+    ConfirmStep,
+)
 from swarm_consensus.features.tasks.protocol.itinerary import (
     ITINERARY_FORMAT,
     PRIORITY_FORMAT,
     AddTaskWithPlaces,
     ItineraryOperation,
+    ResolveTransport,
 )
-from swarm_consensus.features.tasks.protocol.operations import AddTaskWithData
+from swarm_consensus.features.tasks.protocol.operations import AddTaskAtObject, AddTaskWithData
 from swarm_consensus.features.tasks.protocol.state import with_tasks
 from swarm_consensus.features.tasks.runtime.commands import (
     CONTROLS,
     TASKS,
+    TASKS_AT_OBJECTS,
     TASKS_WITH_DATA,
     TASKS_WITH_PLACES,
 )
@@ -34,33 +41,39 @@ RECORDS_MAX = 1_000
 NEEDS_UPDATE = (
     '{} need format {}: update the robots of older releases, or wait until all robots have started'
 )
+# The kind of command for each operation; `TASKS` for the others.
+_KINDS: dict[type, OperationKind] = {
+    AddTaskWithData: TASKS_WITH_DATA,
+    AddTaskAtObject: TASKS_AT_OBJECTS,
+    AddTaskWithPlaces: TASKS_WITH_PLACES,
+    ResolveTransport: TASKS_WITH_PLACES,
+    AddTaskWithTerms: CONTROLS,
+    ConfirmStep: CONTROLS,
+}
 
 
-def propose_change(core: Core, request: TaskRequest, now_ns: int, outputs: list[Output]) -> None:
-    """Propose to add, cancel or resolve a task, or refuse the request."""
+def propose_change(
+    core: Core, request: TaskChangeRequest, now_ns: int, outputs: list[Output], refusal: str = ''
+) -> None:
+    """
+    Propose to add, cancel, resolve or confirm a task, or refuse the request.
+
+    :param refusal: the caller's own reason to refuse it, if any.
+    """
     operation = request.operation
-    kind = TASKS
-    refusal_reason = ''
-    if isinstance(operation, AddTaskWithData | AddTaskWithPlaces):
-        kind = TASKS_WITH_DATA
-        refusal_reason = size_refusal(core, operation.data)
-    if isinstance(operation, ItineraryOperation):
-        kind = TASKS_WITH_PLACES
-        refusal_reason = _format_refusal(core, operation) or refusal_reason
-    core.proposals.request(with_warning(core, kind), request, now_ns, outputs, refusal_reason)
+    kind = with_warning(core, _KINDS.get(type(operation), TASKS))
+    reason = _format_refusal(core, operation) or _content_refusal(core, operation) or refusal
+    core.proposals.request(kind, request, now_ns, outputs, reason)
 
 
-def propose_terms(core: Core, request: TermsRequest, now_ns: int, outputs: list[Output]) -> None:
-    """Propose to add a task with terms or to confirm a step, or refuse the request."""
-    operation = request.operation
-    reason = ''
-    if core.state.format < CONTROL_FORMAT:
-        reason = NEEDS_UPDATE.format('confirmations and tasks for one robot', CONTROL_FORMAT)
-    elif isinstance(operation, AddTaskWithTerms):
-        reason = size_refusal(core, operation.add.data)
-        if operation.terms.robot:
-            reason = reason or robot_refusal(core, operation.terms.robot)
-    core.proposals.request(with_warning(core, CONTROLS), request, now_ns, outputs, reason)
+def _content_refusal(core: Core, operation: TaskChange) -> str:
+    """Return why the data or the robot of a new task is invalid, or ''."""
+    if isinstance(operation, AddTaskWithTerms):
+        robot = operation.terms.robot
+        return size_refusal(core, operation.add.data) or (robot and robot_refusal(core, robot))
+    if isinstance(operation, AddTaskWithData | AddTaskAtObject | AddTaskWithPlaces):
+        return size_refusal(core, operation.data)
+    return ''
 
 
 def robot_refusal(core: Core, robot: str) -> str:
@@ -80,14 +93,19 @@ def size_refusal(core: Core, data: bytes) -> str:
     return ''
 
 
-def _format_refusal(core: Core, operation: ItineraryOperation) -> str:
+def _format_refusal(core: Core, operation: TaskChange) -> str:
     """Return why the swarm's format is too old for an operation, or ''."""
-    if isinstance(operation, AddTaskWithPlaces) and operation.priority:
+    if isinstance(operation, AddTaskWithTerms | ConfirmStep):
+        features = 'confirmations and tasks for one robot'
+        needed_format = CONTROL_FORMAT
+    elif isinstance(operation, AddTaskWithPlaces) and operation.priority:
         features = 'priorities'
         needed_format = PRIORITY_FORMAT
-    else:
+    elif isinstance(operation, ItineraryOperation):
         features = 'transports, location names and headings'
         needed_format = ITINERARY_FORMAT
+    else:
+        return ''
     return NEEDS_UPDATE.format(features, needed_format) if core.state.format < needed_format else ''
 
 
