@@ -25,7 +25,7 @@ _RELEASE = Right('release_parked', Use.CHANGE, 'Let the parked robots work again
 _LOCATE = Right('change_location', Use.CHANGE, 'Add, move or remove a location.', 'name')
 
 
-def is_needed(core: Any) -> bool:
+def _is_needed(core: Any) -> bool:
     """Return whether the replicated state uses this feature."""
     state = core.state
     controls = state.controls
@@ -40,7 +40,7 @@ MANIFEST = Manifest(
     commands=(LogCommandKind(22, 'protocol.table:ControlTable', format=FORMAT),),
     runtime=(
         RuntimePart(
-            'runtime:ControlFeature', requests=('messages:ControlInput',), needed=is_needed
+            'runtime:ControlFeature', requests=('messages:ControlInput',), needed=_is_needed
         ),
     ),
     part=Part('node:ControlServices'),

@@ -24,7 +24,6 @@ from swarm_consensus.features.controls.listing import (
     RobotSummary,
     TaskOutlook,
 )
-from swarm_consensus.features.controls.manifest import is_needed
 from swarm_consensus.features.controls.refusals import change_refusal, format_refusal
 from swarm_consensus.features.missions.protocol.state import with_missions
 from swarm_consensus.features.routes.protocol.table import RouteTable
@@ -60,7 +59,6 @@ class ControlFeature(Feature):
 
     def __init__(self, core: Core) -> None:
         self._core = core
-        self.dormant = not is_needed(core)
         self._state = with_missions(core.state)
         self._robot = core.config.robot
         self._estimates = TaskEstimates(core)
@@ -79,7 +77,6 @@ class ControlFeature(Feature):
 
     def handle(self, request: messages.ControlInput, now_ns: int, outputs: list[Output]) -> None:
         """Take a request, or the message of a topic."""
-        self.dormant = False
         if isinstance(request, messages.ControlRequest):
             refusal = change_refusal(self._core, request)
             self._core.proposals.request(CHANGE, request, now_ns, outputs, refusal)
@@ -97,13 +94,8 @@ class ControlFeature(Feature):
 
     def on_applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
         """Time the deliveries."""
-        self.dormant = self.dormant and not is_needed(self._core)
         for record in applied.records:
             self._estimates.observe(record)
-
-    def on_snapshot_installed(self, now_ns: int, outputs: list[Output]) -> None:
-        """Wake up if the snapshot uses this feature."""
-        self.dormant = self.dormant and not is_needed(self._core)
 
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
         """Output changed locations and activity, and retry the "park all" of an alarm."""

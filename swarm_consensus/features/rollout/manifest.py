@@ -27,7 +27,7 @@ DIRECTORY = 'rollout'
 _PUSH = Right('push_models', Use.CHANGE, 'Replace the file of a model, or roll it back.', 'model')
 
 
-def is_needed(core: Any) -> bool:
+def _is_needed(core: Any) -> bool:
     """Return whether the replicated state uses this feature."""
     return bool(core.state.of(core.state.types[COMMAND]).reports)
 
@@ -42,7 +42,7 @@ MANIFEST = Manifest(
             'runtime:RolloutFeature',
             requests=('messages:RolloutInput',),
             receives=True,
-            needed=is_needed,
+            needed=_is_needed,
             arguments=('file_chunks',),
         ),
     ),

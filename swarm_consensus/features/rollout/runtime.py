@@ -14,7 +14,6 @@ from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import Feature, ticks_until
 from swarm_consensus.core.runtime.proposals import NOT_ALL_KNOW, OperationKind
 from swarm_consensus.core.runtime_types.events import Output
-from swarm_consensus.core.state.replicated import Applied
 from swarm_consensus.core.transport.budget import TokenBucket
 from swarm_consensus.core.transport.guard import Receipt
 from swarm_consensus.core.transport.hashes import labels_hash
@@ -23,7 +22,7 @@ from swarm_consensus.features.models.protocol.effects import MalformedBlob
 from swarm_consensus.features.models.runtime.courier import ChunkCourier
 from swarm_consensus.features.rollout import messages
 from swarm_consensus.features.rollout.finding_kinds import MODEL_BEHIND
-from swarm_consensus.features.rollout.manifest import FORMAT, is_needed
+from swarm_consensus.features.rollout.manifest import FORMAT
 from swarm_consensus.features.rollout.protocol.messages import FileChunks
 from swarm_consensus.features.rollout.protocol.table import RolloutTable
 from swarm_consensus.features.rollout.protocol.values import (
@@ -75,7 +74,6 @@ class RolloutFeature(Feature):
 
     def __init__(self, core: Core) -> None:
         self._core = core
-        self.dormant = not is_needed(core)
         self._chunks: Chunks = core.arguments.get('file_chunks', MemoryChunks)()
         # The low traffic class takes effect only with a byte budget, which most swarms do not set.
         rate = core.config.of(RolloutSettings).push_bytes_per_second
@@ -103,7 +101,6 @@ class RolloutFeature(Feature):
 
     def handle(self, request: messages.RolloutInput, now_ns: int, outputs: list[Output]) -> None:
         """Handle a service request, the status of an inference node, or missing files."""
-        self.dormant = False
         if isinstance(request, messages.ModelChangeRequest):
             self._core.proposals.request(ROLLOUT, request, now_ns, outputs, self._refusal())
         elif isinstance(request, messages.ModelListRequest):
@@ -117,16 +114,7 @@ class RolloutFeature(Feature):
         self, receipt: Receipt[object], message: FileChunks, now_ns: int, outputs: list[Output]
     ) -> None:
         """Pass a peer's message to the transfer."""
-        self.dormant = False
         self._courier.transfer.receive(receipt.sender, message.message)
-
-    def on_applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
-        """Wake up if the entry uses this feature."""
-        self.dormant = self.dormant and not is_needed(self._core)
-
-    def on_snapshot_installed(self, now_ns: int, outputs: list[Output]) -> None:
-        """Wake up if the snapshot uses this feature."""
-        self.dormant = self.dormant and not is_needed(self._core)
 
     def pass_time(self, ticks: int, ticks_max: int) -> None:
         """Count elapsed ticks."""

@@ -100,6 +100,8 @@ LOADED_BY = {
     'averaging': ['core.fusion.protocol.averaging'],
     'robust': ['core.fusion.protocol.robust'],
 }
+# These have no idle state: the loader creates them only when they are in use.
+ACTIVE_ONCE_LOADED = ('controls', 'rollout')
 NEVER_LOADED = [f'features.{name}.runtime.feature' for name in ('models', 'objects', 'event_log')]
 
 
@@ -158,7 +160,7 @@ class Eager(Activity):
         super().booted(now_ns, robot, runtime, restored)
         for manifest in manifests():
             for part in manifest.runtime:
-                if part.on_demand:
+                if part.on_demand and manifest.name not in ACTIVE_ONCE_LOADED:
                     runtime.feature(manifest.load(part.reference))
 
 
