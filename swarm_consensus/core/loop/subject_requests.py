@@ -295,8 +295,8 @@ class SubjectRequests(Feature):
         if level is Level.AGREED:
             self._agreed_handler.propose(request, now_ns, outputs)
             return
-        request = _Proposal((request, now_ns), request, request.request_id, request.timeout_ns)
-        self._proposals.request(self._decisions, request, now_ns, outputs)
+        proposal = _Proposal((request, now_ns), request, request.request_id, request.timeout_ns)
+        self._proposals.request(self._decisions, proposal, now_ns, outputs)
 
     def _refusal_reason(self, request: ProposeRequest) -> str:
         policy = self._coordinator.policy(request.subject)
