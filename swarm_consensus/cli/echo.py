@@ -21,7 +21,7 @@ from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.runtime_types.events import FrameArrived
 from swarm_consensus.core.state.commands import COMMAND_KINDS, COMMANDS
 from swarm_consensus.core.transport.codec import Buffer, Codec
-from swarm_consensus.core.transport.compression import Expander
+from swarm_consensus.core.transport.compression import Decompressor
 from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.core.transport.frame import (
     FrameHeader,
@@ -34,7 +34,7 @@ from swarm_consensus.core.transport.pieces import BatchPiece, IncomingLane
 
 GROUP = 'develop'
 
-_EXPANDER = Expander()
+_EXPANDER = Decompressor()
 # Interval for polling the ROS graph for the inbox topics of new robots.
 _GRAPH_PERIOD_S = 0.25
 # Larger than the maximum `frame_bytes_max` plus a signature.
@@ -90,7 +90,7 @@ def describe(
     line = f'{way}  {name}  #{header.sequence}  {len(batch)} bytes'
     signed = '  signed' if signature else ''
     try:
-        plain = _EXPANDER.expand(batch)
+        plain = _EXPANDER.decompress(batch)
         messages = msgspec.msgpack.decode(plain, type=list[msgspec.Raw])
     except (MalformedError, msgspec.MsgspecError) as error:
         return [line + signed, f'    not decodable: {error}']

@@ -15,8 +15,8 @@ import sys
 
 from swarm_consensus.cli._support.models import try_models
 from swarm_consensus.cli._support.validation import require_valid
-from swarm_consensus.core.base.owners import hand_over
-from swarm_consensus.core.base.typed_text import plain
+from swarm_consensus.core.base.owners import chown_to_directory_owner
+from swarm_consensus.core.base.typed_text import normalize_text
 from swarm_consensus.core.cli.arguments import file_name, metres, seconds
 from swarm_consensus.core.decisions.tolerance import tolerable_faults
 from swarm_consensus.core.graph.name_rules import NameKind, name_problem
@@ -224,7 +224,7 @@ def _chosen(arguments: argparse.Namespace, file: Path) -> NewSwarm:
         detector=arguments.detector,
         subject=arguments.subject or SUBJECT,
         # The reader of the file drops invisible characters.
-        labels=_listed(plain(arguments.labels or '')),
+        labels=_listed(normalize_text(arguments.labels or '')),
         topic=arguments.topic or DEFAULT_TOPIC,
         nav2=arguments.nav2 or bool(arguments.map) or arguments.from_robot,
         map=_named_path(arguments.map, file.parent) if arguments.map else '',
@@ -332,7 +332,7 @@ def _write(new: NewSwarm, file: Path) -> tuple[NewSwarm, Swarm]:
             if not directory.exists():
                 directory.mkdir()
                 undo.callback(directory.rmdir)
-                hand_over(directory)
+                chown_to_directory_owner(directory)
         # The checks read the map from its files.
         for name, content in new.robot.map_files.items() if new.robot else ():
             _create(file.parent / name, content, undo)
@@ -351,7 +351,7 @@ def _create(path: Path, content: str | bytes, undo: ExitStack) -> None:
     with path.open('xb') as file:
         undo.callback(path.unlink)
         file.write(content.encode() if isinstance(content, str) else content)
-    hand_over(path)
+    chown_to_directory_owner(path)
 
 
 def _make_keys(swarm: Swarm, undo: ExitStack) -> str:
@@ -360,7 +360,7 @@ def _make_keys(swarm: Swarm, undo: ExitStack) -> str:
     _require_free(folder)
     folder.mkdir(mode=0o700)
     undo.callback(shutil.rmtree, folder)
-    hand_over(folder)
+    chown_to_directory_owner(folder)
     _create(folder / '.gitignore', f'*{KEY_SUFFIX}\n', undo)
     names = [robot.name for robot in swarm.robots]
     write_keys(folder, deal(swarm.name, names, tolerable_faults(len(names), lies=True)))

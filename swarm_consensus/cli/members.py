@@ -202,7 +202,7 @@ def _state(peer: Peer, alive: bool) -> str:
     if peer.state is None:
         return 'never heard'
     state = peer.state.name.lower()
-    return f'{state}, not heard' if peer.state.there and not alive else state
+    return f'{state}, not heard' if peer.state.is_member and not alive else state
 
 
 def _rows(listener: Listener, robots: Sequence[str]) -> dict[str, RobotRow]:

@@ -9,7 +9,7 @@ from pathlib import Path
 import re
 from typing import Any
 
-from swarm_consensus.core.base.typed_text import decoded, plain
+from swarm_consensus.core.base.typed_text import decode_text, normalize_text
 from swarm_consensus.core.settings.swarm_paths import missing
 from swarm_consensus.inference.errors import ModelError
 
@@ -33,7 +33,7 @@ def read_label_file(path: Path) -> list[str]:
             f'{path} has more than {FILE_BYTES_MAX} bytes, too many for a list of labels'
         )
     try:
-        text = plain(decoded(path.read_bytes()))
+        text = normalize_text(decode_text(path.read_bytes()))
     except UnicodeDecodeError:
         raise ValueError(f'{path} is not valid UTF-8; it must have one label a line') from None
     if path.suffix.lower() == '.json':

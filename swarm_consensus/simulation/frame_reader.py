@@ -7,11 +7,11 @@ import sys
 from typing import Any
 
 from swarm_consensus.core.runtime.wire import MESSAGES
-from swarm_consensus.core.transport.compression import Expander
+from swarm_consensus.core.transport.compression import Decompressor
 from swarm_consensus.core.transport.frame import Frame, TrafficClass, batch_of, direct_receiver
 from swarm_consensus.core.transport.pieces import BatchPiece, IncomingLane
 
-_EXPANDER = Expander()
+_EXPANDER = Decompressor()
 
 
 class FrameReader:
@@ -28,7 +28,7 @@ class FrameReader:
         """
         header, batch, signature = frame
         direct = direct_receiver(header)
-        for item in MESSAGES.inspect_batch(_EXPANDER.expand(batch)):
+        for item in MESSAGES.inspect_batch(_EXPANDER.decompress(batch)):
             yield ','.join(item.to) or direct, item.message
             if type(item.message) is BatchPiece:
                 key = header.sender, header.nonce, direct, header.traffic_class

@@ -149,7 +149,7 @@ class World:
 
     def put_back(self, robot: str, copy: DiskCopy) -> None:
         """Restore an older copy to the disk of a stopped robot."""
-        self._hosts[robot].disk.put_back(copy)
+        self._hosts[robot].disk.restore(copy)
         self.observer.rolled_back(self.now_ns, robot)
 
     def runtime(self, robot: str) -> RobotRuntime | None:

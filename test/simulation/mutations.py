@@ -13,7 +13,7 @@ import pytest
 
 from swarm_consensus.core.client.attempts import Attempts, UnknownIds
 from swarm_consensus.core.loop.robot import RobotRuntime
-from swarm_consensus.core.raft.changes import begin, finish
+from swarm_consensus.core.raft.changes import begin_change, leave_joint
 from swarm_consensus.core.raft.effects import Effects
 from swarm_consensus.core.raft.election import Elector
 from swarm_consensus.core.raft.entry import HardState
@@ -79,7 +79,7 @@ def truncation_without_conflict(patch: pytest.MonkeyPatch) -> None:
 
 def no_log_check_on_vote(patch: pytest.MonkeyPatch) -> None:
     """Grant votes even if the candidate's log is out of date."""
-    patch.setattr(RaftLog, 'up_to_date', lambda log, index, term: True)
+    patch.setattr(RaftLog, 'is_up_to_date', lambda log, index, term: True)
 
 
 def stale_read_after_transfer(patch: pytest.MonkeyPatch) -> None:
@@ -147,18 +147,18 @@ def heartbeat_commits_what_may_not_match(patch: pytest.MonkeyPatch) -> None:
         if index > follower._log.commit:
             follower._state.commit_to(index)
 
-    patch.setattr(LogFollower, '_follow_commit', follow_commit)
+    patch.setattr(LogFollower, '_advance_commit', follow_commit)
 
 
 def two_members_at_once(patch: pytest.MonkeyPatch) -> None:
     """Change several voters in one step, without joint consensus."""
 
-    def begin_change(changes: Reconfigurer, voters: Iterable[str], learners: Iterable[str]) -> None:
+    def append(changes: Reconfigurer, voters: Iterable[str], learners: Iterable[str]) -> None:
         losses = [p.lost for p in changes._replicator.followers if p.lost]
-        membership = begin(changes._state.membership, voters, learners, losses)
-        changes._set_membership(finish(membership) if membership.joint else membership)
+        membership = begin_change(changes._state.membership, voters, learners, losses)
+        changes._append_membership(leave_joint(membership) if membership.joint else membership)
 
-    patch.setattr(Reconfigurer, 'begin', begin_change)
+    patch.setattr(Reconfigurer, 'append_change', append)
 
 
 def session_table_left_out_of_the_snapshot(patch: pytest.MonkeyPatch) -> None:

@@ -31,7 +31,7 @@ from swarm_consensus.core.storage.memory import DiskCopy, MemoryDisk
 from swarm_consensus.core.storage.recovery import open_recovering
 from swarm_consensus.core.subjects.messages import BeliefSeen, ProposeRequest
 from swarm_consensus.core.transport.codec import Codec
-from swarm_consensus.core.transport.compression import Expander
+from swarm_consensus.core.transport.compression import Decompressor
 from swarm_consensus.core.transport.dealing import deal
 from swarm_consensus.core.transport.frame import (
     DIRECT_BIT,
@@ -78,7 +78,7 @@ _SUBJECTS: dict[str, dict[str, str]] = {
     'averaging': {'level': 'fused', 'gossip': 'averaging'},
     'robust': {'level': 'fused', 'gossip': 'robust'},
 }
-_EXPANDER = Expander()
+_EXPANDER = Decompressor()
 
 
 def settings(robot: str) -> dict[str, Any]:
@@ -107,7 +107,7 @@ def local_inputs(robot: str) -> list[Input]:
 
 def messages_of(frame: Frame) -> tuple[Any, ...]:
     """Return the messages of a frame."""
-    return MESSAGES.decode_batch(_EXPANDER.expand(frame.batch))
+    return MESSAGES.decode_batch(_EXPANDER.decompress(frame.batch))
 
 
 @value
@@ -164,7 +164,7 @@ def scene() -> Scene:
 
 def _disk(copy: DiskCopy) -> MemoryDisk:
     disk = MemoryDisk()
-    disk.put_back(copy)
+    disk.restore(copy)
     return disk
 
 

@@ -47,7 +47,7 @@ class Blob:
             )
 
     @property
-    def whole(self) -> BlobPart:
+    def root_part(self) -> BlobPart:
         """Return the root part, which covers the whole blob."""
         height = 0
         span = CHUNK_BYTES
@@ -83,7 +83,7 @@ class BlobPart:
         span: int = CHUNK_BYTES * FANOUT ** (self.height - 1)
         return span
 
-    def fits(self, data: bytes) -> bool:
+    def matches_hash(self, data: bytes) -> bool:
         """Return whether the data matches the chunk's hash."""
         return chunk_hash(data, leaf=self.height == 0) == self.hash
 
@@ -127,12 +127,12 @@ def cut(data: bytes) -> tuple[Blob, dict[bytes, bytes]]:
 
 def join(blob: Blob, read: Read) -> bytes | None:
     """Reassemble and verify a blob; return None if a chunk is missing or corrupt."""
-    parts = [blob.whole]
+    parts = [blob.root_part]
     found = bytearray()
     while parts:
         part = parts.pop()
         data = read(part.hash)
-        if data is None or len(data) != part.chunk_bytes or not part.fits(data):
+        if data is None or len(data) != part.chunk_bytes or not part.matches_hash(data):
             return None
         if part.height:
             parts.extend(reversed(list(part.children(data))))
@@ -143,7 +143,7 @@ def join(blob: Blob, read: Read) -> bytes | None:
 
 def chunks_of(blob: Blob, read: Read) -> Iterator[bytes]:
     """Yield the hashes of a blob's chunks, as far as its nodes are stored locally."""
-    parts = [blob.whole]
+    parts = [blob.root_part]
     while parts:
         part = parts.pop()
         yield part.hash

@@ -32,7 +32,7 @@ def sudo_user() -> str:
     return name if os.geteuid() == 0 and name != 'root' else ''
 
 
-def hand_over(path: Path, like: Path | None = None) -> None:
+def chown_to_directory_owner(path: Path, like: Path | None = None) -> None:
     """
     Give a file that root has just created to the owner of its directory.
 

@@ -20,7 +20,7 @@ SPACES = '\u00a0\u2000\u2001\u2002\u2003\u2004\u2005\u2006\u2007\u2008\u2009\u20
 _PLAIN = str.maketrans({**dict.fromkeys(SPACES, ' '), **dict.fromkeys(INVISIBLE, '')})
 
 
-def decoded(data: bytes) -> str:
+def decode_text(data: bytes) -> str:
     """
     Decode a file as UTF-8, or as UTF-16 as saved by some Windows editors and shells.
 
@@ -35,6 +35,6 @@ def decoded(data: bytes) -> str:
     return data.decode('utf-8-sig')
 
 
-def plain(text: str) -> str:
+def normalize_text(text: str) -> str:
     """Normalize spaces and remove invisible characters, preserving line breaks."""
     return text.translate(_PLAIN)

@@ -123,7 +123,7 @@ class UnitWriter:
         :raises OSError: the connection has ended.
         """
         while self._packet or self.units:
-            self._packet = self._packet or self.units.chunk(PACKET_BYTES_MAX)
+            self._packet = self._packet or self.units.take_chunk(PACKET_BYTES_MAX)
             try:
                 self._socket.send(self._packet, socket.MSG_NOSIGNAL)
             except BlockingIOError:

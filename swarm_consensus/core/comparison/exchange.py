@@ -300,7 +300,7 @@ class ProfileExchange(Feature):
         if peer.digest is not None:
             return False
         announced = self._formats.announced_by(robot, peer.boot)
-        return 0 < announced < PROFILE_FORMAT or robot in self._members.legacy
+        return 0 < announced < PROFILE_FORMAT or robot in self._members.legacy_robots
 
     def _may_be_older_release(self, robot: str, peer: _Peer, now_ns: int) -> bool:
         """Return whether the only explanation of a peer's silence may be a lost `KnownFormat`."""

@@ -105,4 +105,4 @@ class ItemSigner:
 
     def verify(self, item: RelayItem) -> bool:
         """Return whether an item has the signature of its origin, or needs none."""
-        return self._verifier is None or self._verifier.signed_item(self._swarm, item)
+        return self._verifier is None or self._verifier.verify_item(self._swarm, item)

@@ -120,22 +120,24 @@ class TransformBuffer:
         if target == source:
             return IDENTITY
         title = f'no transform from {source} to {target}'
-        up = self.above(source, stamp_ns)
-        down = self.above(target, stamp_ns)
+        up = self.path_to_root(source, stamp_ns)
+        down = self.path_to_root(target, stamp_ns)
         if up[-1] != down[-1]:
             # A frame that alternates between two parents is in the wrong tree half of the time.
             for frame in (*up[:-1], *down[:-1]):
                 conflict = self._links[frame].conflict_at(stamp_ns)
                 if conflict is not None and conflict.poses[0].parent != conflict.poses[1].parent:
-                    self._refuse(frame, conflict, IDENTITY)
-            raise NoTransformError(f'{title}: {self._gap(up, down)}', {up[-1], down[-1]})
+                    self._raise_conflict(frame, conflict, IDENTITY)
+            raise NoTransformError(
+                f'{title}: {self._explain_disconnection(up, down)}', {up[-1], down[-1]}
+            )
         # Both paths end at the root; skip the part they share.
         while len(up) > 1 and len(down) > 1 and up[-2] == down[-2]:
             up.pop()
             down.pop()
         title += f' at {stamp_ns / 1e9:.3f}'
-        there = self._chain(up[:-1], stamp_ns, title)
-        back = self._chain(down[:-1], stamp_ns, title)
+        there = self._compose_chain(up[:-1], stamp_ns, title)
+        back = self._compose_chain(down[:-1], stamp_ns, title)
         return back.inverse().after(there)
 
     def newest_ns(self, frames: Iterable[str]) -> int | None:
@@ -147,7 +149,7 @@ class TransformBuffer:
         links = [self._links[frame] for frame in frames if frame in self._links]
         return min((link.stamps[-1] for link in links if not link.static), default=None)
 
-    def above(self, frame: str, stamp_ns: int | None = None) -> list[str]:
+    def path_to_root(self, frame: str, stamp_ns: int | None = None) -> list[str]:
         """Return a frame and its ancestors up to the root, at a given or the latest time."""
         found = [frame]
         while (link := self._links.get(found[-1])) is not None:
@@ -166,20 +168,20 @@ class TransformBuffer:
         """Check that a frame can be added to the tree or moved to another parent."""
         if not parent or not child:
             raise _bad(f'a transform {parent!r} -> {child!r} has an empty frame name')
-        above = self.above(parent)
+        above = self.path_to_root(parent)
         if child in above:
             circle = [*reversed(above[: above.index(child) + 1]), child]
             raise _bad(f'the transforms form a cycle: {" -> ".join(circle)}')
         if child not in self._links and len(self._links) >= FRAMES_MAX:
             raise _bad(f'frame {child} is ignored: the limit of {FRAMES_MAX} frames is reached')
 
-    def _chain(self, frames: Sequence[str], stamp_ns: int, title: str) -> Transform:
+    def _compose_chain(self, frames: Sequence[str], stamp_ns: int, title: str) -> Transform:
         """Return the transform from the first frame to the parent of the last."""
         result = IDENTITY
         for frame in frames:
             link = self._links[frame]
             if (conflict := link.conflict_at(stamp_ns)) is not None:
-                self._refuse(frame, conflict, result)
+                self._raise_conflict(frame, conflict, result)
             step = link.at(stamp_ns)
             if step is None:
                 newest = link.stamps[-1]
@@ -200,7 +202,7 @@ class TransformBuffer:
             result = step.transform().after(result)
         return result
 
-    def _refuse(self, frame: str, conflict: Conflict, below: Transform) -> None:
+    def _raise_conflict(self, frame: str, conflict: Conflict, below: Transform) -> None:
         """
         Raise the error for a conflict, unless it barely moves the requested frame.
 
@@ -228,7 +230,7 @@ class TransformBuffer:
             'publish a frame: give each robot its own tf topics, or a prefix for its frames',
         )
 
-    def _gap(self, up: Sequence[str], down: Sequence[str]) -> str:
+    def _explain_disconnection(self, up: Sequence[str], down: Sequence[str]) -> str:
         """Explain why two frames, given with their ancestors, are not in the same tree."""
         parents = {link.newest.parent for link in self._links.values()}
         unknown = [chain[0] for chain in (up, down) if len(chain) == 1 and chain[0] not in parents]

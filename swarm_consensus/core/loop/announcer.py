@@ -39,7 +39,7 @@ class Announcer:
         """Send the heartbeats of the membership and of Raft at once, outside a step."""
         self._sender.now_ns = now_ns
         self.send_heartbeat(now_ns)
-        alive = self._raft.sign_of_life()
+        alive = self._raft.keep_alive()
         if alive is not None:
             self._sender.offer(alive.message, alive.to)
         self._sender.send()

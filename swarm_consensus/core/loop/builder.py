@@ -31,8 +31,8 @@ from swarm_consensus.core.loop.timer import LoopTimer
 from swarm_consensus.core.loop.usual_voters import UsualVoters
 from swarm_consensus.core.loop.voter_changes import VoterChanges
 from swarm_consensus.core.manifest import manifests
-from swarm_consensus.core.membership.past import LossNotices, Past
-from swarm_consensus.core.membership.reach import Reach
+from swarm_consensus.core.membership.past import BootHistory, LossNotices
+from swarm_consensus.core.membership.reach import LeaderReachability
 from swarm_consensus.core.runtime.agreed_level import AgreedLevel
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import Feature
@@ -74,7 +74,7 @@ class LoopParts:
     frame_receiver: FrameReceiver
     request_dispatcher: RequestDispatcher
     # Membership
-    boot_history: Past
+    boot_history: BootHistory
     swim: MembershipService
     announcer: Announcer
     # Decisions
@@ -82,7 +82,7 @@ class LoopParts:
     subjects: SubjectRequests
     # The log and its leader
     raft_driver: RaftDriver
-    reach: Reach
+    reach: LeaderReachability
     transfers: LeadershipTransfers
     lost_logs: LossNotices
     # Features and status
@@ -111,8 +111,10 @@ def build_robot(config: RuntimeConfig, options: BootOptions) -> tuple[Core, Loop
     features.add(MEMBERSHIP_ORDER, profiles, voter_changes, transfers, roaming)
     features.add(MEMBERSHIP_ORDER, Departures(core), QuorumAdvice(core), usual_voters)
 
-    reach = Reach(config, core.raft, core.members, base.nonce, core.sender.offer)
-    history = Past(config.robot, base.nonce, options.incarnation, options.before, base.restored)
+    reach = LeaderReachability(config, core.raft, core.members, base.nonce, core.sender.offer)
+    history = BootHistory(
+        config.robot, base.nonce, options.incarnation, options.before, base.restored
+    )
     raft_driver = _build_raft_driver(core, features, base, transfers, voter_changes)
     reporter = Reporter(
         core,

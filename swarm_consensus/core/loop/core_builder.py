@@ -154,7 +154,7 @@ class CoreBuilder:
         request_ids = RequestIds(config.robot, self._boot.incarnation)
 
         def refusal_reason() -> str:
-            if reason := log_members.guest_reason or admission.outside:
+            if reason := log_members.guest_reason or admission.exclusion_reason:
                 return reason
             return DISK_FULL if log_writer.paused_by_full_disk else sender.overload_reason(_LOG)
 
@@ -271,7 +271,7 @@ class CoreBuilder:
         links = sender.links
 
         def is_in_transit(robot: str, is_snapshot: bool) -> bool:
-            return links.busy(robot, TrafficClass.BULK if is_snapshot else _LOG)
+            return links.has_pieces_in_flight(robot, TrafficClass.BULK if is_snapshot else _LOG)
 
         host = RaftHost(
             in_transit=is_in_transit,

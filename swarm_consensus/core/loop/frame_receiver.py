@@ -15,9 +15,9 @@ from swarm_consensus.core.loop.feature_loader import FeatureSet
 from swarm_consensus.core.loop.message_dispatcher import MessageDispatcher
 from swarm_consensus.core.loop.roaming import Roaming
 from swarm_consensus.core.membership.admission import Admission, NotNamed
-from swarm_consensus.core.membership.past import Past, remembered
+from swarm_consensus.core.membership.past import BootHistory, history_report
 from swarm_consensus.core.membership.peer_tracker import NameInUse, Presence
-from swarm_consensus.core.membership.reach import Reach
+from swarm_consensus.core.membership.reach import LeaderReachability
 from swarm_consensus.core.runtime.agreed_level import AgreedLevel
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.membership_service import MembershipService
@@ -74,9 +74,9 @@ class FrameReceiver:
         features: FeatureSet,
         *,
         guard: Guard[object],
-        boot_history: Past,
+        boot_history: BootHistory,
         swim: MembershipService,
-        reach: Reach,
+        reach: LeaderReachability,
         roaming: Roaming,
         admission: Admission,
     ) -> None:
@@ -116,8 +116,8 @@ class FrameReceiver:
             return receipt.verdict is _ACCEPTED
         if receipt.verdict is not _ACCEPTED:
             return self._on_rejected_frame(frame, receipt, now_ns, outputs)
-        self._members.contact(now_ns)
-        self._members.note_release(frame.header, now_ns)
+        self._members.record_contact(now_ns)
+        self._members.note_direct_support(frame.header, now_ns)
         is_routine = receipt.contact is _SAME
         if not is_routine:
             self._on_peer_boot(frame.header, receipt, now_ns)
@@ -128,7 +128,7 @@ class FrameReceiver:
             if in_use is not None:
                 is_routine = False
                 self._sender.offer(in_use, (receipt.sender,))
-        if self._members.heard(receipt.sender, receipt.incarnation, now_ns):
+        if self._members.record_frame(receipt.sender, receipt.incarnation, now_ns):
             is_routine = False
             outputs.append(Notice(f'{receipt.sender} is reachable'))
             self._swim.on_peer_heard(receipt.sender, receipt.incarnation, now_ns)
@@ -140,7 +140,7 @@ class FrameReceiver:
             self._formats.on_new_peer(now_ns)
             self._swim.on_peer_heard(receipt.sender, receipt.incarnation, now_ns)
         if self._members.probing:
-            self._boot_history.hear(receipt.sender, receipt.messages)
+            self._boot_history.on_frame(receipt.sender, receipt.messages)
             if receipt.direct:
                 self._members.addressed_by.add(receipt.sender)
         elif receipt.direct:
@@ -166,7 +166,11 @@ class FrameReceiver:
         links = self._sender.links
         try:
             batches = links.receive(header.sender, header.traffic_class, receipt.messages, now_ns)
-            return [self._guard.assembled(header, batch) for batch in batches] if batches else []
+            return (
+                [self._guard.receive_reassembled(header, batch) for batch in batches]
+                if batches
+                else []
+            )
         except MalformedError:
             self._core.coordinator.dropped['MALFORMED_PIECES'] += 1
             return []
@@ -179,9 +183,9 @@ class FrameReceiver:
         if receipt.verdict is _NOT_FOR_US:
             is_probe = header.to == header.sender
             if receipt.vouched:
-                self._members.contact(now_ns)
+                self._members.record_contact(now_ns)
                 if is_probe:
-                    self._members.note_release(header, now_ns)
+                    self._members.note_direct_support(header, now_ns)
                     self._answer_name_probe(frame)
                     self._members.probe_heard(header, now_ns)
             return is_probe
@@ -213,7 +217,7 @@ class FrameReceiver:
     ) -> None:
         """Count frames that cannot be processed."""
         if isinstance(item, FrameUnreadable):
-            self._guard.unreadable(item.size)
+            self._guard.count_unreadable(item.size)
         else:
             self._guard.counters.out_of_reach += item.count
 
@@ -223,10 +227,10 @@ class FrameReceiver:
             # The name is invalid and too long for a message. The guard has already counted the
             # frame.
             return
-        self._admission.stranger(robot)
+        self._admission.on_unlisted_robot(robot)
         if self._members.probing or not self._formats.allows(KINDS[NotNamed].format):
             return
-        message = self._admission.message_to(robot, now_ns)
+        message = self._admission.due_notification(robot, now_ns)
         if message is not None:
             self._sender.offer(message, (robot,))
 
@@ -243,7 +247,7 @@ class FrameReceiver:
                 # The voters and the robot's neighbours have the same information.
                 return
         incarnation = max(self._members.silence(robot, 0)[1], self._swim.incarnation(robot))
-        for message in remembered(robot, nonce, incarnation, promise):
+        for message in history_report(robot, nonce, incarnation, promise):
             self._sender.offer(message, (robot,), in_class=TrafficClass.ELECTION)
 
     # -- duplicate names ---------------------------------------------------------------------------

@@ -83,7 +83,7 @@ class LinkHealth:
             sent_bytes=radio.sent_bytes,
             bytes_per_second=self._config.radio_bytes_per_second,
             direct=self._peers.direct,
-            legacy=self._peers.legacy,
+            legacy=self._peers.legacy_robots,
             links=links,
             problem=problem,
         )
@@ -93,7 +93,7 @@ class LinkHealth:
         links = self._sender.links
         meters = [links.meter(robot) for robot in self._since_ns]
         symptoms_ns = [meter.lost_ns for meter in meters if meter.lost_ns and meter.loss >= LOSSY]
-        if links.repair.overloaded(now_ns):
+        if links.repair.is_overloaded(now_ns):
             symptoms_ns.append(now_ns)
         self._impairment.update(symptoms_ns, now_ns)
         # A path that is always slow suspends repair for good, which is harmless without loss.

@@ -96,7 +96,7 @@ class LogApplier:
             all_local = all_local and type(command) is KeyValueCommand and data in own_commands
             applied = state.apply(entry.index, entry.term, data, command)
             if applied is not None and type(command) is ForgetCommand:
-                self._raft.settle(command.request_id, entry.index, entry.term)
+                self._raft.on_proposal_applied(command.request_id, entry.index, entry.term)
                 self._forgetting.on_command_applied(command, now_ns)
                 self._forgetting.on_forgotten(applied.forgotten, now_ns)
             elif applied is not None:

@@ -39,7 +39,7 @@ class LogResults:
         self._features = features.all
         # Live views of the pending requests. Most entries have no local caller, so a lookup is
         # cheaper than a call.
-        self._pending_in_raft = core.raft.under_way
+        self._pending_in_raft = core.raft.pending_proposals
         self._pending_verdicts = core.coordinator.attempts.in_flight
         self._pending_commands = core.proposals.pending_ids
 
@@ -50,7 +50,7 @@ class LogResults:
         request_id = applied.request_id
         outcome = applied.outcome
         if request_id in self._pending_in_raft:
-            self._raft.settle(request_id, entry.index, entry.term)
+            self._raft.on_proposal_applied(request_id, entry.index, entry.term)
         if outcome is not None:
             if applied.fresh and type(outcome) is Decision:
                 self.publish_decision(outcome, now_ns, outputs)
@@ -84,7 +84,7 @@ class LogResults:
         for request_id in dict.fromkeys(waiting):
             outcome = self._state.outcome(request_id)
             if outcome is not None:
-                self._raft.settle(request_id, self._state.index, self._state.term)
+                self._raft.on_proposal_applied(request_id, self._state.index, self._state.term)
                 if request_id in self._pending_verdicts:
                     self._on_verdict_applied(request_id, outcome, now_ns, outputs)
         self._proposals.on_snapshot_installed(now_ns, outputs)

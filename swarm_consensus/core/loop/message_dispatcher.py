@@ -9,7 +9,7 @@ from swarm_consensus.core.loop.feature_loader import FeatureSet
 from swarm_consensus.core.membership.admission import Admission, NotNamed
 from swarm_consensus.core.membership.overlay import Reachability
 from swarm_consensus.core.membership.peer_tracker import NameInUse, Presence
-from swarm_consensus.core.membership.reach import Reach
+from swarm_consensus.core.membership.reach import LeaderReachability
 from swarm_consensus.core.raft.messages import MESSAGE_TYPES
 from swarm_consensus.core.runtime.agreed_level import AgreedLevel
 from swarm_consensus.core.runtime.core import Core
@@ -38,7 +38,7 @@ class MessageDispatcher:
         features: FeatureSet,
         *,
         swim: MembershipService,
-        reach: Reach,
+        reach: LeaderReachability,
         admission: Admission,
         on_name_taken: Callable[[int, list[Output]], None],
     ) -> None:
@@ -105,7 +105,9 @@ class MessageDispatcher:
             return False
         if {receipt.sender, self._config.robot} <= self._named:
             return False
-        return not self._log_members.hear(receipt.sender, message, log_guests=rules.log_guests)
+        return not self._log_members.admit_message(
+            receipt.sender, message, log_guests=rules.log_guests
+        )
 
     # -- handlers ----------------------------------------------------------------------------------
 
@@ -123,7 +125,7 @@ class MessageDispatcher:
     def _on_not_named(
         self, receipt: Receipt[object], message: NotNamed, _: int, __: list[Output]
     ) -> None:
-        self._admission.not_named(message, receipt.sender, receipt.incarnation)
+        self._admission.on_not_named(message, receipt.sender, receipt.incarnation)
 
     def _on_no_evidence(
         self, receipt: Receipt[object], message: NoEvidence, now_ns: int, _: list[Output]

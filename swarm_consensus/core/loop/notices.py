@@ -145,7 +145,7 @@ class DropNotices:
 
     def report_limited_senders(self, outputs: list[Output]) -> tuple[LimitedSender, ...]:
         """Return the senders whose frames were dropped unread, and warn when that begins."""
-        limited = self._allowances.limited()
+        limited = self._allowances.limited_senders()
         for sender in limited:
             if sender.problem and sender.name not in self._limited:
                 outputs.append(Notice(sender.problem, warning=True))

@@ -66,7 +66,7 @@ class RaftDriver:
         sender = self._sender
         while True:
             if sender.budgeted:
-                self._raft.pause(
+                self._raft.set_backpressure(
                     sender.has_backlog(TrafficClass.LOG), sender.has_backlog(TrafficClass.BULK)
                 )
             effects = self._unwritten or self._raft.take_effects()
@@ -85,7 +85,7 @@ class RaftDriver:
                     self._unwritten = None
                     self._pass_missed_ticks()
                 if (end := effects.persist.end) is not None:
-                    self._raft.persisted(*end)
+                    self._raft.on_persisted(*end)
             for send in effects.send_after:
                 sender.offer(send.message, send.to)
             if effects.send_after:
@@ -138,7 +138,7 @@ class RaftDriver:
             return
         if self._raft.role is not _LEADER or self._unwritten is not None:
             return
-        self._raft.transfer()
+        self._raft.transfer_leadership()
         effects = self._raft.take_effects()
         for send in effects.send_now if effects else ():
             self._sender.offer_raft(send)

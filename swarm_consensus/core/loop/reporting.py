@@ -89,20 +89,20 @@ class Reporter:
         members = self._core.members
         alive = members.alive(now_ns)
         watch = self._handover_watch
-        handover = watch is not None and watch.under_way(alive, members.left, now_ns)
+        handover = watch is not None and watch.is_in_progress(alive, members.left, now_ns)
         watched = (
             alive,
             handover,
             raft.has_quorum,
             raft.membership,
-            raft.lost,
-            raft.outside,
+            raft.loss_token,
+            raft.excluded_by,
             self._swim.change_count,
         )
         has_changed = (
             leadership != self._leadership
             or watched != self._watched
-            or self._fork_notices.has_unreported(raft.contradictions)
+            or self._fork_notices.has_unreported(raft.log_conflicts)
         )
         if not has_changed and now_ns < self._due_ns:
             return
@@ -128,7 +128,7 @@ class Reporter:
         handover: bool,
     ) -> None:
         core = self._core
-        admission = self._admission.look(status, alive, now_ns, outputs)
+        admission = self._admission.check_membership(status, alive, now_ns, outputs)
         radio = self._links.status(alive, now_ns, outputs)
         known = {member.robot: member for member in self._swim.members}
         membership = status.membership
@@ -166,7 +166,7 @@ class Reporter:
             evidence_dropped=self._dropped_counts(),
             traffic=core.sender.traffic(),
             bytes_per_second=core.config.bytes_per_second,
-            guest=core.log_members.guest,
+            guest=core.log_members.is_guest,
             health=self._swim.health,
             sees=core.coordinator.belief_health.sees,
             sight_problems=core.coordinator.belief_health.problems,

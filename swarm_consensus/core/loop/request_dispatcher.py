@@ -42,7 +42,7 @@ class RequestDispatcher:
         """Dispatch, refuse or queue a request."""
         kind = type(request)
         handle = self._handlers.get(kind) or self._find_handler(kind)
-        reason = self._admission.outside
+        reason = self._admission.exclusion_reason
         if (
             reason
             and isinstance(request, FeatureInput)

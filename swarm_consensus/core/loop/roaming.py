@@ -135,4 +135,4 @@ class Roaming(Feature):
             or core.log_writer.paused_by_full_disk
         ):
             return False
-        return core.sender.links.repair.allowed(now_ns)
+        return core.sender.links.repair.is_allowed(now_ns)

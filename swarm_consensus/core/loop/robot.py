@@ -167,8 +167,8 @@ class RobotRuntime:
         core = self._core
         parts = self._parts
         members = core.members
-        parts.lost_logs.look(core.raft.forgetful, outputs)
-        if members.probe_ended(now_ns, parts.boot_history.told):
+        parts.lost_logs.report_new(core.raft.followers_without_log, outputs)
+        if members.probe_ended(now_ns, parts.boot_history.reporters):
             self._join_swarm(now_ns, outputs)
             if self._stopped:
                 return
@@ -189,12 +189,12 @@ class RobotRuntime:
 
     def _join_swarm(self, now_ns: int, outputs: list[Output]) -> None:
         """Start to serve requests, unless the peers remember more of this robot than its disk."""
-        restart = self._parts.boot_history.verdict()
+        restart = self._parts.boot_history.required_restart()
         if restart is not None:
             self._stop(restart, outputs)
             return
-        if not self._core.members.all_near:
-            self._core.raft.keep_apart()
+        if not self._core.members.has_heard_all:
+            self._core.raft.randomize_next_term()
         self._parts.request_dispatcher.dispatch_queued(now_ns, outputs)
 
     def _propose_format_upgrade(self, now_ns: int, outputs: list[Output]) -> None:

@@ -257,7 +257,7 @@ class SubjectRequests(Feature):
         leads = self._raft.leader == self._config.robot
         members = self._members
         present = self._evidence.present.update(members.alive(now_ns), members.left)
-        alive = self._log_members.among(present)
+        alive = self._log_members.filter_members(present)
         proposals, decisions = self._coordinator.evaluate(subjects, now_ns, alive, leads)
         for command in proposals:
             ticks = max(1, self._config.proposal_timeout_ns // self._config.tick_ns)
@@ -462,8 +462,10 @@ class SubjectRequests(Feature):
         """Expire the requests whose deadline has passed."""
         if not self._requests.has_pending:
             return
-        alive = self._members.named_alive(now_ns)
-        no_log = '' if self._raft.status().has_quorum else self._admission.outside or NO_QUORUM
+        alive = self._members.configured_alive(now_ns)
+        no_log = (
+            '' if self._raft.status().has_quorum else self._admission.exclusion_reason or NO_QUORUM
+        )
         no_quorum = {
             Level.FUSED: '',
             Level.AGREED: ''

@@ -57,7 +57,7 @@ class LoopTimer:
         self._tick += elapsed
         if core.members.probing:
             return True
-        is_overloaded = core.sender.links.repair.overloaded(now_ns)
+        is_overloaded = core.sender.links.repair.is_overloaded(now_ns)
         self._swim.pass_time(elapsed, self.planned_ticks, is_overloaded)
         ticks_max = self.planned_ticks + core.config.heartbeat_ticks
         self._raft_driver.pass_time(elapsed, ticks_max)
@@ -128,6 +128,6 @@ class LoopTimer:
         if (lease_ns := core.lease_clock.due_ns) is not None:
             due_ns = min(due_ns, lease_ns)
         ticks = min(ticks, -(-(due_ns - now_ns) // self._tick_ns))
-        if not core.log_members.guest:
+        if not core.log_members.is_guest:
             ticks = min(ticks, core.raft.idle_ticks())
         return max(1, ticks)

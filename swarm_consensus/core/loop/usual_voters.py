@@ -75,7 +75,7 @@ class UsualVoters(Feature):
             else ' '.join(sorted(voters)).encode()
         )
         is_outdated = set(voters) != set(raft.membership.voters)
-        if names == self._stored_voters() or is_outdated or raft.outside:
+        if names == self._stored_voters() or is_outdated or raft.excluded_by:
             self._chosen = ()
         elif now_ns >= self._retry_ns:
             self._retry_ns = now_ns + RETRY_NS

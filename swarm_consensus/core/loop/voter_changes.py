@@ -87,7 +87,7 @@ class VoterChanges(Feature):
         request_id = self._new_request_id()
         self._waiting[request_id] = request.key
         ticks = max(1, request.timeout_ns // self._tick_ns)
-        self._raft.change(request_id, request.voters, request.learners, ticks)
+        self._raft.change_membership(request_id, request.voters, request.learners, ticks)
 
     def _refusal_reason(self, request: VoterChangeRequest, now_ns: int) -> str:
         if request.timeout_ns <= 0:

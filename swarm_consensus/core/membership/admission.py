@@ -39,7 +39,7 @@ class NotNamed:
     robot: str
 
 
-def difference(config: RuntimeConfig, status: RaftStatus) -> str:
+def describe_mismatch(config: RuntimeConfig, status: RaftStatus) -> str:
     """Return advice if swarm.yaml and the log list different robots, otherwise ''."""
     if status.outside:
         command = members_command(config, status.outside, add=(config.robot,))
@@ -67,14 +67,14 @@ def difference(config: RuntimeConfig, status: RaftStatus) -> str:
         return ''
     found = []
     if missing:
-        found.append(f'{_named(missing)} in swarm.yaml and not in the log')
+        found.append(f'{_names_with_verb(missing)} in swarm.yaml and not in the log')
     if gone:
-        found.append(f'{_named(gone)} in the log and not in swarm.yaml')
+        found.append(f'{_names_with_verb(gone)} in the log and not in swarm.yaml')
     command = members_command(config, config.robot, add=missing, remove=gone)
     return f'{"; ".join(found)}: to change the members of the log, run {command}'
 
 
-def _named(robots: Sequence[str]) -> str:
+def _names_with_verb(robots: Sequence[str]) -> str:
     more = len(robots) - NAMED_MAX
     names = ', '.join(robots[:NAMED_MAX]) + (f' and {more} more' if more > 0 else '')
     return f'{names} {"is" if len(robots) == 1 else "are"}'
@@ -96,88 +96,92 @@ class Admission:
         self._raft = raft
         self._members = members
         self._log_members = log_members
-        self._told = ''
+        self._reported = ''
         # Next time to notify each unknown robot that it is ignored.
         self._strangers: dict[str, int] = {}
         # Peers that ignore this robot, with the boot that reported it; the file is read once per
         # boot.
-        self._deaf: dict[str, int] = {}
-        self._untold: list[str] = []
+        self._ignored_by: dict[str, int] = {}
+        self._unreported: list[str] = []
         # Time since which a majority has been reachable without a leader or a response; otherwise
         # -1.
         self._unanswered_ns = -1
-        self._outside = ''
+        self._exclusion_reason = ''
 
     @property
-    def outside(self) -> str:
+    def exclusion_reason(self) -> str:
         """Return why this robot cannot serve requests that need the log, or '' if it can."""
-        # The swarm may have admitted this robot since the last `look`.
-        return self._outside if self._outside and (self._raft.outside or self._cut_off()) else ''
+        # The swarm may have admitted this robot since the last `check_membership`.
+        return (
+            self._exclusion_reason
+            if self._exclusion_reason and (self._raft.excluded_by or self._is_cut_off())
+            else ''
+        )
 
-    def stranger(self, robot: str) -> None:
+    def on_unlisted_robot(self, robot: str) -> None:
         """Record a frame from a robot that is not listed in swarm.yaml."""
         full = len(self._strangers) >= STRANGERS_MAX
         if robot not in self._strangers and not full and not self._config.open_membership:
             self._strangers[robot] = 0
-            self._untold.append(robot)
+            self._unreported.append(robot)
 
-    def message_to(self, robot: str, now_ns: int) -> NotNamed | None:
+    def due_notification(self, robot: str, now_ns: int) -> NotNamed | None:
         """Return the notification for an unknown robot, if one is due."""
         if now_ns < self._strangers.get(robot, now_ns + 1):
             return None
         self._strangers[robot] = now_ns + TELL_AGAIN_NS
         return NotNamed(robot)
 
-    def not_named(self, message: NotNamed, teller: str, incarnation: int) -> None:
+    def on_not_named(self, message: NotNamed, teller: str, incarnation: int) -> None:
         """Record that a peer ignores this robot."""
         if message.robot == self._config.robot:
-            self._deaf[teller] = incarnation
+            self._ignored_by[teller] = incarnation
 
-    def _not_heard_by(self) -> list[str]:
+    def _ignoring_peers(self) -> list[str]:
         return sorted(
             robot
-            for robot, incarnation in self._deaf.items()
+            for robot, incarnation in self._ignored_by.items()
             if self._members.silence(robot, 0)[1] == incarnation
         )
 
-    def _cut_off(self) -> bool:
+    def _is_cut_off(self) -> bool:
         """Return whether too few voters accept this robot for it to reach a quorum."""
-        deaf = self._not_heard_by()
+        deaf = self._ignoring_peers()
         voters = self._raft.status().membership.voters if deaf else ()
         return bool(deaf) and sum(each not in deaf for each in voters) < majority(len(voters))
 
-    def look(
+    def check_membership(
         self, status: RaftStatus, alive: Sequence[str], now_ns: int, outputs: list[Output]
     ) -> str:
         """Return the current membership problem, and emit a notice if it is new."""
-        guest = self._log_members.guest
-        problem = '' if guest else difference(self._config, status)
+        guest = self._log_members.is_guest
+        problem = '' if guest else describe_mismatch(self._config, status)
         # A peer that ignores all robots in reach does not count as alive.
         sending = self._members.deaf.union(alive)
-        deaf = [robot for robot in self._not_heard_by() if robot in sending]
+        deaf = [robot for robot in self._ignoring_peers() if robot in sending]
         if deaf:
-            problem = self._not_heard(deaf)
-        cut_off = status.outside or self._cut_off()
-        self._outside = problem if cut_off and not guest else ''
-        if not deaf and not guest and self._unanswered(status, alive, now_ns):
+            problem = self._unlisted_advice(deaf)
+        cut_off = status.outside or self._is_cut_off()
+        self._exclusion_reason = problem if cut_off and not guest else ''
+        if not deaf and not guest and self._is_unanswered(status, alive, now_ns):
             others = [robot for robot in alive if robot != self._config.robot]
             problem = (
                 f'{", ".join(others[:NAMED_MAX])} can be heard, but no robot answers this one: '
                 f'does each swarm.yaml list {self._config.robot}?'
             )
-        if problem and problem != self._told:
+        if problem and problem != self._reported:
             outputs.append(Notice(problem, warning=True))
-        self._told = problem
-        for robot in self._untold:
+        self._reported = problem
+        for robot in self._unreported:
             text = (
                 f"{robot!r} is sending to this swarm but is not in this robot's swarm.yaml, so it "
-                f'is ignored. Give all robots the same file (here: {self._names()})'
+                f'is ignored. Give all robots the same file (here: {self._configured_names()})'
             )
             outputs.append(Notice(text, warning=True))
-        self._untold.clear()
+        self._unreported.clear()
         return problem
 
-    def _not_heard(self, by: Sequence[str]) -> str:
+    def _unlisted_advice(self, by: Sequence[str]) -> str:
         """Return advice for when this robot is missing from its peers' swarm.yaml."""
         robot = self._config.robot
         names = ', '.join(by[:NAMED_MAX]) + (' and others' if len(by) > NAMED_MAX else '')
@@ -185,10 +189,10 @@ class Admission:
             return f'{names} do not hear the guest {robot}: run all robots with membership: open'
         return (
             f'{robot} is not in the swarm.yaml of {names}, so they do not hear it: '
-            f'start all robots with the same file (here: {self._names()})'
+            f'start all robots with the same file (here: {self._configured_names()})'
         )
 
-    def _unanswered(self, status: RaftStatus, alive: Sequence[str], now_ns: int) -> bool:
+    def _is_unanswered(self, status: RaftStatus, alive: Sequence[str], now_ns: int) -> bool:
         voters = status.membership.voters
         heard = sum(voter in alive for voter in voters)
         explained = status.outside or status.lost or heard < majority(len(voters))
@@ -200,5 +204,5 @@ class Admission:
         wait_ns = max(UNANSWERED_NS, 3 * self._config.election_ticks * self._config.tick_ns)
         return 0 <= self._unanswered_ns <= now_ns - wait_ns
 
-    def _names(self) -> str:
-        return _named(self._config.robots).rpartition(' ')[0]
+    def _configured_names(self) -> str:
+        return _names_with_verb(self._config.robots).rpartition(' ')[0]

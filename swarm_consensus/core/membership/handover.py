@@ -35,7 +35,7 @@ class HandoverWatch:
         self._contact: tuple[int, str] | None = None
         self._began_ns: int | None = None
 
-    def under_way(self, alive: Collection[str], left: Collection[str], now_ns: int) -> bool:
+    def is_in_progress(self, alive: Collection[str], left: Collection[str], now_ns: int) -> bool:
         """Return whether a handover is under way; call it at every tick and change of the term."""
         raft = self._raft
         if raft.has_quorum:

@@ -52,7 +52,7 @@ class LogMembers:
             self._robots = self._file.union(self._membership.robots)
         return self._robots
 
-    def among(self, robots: tuple[str, ...]) -> tuple[str, ...]:
+    def filter_members(self, robots: tuple[str, ...]) -> tuple[str, ...]:
         """Return the subset of `robots` that takes part in the log."""
         if not self._config.open_membership:
             return robots
@@ -60,14 +60,14 @@ class LogMembers:
         return tuple(robot for robot in robots if robot in members)
 
     @property
-    def guest(self) -> bool:
+    def is_guest(self) -> bool:
         """Return whether this robot is a guest that does not take part in the log."""
         return not self._is_named and self._config.robot not in self.robots
 
     @property
     def guest_reason(self) -> str:
         """Return why this robot cannot serve log requests as a guest, or '' if it can."""
-        if self._is_named or not self.guest:
+        if self._is_named or not self.is_guest:
             return ''
         config = self._config
         return (
@@ -76,7 +76,7 @@ class LogMembers:
             f'{members_command(config, config.robots[0], add=(config.robot,))}'
         )
 
-    def hear(self, sender: str, message: object, *, log_guests: bool) -> bool:
+    def admit_message(self, sender: str, message: object, *, log_guests: bool) -> bool:
         """
         Return whether to accept a message if the sender or this robot is not in swarm.yaml.
 
@@ -89,6 +89,6 @@ class LogMembers:
         if type(message) in _OF_RAFT:
             if isinstance(message, VoteRequest) and not self._raft.last_index:
                 return False
-            self._raft.meet(sender)
+            self._raft.allow_peer(sender)
             return True
         return log_guests and {sender, self._config.robot} <= self.robots

@@ -105,14 +105,14 @@ class Overlay:
         self._since_ns = {each: self._since_ns.get(each, now_ns) for each in self.ring}
         self._choose_audience(now_ns)
 
-    def throttled(self, now_ns: int) -> bool:
+    def is_throttled(self, now_ns: int) -> bool:
         """Return whether this robot has used up its part of the rate limit."""
         if self._paid_at_ns <= now_ns or not self._peers.direct:
             return False
         burst_ns = self._duration_ns(BURST_BROADCASTS * self._size * FRAME_BYTES)
         return self._paid_at_ns > now_ns + max(SECOND, burst_ns)
 
-    def spend(self, to: Collection[str], claims: int, now_ns: int) -> None:
+    def charge_gossip(self, to: Collection[str], claims: int, now_ns: int) -> None:
         """Charge one gossip frame to the rate limit. An empty `to` means a broadcast."""
         size = (len(to) or self._size) * (FRAME_BYTES + claims * CLAIM_BYTES)
         self._paid_at_ns = max(self._paid_at_ns, now_ns) + self._duration_ns(size)
@@ -120,32 +120,32 @@ class Overlay:
     def _duration_ns(self, size: int) -> int:
         return size * self._size * SECOND // NEWS_BYTES_PER_SECOND
 
-    def beat(self, now_ns: int) -> tuple[bool, Reachability | None]:
+    def start_heartbeat(self, now_ns: int) -> tuple[bool, Reachability | None]:
         """Start a heartbeat; return whether to broadcast it, and any Reachability to attach."""
         peers = self._peers
         timeout_ns = self._config.peer_timeout_ns
-        if self.large and any(self._out_of_range(each, now_ns) for each in self.ring):
+        if self.large and any(self._has_silent_neighbour(each, now_ns) for each in self.ring):
             self._search_until_ns = now_ns + SEARCH_TIMEOUTS * timeout_ns
         self._searchers = {r: at for r, at in self._searchers.items() if now_ns - at <= timeout_ns}
         self._choose_audience(now_ns)
         alive = peers.alive(now_ns)
         every = 2 * len(alive)
-        if len(peers.named(alive)) < len(self._config.robots):
+        if len(peers.filter_configured(alive)) < len(self._config.robots):
             every = len(alive) // 2 if self.large else 1
         self._beats += 1
         searching = self.large and now_ns < self._search_until_ns
-        isolated = peers.isolated(now_ns)
+        isolated = peers.is_isolated(now_ns)
         reported = self._reported
         self._reported = searching or isolated
-        to_all = (isolated or self._beats % every == 0) and not self.throttled(now_ns)
+        to_all = (isolated or self._beats % every == 0) and not self.is_throttled(now_ns)
         if to_all:
             # An isolated robot also broadcasts Reachability and its gossip: about three frames.
             for _ in range(3 if isolated else 1):
-                self.spend((), 0, now_ns)
+                self.charge_gossip((), 0, now_ns)
         to_all |= self.large and not self.audience
         return to_all, Reachability(searching, isolated) if reported or self._reported else None
 
-    def _out_of_range(self, robot: str, now_ns: int) -> bool:
+    def _has_silent_neighbour(self, robot: str, now_ns: int) -> bool:
         """Return whether a neighbour is silent although a dead one would be suspected by now."""
         silence_ns, _ = self._peers.silence(robot, now_ns)
         watched_ns = now_ns - self._since_ns[robot]
@@ -153,7 +153,9 @@ class Overlay:
         if silence_ns < 0:
             # This robot knows the neighbour only through gossip.
             return watched_ns > limit_ns // 2
-        return robot in self._peers.certain and min(silence_ns, watched_ns) > limit_ns * 3 // 2
+        return (
+            robot in self._peers.confirmed_alive and min(silence_ns, watched_ns) > limit_ns * 3 // 2
+        )
 
     def _choose_audience(self, now_ns: int) -> None:
         audience = {*self.ring, *self._searchers} if self.large else set()

@@ -33,7 +33,7 @@ from swarm_consensus.core.runtime_types.events import Notice, Output, RestartReq
 INCARNATION_MAX = 2**62
 
 
-def remembered(
+def history_report(
     robot: str, nonce: int, incarnation: int, promise: Promise
 ) -> tuple[NameInUse | Message, ...]:
     """
@@ -58,14 +58,14 @@ def remembered(
     return newest, reply
 
 
-class Past:
+class BootHistory:
     """
     Collects the peers' reports about this robot's earlier boots.
 
     :param incarnation: number of this boot.
     :param before: number of the last boot on the disk; None if unknown.
     :param restored: state restored from the disk.
-    :ivar told: peers that have sent a report.
+    :ivar reporters: peers that have sent a report.
     """
 
     def __init__(
@@ -74,24 +74,24 @@ class Past:
         self._robot = robot
         self._nonce = nonce
         self._incarnation = incarnation
-        self._before = before
+        self._stored_boot = before
         self._restored = restored
-        self._newest = 0
+        self._newest_boot = 0
         self._finding = ''
-        self.told: set[str] = set()
+        self.reporters: set[str] = set()
 
-    def hear(self, sender: str, messages: Iterable[object]) -> None:
+    def on_frame(self, sender: str, messages: Iterable[object]) -> None:
         """Process a peer's frame, which may contain a report about this robot."""
         fresh = False
         for message in messages:
             if isinstance(message, NameInUse):
                 fresh = not message.robot and message.nonce == self._nonce
                 if fresh and message.incarnation <= INCARNATION_MAX:
-                    self.told.add(sender)
-                    self._newest = max(self._newest, message.incarnation)
-                    self._compare_boot(sender, message.incarnation)
+                    self.reporters.add(sender)
+                    self._newest_boot = max(self._newest_boot, message.incarnation)
+                    self._check_boot(sender, message.incarnation)
             elif fresh:
-                self._compare(sender, self._promise_in(sender, message))
+                self._check_promise(sender, self._promise_in(sender, message))
 
     def _promise_in(self, sender: str, message: object) -> Promise:
         """Return the promise in an echoed message of ours; an empty one for other messages."""
@@ -104,49 +104,51 @@ class Past:
                 return Promise(message.term, self._robot, message.last_index, message.last_term)
         return Promise()
 
-    def _compare_boot(self, sender: str, newest: int) -> None:
-        if self._before is not None and newest > self._before:
-            has = f'ends with boot {self._before}' if self._before else 'is empty'
-            self._find(f'{sender} has heard boot {newest} of this robot, and its disk {has}')
+    def _check_boot(self, sender: str, newest: int) -> None:
+        if self._stored_boot is not None and newest > self._stored_boot:
+            has = f'ends with boot {self._stored_boot}' if self._stored_boot else 'is empty'
+            self._record_data_loss(
+                f'{sender} has heard boot {newest} of this robot, and its disk {has}'
+            )
 
-    def _compare(self, sender: str, promise: Promise) -> None:
+    def _check_promise(self, sender: str, promise: Promise) -> None:
         if not is_kept(promise, self._restored):
             what = f'entry {promise.index}' if promise.index else 'a vote'
-            self._find(
+            self._record_data_loss(
                 f'{sender} was promised {what} in term {promise.term} by this robot, and its disk '
                 'does not have it'
             )
 
-    def _find(self, finding: str) -> None:
+    def _record_data_loss(self, finding: str) -> None:
         """Record what the disk is missing, unless the log is already marked as lost."""
         if not self._restored.hard_state.lost:
             self._finding = self._finding or finding
 
-    def verdict(self) -> RestartRequired | None:
+    def required_restart(self) -> RestartRequired | None:
         """Return the required restart, or None if this robot may take part."""
-        if not self._finding and self._newest < self._incarnation:
+        if not self._finding and self._newest_boot < self._incarnation:
             return None
-        return RestartRequired(max(self._newest, self._incarnation), self._finding)
+        return RestartRequired(max(self._newest_boot, self._incarnation), self._finding)
 
 
 class LossNotices:
     """Reports on the leader which robots have lost their logs, once per loss."""
 
     def __init__(self) -> None:
-        self._told: tuple[str, ...] = ()
+        self._reported: tuple[str, ...] = ()
 
-    def look(self, forgetful: tuple[str, ...], outputs: list[Output]) -> None:
+    def report_new(self, forgetful: tuple[str, ...], outputs: list[Output]) -> None:
         """
         Report new losses.
 
         :param forgetful: robots that have lost their logs, as given by `Raft`.
         """
         for robot in forgetful:
-            if robot not in self._told:
+            if robot not in self._reported:
                 text = (
                     f'{robot} restarted without data that it had acknowledged: its disk is new, '
                     'damaged or an older copy (see its log output). It does not vote, and its '
                     'copy does not count, until it is readmitted as a learner'
                 )
                 outputs.append(Notice(text, error=True))
-        self._told = forgetful
+        self._reported = forgetful

@@ -106,7 +106,7 @@ class PeerTracker:
     :param liars: how many robots may lie.
     :ivar probing: whether this robot is still probing its name.
     :ivar presence_due_ns: time of the next heartbeat.
-    :ivar certain: robots that the membership considers alive and not suspect.
+    :ivar confirmed_alive: robots that the membership considers alive and not suspect.
     :ivar suspects: robots that the membership suspects.
     :ivar left: robots that have left.
     :ivar deaf: robots that send but receive nothing; they do not count as alive.
@@ -136,8 +136,8 @@ class PeerTracker:
         # Cache of `alive`: the result, its expiry time and the inputs it was computed from.
         self._alive: tuple[str, ...] = ()
         self._alive_until_ns = -1
-        self._alive_of: tuple[int, frozenset[str], frozenset[str]] | None = None
-        self.certain: frozenset[str] = frozenset()
+        self._alive_inputs: tuple[int, frozenset[str], frozenset[str]] | None = None
+        self.confirmed_alive: frozenset[str] = frozenset()
         self.left: frozenset[str] = frozenset()
         self.suspects: frozenset[str] = frozenset()
         self.deaf: frozenset[str] = frozenset()
@@ -150,7 +150,7 @@ class PeerTracker:
         self._isolation: dict[str, tuple[int, int]] = {}
         self._presumed_until_ns: dict[str, int] = {}
         self._contact_ns = now_ns
-        self._named = frozenset(config.robots)
+        self._configured = frozenset(config.robots)
         alone = config.robots == (config.robot,) and not config.open_membership
         self._probe_until_ns = now_ns + config.name_probe_ns * (1 if alone else LONELY_PROBES)
         self.probing = config.name_probe_ns > 0
@@ -164,27 +164,27 @@ class PeerTracker:
         self._impostor_sequences: dict[int, set[int]] = {}
 
     @property
-    def all_near(self) -> bool:
+    def has_heard_all(self) -> bool:
         """Return whether every robot in swarm.yaml has been heard from or is probing."""
-        return self._named <= {self._config.robot, *self._heard, *self._probes}
+        return self._configured <= {self._config.robot, *self._heard, *self._probes}
 
-    def contact(self, now_ns: int) -> None:
+    def record_contact(self, now_ns: int) -> None:
         """Record contact with the swarm; the first contact starts the name probe timer."""
         self._contact_ns = now_ns
         if not self._in_contact:
             self._in_contact = True
             self._probe_until_ns = now_ns + self._config.name_probe_ns
 
-    def isolated(self, now_ns: int) -> bool:
+    def is_isolated(self, now_ns: int) -> bool:
         """Return whether no frame from the swarm arrived within the peer timeout."""
         return now_ns - self._contact_ns > self._config.peer_timeout_ns
 
     @property
-    def legacy(self) -> tuple[str, ...]:
+    def legacy_robots(self) -> tuple[str, ...]:
         """Return the robots that prevent this one from sending direct frames."""
         return tuple(sorted(self._legacy)) if self._knows_direct else (self._config.robot,)
 
-    def note_release(self, header: FrameHeader, now_ns: int) -> None:
+    def note_direct_support(self, header: FrameHeader, now_ns: int) -> None:
         """Record whether the sender of an authentic frame supports direct frames."""
         if not header.nonce & DIRECT_BIT:
             self._legacy[header.sender] = now_ns
@@ -198,7 +198,7 @@ class PeerTracker:
         if isolated:
             self._isolation[robot] = first_ns, now_ns
 
-    def presume(self, robot: str, now_ns: int) -> None:
+    def presume_alive(self, robot: str, now_ns: int) -> None:
         """Count a new suspect as alive briefly, so that it can refute the suspicion."""
         self._presumed_until_ns[robot] = now_ns + self._config.peer_timeout_ns // 8
         self._changes += 1
@@ -214,12 +214,12 @@ class PeerTracker:
             said = {r: at for r, at in self._isolation.items() if now_ns - at[1] <= timeout_ns}
             lasting = {r for r, (first, last) in said.items() if last - first >= timeout_ns}
             # An isolated robot that is already suspected or dead gets no grace period.
-            deaf = frozenset(lasting | (said.keys() - self.certain))
+            deaf = frozenset(lasting | (said.keys() - self.confirmed_alive))
             self._changes += deaf != self.deaf
             self._isolation = said
             self.deaf = deaf
 
-    def heard(self, robot: str, incarnation: int, now_ns: int) -> bool:
+    def record_frame(self, robot: str, incarnation: int, now_ns: int) -> bool:
         """Record a peer's frame and return whether the peer was absent until now."""
         heard = self._heard.get(robot)
         if heard is None:
@@ -232,7 +232,9 @@ class PeerTracker:
         if was_gone:
             self._changes += 1
         # With direct frames, most members are silent here most of the time.
-        return was_gone and not (self.direct and robot in self._alive and robot in self.certain)
+        return was_gone and not (
+            self.direct and robot in self._alive and robot in self.confirmed_alive
+        )
 
     def alive(self, now_ns: int) -> tuple[str, ...]:
         """
@@ -242,8 +244,8 @@ class PeerTracker:
         left. Any other robot is alive if the membership says so; a suspect that is also silent here
         is not.
         """
-        standing = (self._changes, self.certain, self.left)
-        if now_ns <= self._alive_until_ns and standing == self._alive_of:
+        standing = (self._changes, self.confirmed_alive, self.left)
+        if now_ns <= self._alive_until_ns and standing == self._alive_inputs:
             return self._alive
         limit = self._config.peer_timeout_ns
         peers = {robot for robot, heard in self._heard.items() if now_ns - heard.at_ns <= limit}
@@ -252,22 +254,22 @@ class PeerTracker:
         presumed = {r: until for r, until in self._presumed_until_ns.items() if until >= now_ns}
         self._presumed_until_ns = presumed
         self._alive_until_ns = min([oldest_ns + limit, *presumed.values()])
-        self._alive_of = standing
+        self._alive_inputs = standing
         # A robot that hears no peer receives no gossip, so its membership view is stale.
         if peers or not self.direct:
-            peers = (peers.union(presumed) - self.left | self.certain) - self.deaf
+            peers = (peers.union(presumed) - self.left | self.confirmed_alive) - self.deaf
         self._alive = tuple(sorted(peers - self.excluded | {self._config.robot}))
         return self._alive
 
-    def named(self, robots: tuple[str, ...]) -> tuple[str, ...]:
+    def filter_configured(self, robots: tuple[str, ...]) -> tuple[str, ...]:
         """Return the subset of `robots` that is listed in swarm.yaml."""
         if not self._config.open_membership:
             return robots
-        return tuple(robot for robot in robots if robot in self._named)
+        return tuple(robot for robot in robots if robot in self._configured)
 
-    def named_alive(self, now_ns: int) -> tuple[str, ...]:
+    def configured_alive(self, now_ns: int) -> tuple[str, ...]:
         """Return the live robots that are listed in swarm.yaml."""
-        return self.named(self.alive(now_ns))
+        return self.filter_configured(self.alive(now_ns))
 
     def heard_since(self, since_ns: int) -> Iterator[tuple[str, int, int]]:
         """Return (robot, incarnation, time in ns) of the peers heard from after `since_ns`."""
@@ -341,7 +343,7 @@ class PeerTracker:
         late_ns = (LONELY_PROBES - 1) * self._config.name_probe_ns
         if told and now_ns < self._probe_until_ns + late_ns:
             expected = self.addressed_by if self.direct else self._heard
-            if not self._named.intersection(expected) <= told:
+            if not self._configured.intersection(expected) <= told:
                 return False
         self.probing = False
         self.must_broadcast = True

@@ -62,7 +62,7 @@ class _Survey:
     rounds: int = 0
 
 
-class _Pauses:
+class _SurveyBackoffs:
     """
     Per-robot exponential backoff between surveys, reset after a long idle period.
 
@@ -76,7 +76,7 @@ class _Pauses:
         # (end of the pause, its length) by robot.
         self._pauses: dict[str, tuple[int, int]] = {}
 
-    def over(self, robot: str, now_ns: int) -> bool:
+    def has_elapsed(self, robot: str, now_ns: int) -> bool:
         """Return whether the backoff for a robot has elapsed."""
         return robot not in self._pauses or now_ns >= self._pauses[robot][0]
 
@@ -92,7 +92,7 @@ class _Pauses:
         self._pauses.clear()
 
 
-class Reach:
+class LeaderReachability:
     """
     The leader's handling of robots that it cannot reach.
 
@@ -120,10 +120,10 @@ class Reach:
         self._now_ns = 0
         self._survey: _Survey | None = None
         pauses_ns = PAUSE_TIMEOUTS * self._timeout_ns, PAUSE_TIMEOUTS_MAX * self._timeout_ns
-        self._missed_pauses = _Pauses(*pauses_ns)
-        self._heir_pauses = _Pauses(*pauses_ns)
+        self._unreachable_backoffs = _SurveyBackoffs(*pauses_ns)
+        self._successor_backoffs = _SurveyBackoffs(*pauses_ns)
         # A higher-priority robot found to reach as many robots as this one, and when.
-        self._fit_heir = ('', 0)
+        self._verified_successor = ('', 0)
         raft.host.may_succeed = self._may_succeed
 
     def step(self, now_ns: int, outputs: list[Output]) -> None:
@@ -133,15 +133,15 @@ class Reach:
             if self._leads:
                 self._leads = False
                 self._survey = None
-                self._fit_heir = ('', 0)
-                self._missed_pauses.clear()
-                self._heir_pauses.clear()
+                self._verified_successor = ('', 0)
+                self._unreachable_backoffs.clear()
+                self._successor_backoffs.clear()
             return
         self._leads = True
         if self._survey is None:
-            self._look_for_missed()
+            self._survey_if_needed()
         elif now_ns >= self._survey.ends_ns:
-            self._judge(self._survey, outputs)
+            self._evaluate_survey(self._survey, outputs)
 
     def receive(self, sender: str, message: Message) -> bool:
         """Process a reply and return whether it belongs to a survey."""
@@ -156,38 +156,38 @@ class Reach:
 
     # -- surveys -----------------------------------------------------------------------------------
 
-    def _missed(self) -> list[str]:
+    def _unreachable_followers(self) -> list[str]:
         """Return the live robots that do not reply to this leader."""
-        silent = self._raft.silent(self._silent_ticks)
+        silent = self._raft.silent_followers(self._silent_ticks)
         alive = self._members.alive(self._now_ns) if silent else ()
         return [robot for robot in silent if robot in alive]
 
-    def _look_for_missed(self) -> None:
-        missed = self._missed()
-        if not any(self._missed_pauses.over(robot, self._now_ns) for robot in missed):
+    def _survey_if_needed(self) -> None:
+        missed = self._unreachable_followers()
+        if not any(self._unreachable_backoffs.has_elapsed(robot, self._now_ns) for robot in missed):
             return
-        voters = [voter for voter in self._raft.heirs() if voter not in missed]
+        voters = [voter for voter in self._raft.transfer_candidates() if voter not in missed]
         if voters:
             for robot in missed:
-                self._missed_pauses.begin(robot, self._now_ns)
-            self._begin(missed, voters)
+                self._unreachable_backoffs.begin(robot, self._now_ns)
+            self._start_survey(missed, voters)
 
     def _may_succeed(self, heir: str) -> bool:
         """Return whether a successor is known to reach as many robots; if not, survey it."""
-        robot, found_ns = self._fit_heir
+        robot, found_ns = self._verified_successor
         if heir == robot and self._now_ns - found_ns < self._timeout_ns:
             return True
-        if self._survey is None and self._heir_pauses.over(heir, self._now_ns):
-            self._heir_pauses.begin(heir, self._now_ns)
-            self._begin([], [heir])
+        if self._survey is None and self._successor_backoffs.has_elapsed(heir, self._now_ns):
+            self._successor_backoffs.begin(heir, self._now_ns)
+            self._start_survey([], [heir])
         return False
 
-    def _begin(self, missed: list[str], voters: list[str]) -> None:
+    def _start_survey(self, missed: list[str], voters: list[str]) -> None:
         self._number += 1
         self._survey = _Survey(self._number, missed, {voter: {} for voter in voters})
-        self._ask(self._survey)
+        self._send_ping_requests(self._survey)
 
-    def _ask(self, survey: _Survey) -> None:
+    def _send_ping_requests(self, survey: _Survey) -> None:
         """Ask each voter to ping the robots it has not reached, starting with the missed ones."""
         survey.rounds += 1
         survey.ends_ns = self._now_ns + self._round_ns
@@ -198,28 +198,28 @@ class Reach:
                 question = PingRequest(survey.number, tuple(names[first : first + TARGETS_MAX]))
                 self._send(question, (voter,))
 
-    def _judge(self, survey: _Survey, outputs: list[Output]) -> None:
+    def _evaluate_survey(self, survey: _Survey, outputs: list[Output]) -> None:
         """Evaluate the replies, or ask again for the missing ones."""
         raft = self._raft
-        missed = [robot for robot in self._missed() if robot in survey.missed]
-        heard = len(raft.followers) - len(raft.silent(self._silent_ticks))
-        best = self._best(survey, heard + 1 if survey.missed else heard)
+        missed = [robot for robot in self._unreachable_followers() if robot in survey.missed]
+        heard = len(raft.followers) - len(raft.silent_followers(self._silent_ticks))
+        best = self._best_connected_voter(survey, heard + 1 if survey.missed else heard)
         if (survey.missed and not missed) or (not best and survey.rounds == ROUNDS_MAX):
             self._survey = None
         elif not best:
-            self._ask(survey)
+            self._send_ping_requests(survey)
         else:
             self._survey = None
             if not survey.missed:
-                self._fit_heir = best, self._now_ns
+                self._verified_successor = best, self._now_ns
             elif not raft.status().transfer:
                 gained = ', '.join(robot for robot in missed if robot in survey.reached[best])
                 outputs.append(
                     Notice(f'transferring leadership to {best}: it also reaches {gained}')
                 )
-                raft.transfer(best)
+                raft.transfer_leadership(best)
 
-    def _best(self, survey: _Survey, least: int) -> str:
+    def _best_connected_voter(self, survey: _Survey, least: int) -> str:
         """Return the voter that reaches the most robots (at least `least`, counting us), or ''."""
         membership = self._raft.status().membership
         best = ''

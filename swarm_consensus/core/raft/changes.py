@@ -29,12 +29,12 @@ def encode_membership(membership: Membership) -> bytes:
     """
     Serialize a membership; equal memberships give equal bytes.
 
-    :param membership: a valid membership (`is_sound`).
+    :param membership: a valid membership (`is_valid_membership`).
     :returns: a format byte, then for each field the name count and the length-prefixed names;
         numbers are 16-bit little-endian, names are UTF-8.
     """
     parts = [bytes([_FORMAT])]
-    for names in _fields(membership):
+    for names in _decode_fields(membership):
         parts.append(_U16.pack(len(names)))
         for name in names:
             data = name.encode()
@@ -62,19 +62,19 @@ def decode_membership(data: bytes) -> Membership | None:
         return None
     membership = Membership(*fields)
     # A truncated last name leaves the offset past the end of the data.
-    return membership if at == len(data) and is_sound(membership) else None
+    return membership if at == len(data) and is_valid_membership(membership) else None
 
 
-def _fields(membership: Membership) -> tuple[tuple[str, ...], ...]:
+def _decode_fields(membership: Membership) -> tuple[tuple[str, ...], ...]:
     m = membership
     return m.voters, m.learners, m.outgoing, m.learners_next, m.readmitted
 
 
-def is_sound(membership: Membership) -> bool:
+def is_valid_membership(membership: Membership) -> bool:
     """Return whether a membership is consistent and within the size limits."""
-    voters, learners, outgoing, learners_next, readmitted = map(set, _fields(membership))
+    voters, learners, outgoing, learners_next, readmitted = map(set, _decode_fields(membership))
     return (
-        all(len(set(names)) == len(names) for names in _fields(membership))
+        all(len(set(names)) == len(names) for names in _decode_fields(membership))
         and bool(voters)
         and not learners & (voters | outgoing)
         and learners_next <= outgoing - voters
@@ -93,7 +93,7 @@ def _fits(name: str, bytes_max: int) -> bool:
         return False
 
 
-def fault(membership: Membership, voters: Iterable[str], learners: Iterable[str]) -> str:
+def change_error(membership: Membership, voters: Iterable[str], learners: Iterable[str]) -> str:
     """
     Return a readable reason why a membership change is invalid, or '' if it is valid.
 
@@ -121,7 +121,7 @@ def fault(membership: Membership, voters: Iterable[str], learners: Iterable[str]
     return ''
 
 
-def begin(
+def begin_change(
     membership: Membership,
     voters: Iterable[str],
     learners: Iterable[str],
@@ -136,7 +136,7 @@ def begin(
     """
     voters = tuple(sorted(voters))
     learners = tuple(sorted(learners))
-    tokens = {robot_of(token): token for token in (*membership.readmitted, *readmitted)}
+    tokens = {robot_of_token(token): token for token in (*membership.readmitted, *readmitted)}
     kept = tuple(sorted(token for robot, token in tokens.items() if robot not in voters))
     old = membership.voters
     if set(voters) == set(old):
@@ -150,18 +150,18 @@ def begin(
     )
 
 
-def finish(joint: Membership) -> Membership:
+def leave_joint(joint: Membership) -> Membership:
     """Return the membership that ends the joint phase."""
     learners = tuple(sorted(joint.learners + joint.learners_next))
     return Membership(joint.voters, learners, readmitted=joint.readmitted)
 
 
-def robot_of(token: str) -> str:
+def robot_of_token(token: str) -> str:
     """Return the robot named in a log-loss token (HardState.lost)."""
     return token.rpartition(':')[0]
 
 
-def same(membership: Membership, voters: Iterable[str], learners: Iterable[str]) -> bool:
+def has_members(membership: Membership, voters: Iterable[str], learners: Iterable[str]) -> bool:
     """Return whether a membership is not joint and has exactly these voters and learners."""
     return (
         not membership.joint

@@ -55,53 +55,53 @@ class OutgoingSnapshot:
     source: SnapshotSource
     received: int = 0  # number of contiguous bytes that the follower has acknowledged
     sent: int = 0  # offset of the next chunk
-    whole: bool = False  # whether the last chunk was sent
+    all_sent: bool = False  # whether the last chunk was sent
     window: int = 1  # maximum number of chunks in flight
-    _told: int = 0  # the follower's last reported offset; less than `received` after it reboots
+    _reported: int = 0  # the follower's last reported offset; less than `received` after it reboots
     _marked: int = 0
-    _quiet: int = 0
-    _patience: int = 1
+    _stalled_rounds: int = 0
+    _stalled_rounds_max: int = 1
 
-    def wants(self, chunk_bytes: int) -> bool:
+    def can_send(self, chunk_bytes: int) -> bool:
         """Return whether a chunk may be sent now."""
-        return not self.whole and self.sent - self.received < self.window * chunk_bytes
+        return not self.all_sent and self.sent - self.received < self.window * chunk_bytes
 
-    def piece_sent(self, size: int) -> None:
+    def on_chunk_sent(self, size: int) -> None:
         """Record that a chunk of this size was sent."""
         self.sent += size
-        self.whole = self.sent >= len(self.source.data)
+        self.all_sent = self.sent >= len(self.source.data)
 
-    def answered(self, received: int, window_max: int) -> None:
+    def on_reply(self, received: int, window_max: int) -> None:
         """Record the offset that the follower reports."""
-        self._told = received
+        self._reported = received
         if received <= self.received:
             # A late response, or the follower rebooted; stall detection handles a reboot.
             return
         self.received = received
         if self.sent < received:
             self.sent = received
-            self.whole = received >= len(self.source.data)
+            self.all_sent = received >= len(self.source.data)
         self.window = min(2 * self.window, window_max)
-        self._patience = max(1, self._patience // 2)
+        self._stalled_rounds_max = max(1, self._stalled_rounds_max // 2)
 
-    def mark(self) -> None:
+    def mark_progress(self) -> None:
         """Record the progress at the time a heartbeat is sent."""
         self._marked = self.received
 
-    def heartbeat_answered(self) -> bool:
+    def rewind_if_stalled(self) -> bool:
         """Return whether the transfer has stalled and chunks must be resent."""
         if self.received > self._marked:
-            self._quiet = 0
+            self._stalled_rounds = 0
             return False
-        self._quiet += 1
-        if self._quiet < self._patience:
+        self._stalled_rounds += 1
+        if self._stalled_rounds < self._stalled_rounds_max:
             return False
-        self._quiet = 0
-        self._patience = min(2 * self._patience, PATIENCE_MAX)
+        self._stalled_rounds = 0
+        self._stalled_rounds_max = min(2 * self._stalled_rounds_max, PATIENCE_MAX)
         # A follower that has all the data but reports no install may have rebooted.
-        self.received = self._told if self._told < len(self.source.data) else 0
+        self.received = self._reported if self._reported < len(self.source.data) else 0
         self.sent = self.received
-        self.whole = False
+        self.all_sent = False
         self.window = 1
         return True
 
@@ -132,11 +132,11 @@ class IncomingSnapshot:
         return len(self._data)
 
     @property
-    def complete(self) -> bool:
+    def is_complete(self) -> bool:
         """Whether all bytes have arrived."""
         return len(self._data) == self.size
 
-    def same(self, chunk: SnapshotChunk) -> bool:
+    def matches_chunk(self, chunk: SnapshotChunk) -> bool:
         """Return whether a chunk belongs to this snapshot, regardless of its sender."""
         mark = self.mark
         return (
@@ -147,7 +147,7 @@ class IncomingSnapshot:
             and chunk.membership == mark.membership
         )
 
-    def take(self, offset: int, data: bytes) -> None:
+    def add_chunk(self, offset: int, data: bytes) -> None:
         """Accept a chunk that lies within the size; duplicates and overlaps are allowed."""
         have = self._data
         if offset > len(have):

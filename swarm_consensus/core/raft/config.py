@@ -51,8 +51,8 @@ class RaftConfig:
     :param append_bytes_max: maximum bytes of entries per append (data plus ENTRY_OVERHEAD_BYTES
         each). A single entry is sent regardless of size.
     :param append_target_bytes: size at which an append takes no more entries, for callers that may
-        delay appends but not heartbeats (as a byte budget does) and report this with `Raft.pause`.
-        0 if messages are sent in creation order.
+        delay appends but not heartbeats (as a byte budget does) and report this with
+        `Raft.set_backpressure`. 0 if messages are sent in creation order.
     :param inflight_appends_max: maximum number of unacknowledged appends per follower. Multiplied
         by append_bytes_max, it bounds the bytes in flight.
     :param entry_bytes_max: maximum payload of a proposal; larger ones are refused. Must fit in an
@@ -170,9 +170,9 @@ class RaftConfig:
         ):
             if getattr(self, name) < 0:
                 raise ConfigError(f'{name} ({getattr(self, name)}) must not be negative')
-        self._check_care()
+        self._check_voter_and_lease_settings()
 
-    def _check_care(self) -> None:
+    def _check_voter_and_lease_settings(self) -> None:
         if self.voters_max and (self.voters_max < 1 or self.voters_max % 2 == 0):
             raise ConfigError(
                 f'voters_max ({self.voters_max}) must be odd, or 0: an even number of voters '
@@ -228,7 +228,7 @@ class RaftConfig:
         return self.append_target_bytes or self.append_bytes_max
 
     @property
-    def give_up_ticks(self) -> int:
+    def replace_after_ticks(self) -> int:
         """Number of ticks after which a silent voter is replaced."""
         return self.replace_ticks or REPLACE_TIMEOUTS * self.election_ticks
 

@@ -19,30 +19,30 @@ class ConflictTracker:
     The robots whose logs conflict with the local committed log.
 
     :ivar latest: latest conflict of each such robot.
-    :ivar shunned: leaders with a conflicting log, ignored until they send a consistent one.
+    :ivar ignored_leaders: leaders with a conflicting log, ignored until they send a consistent one.
     :ivar _report_at: earliest tick for the next report to the peers.
     """
 
     def __init__(self, state: RaftState) -> None:
         self._state = state
         self.latest: dict[str, LogConflict] = {}
-        self.shunned: set[str] = set()
+        self.ignored_leaders: set[str] = set()
         self._report_at = 0
 
-    def agrees(self, leader: str, leader_term: int, index: int, term: int) -> bool:
+    def check_entry(self, leader: str, leader_term: int, index: int, term: int) -> bool:
         """Return whether a leader's entry is consistent with the local committed log."""
         state = self._state
         if not state.log.contradicts(index, term):
-            if self.shunned:
-                self.forget(leader)
+            if self.ignored_leaders:
+                self.stop_ignoring(leader)
             return True
-        if leader == state.robot or leader not in state.known:
+        if leader == state.robot or leader not in state.known_robots:
             # The caller drops and counts messages from an invalid sender.
             return True
-        self.shun(leader, leader_term, min(index, state.log.sealed), term)
+        self.ignore_leader(leader, leader_term, min(index, state.log.highest_commit), term)
         return False
 
-    def shun(self, leader: str, leader_term: int, index: int, term: int) -> None:
+    def ignore_leader(self, leader: str, leader_term: int, index: int, term: int) -> None:
         """
         Stop following a leader whose log contradicts the local committed entries.
 
@@ -52,8 +52,8 @@ class ConflictTracker:
         state = self._state
         log = self._state.log
         self._record(leader, index, term)
-        self.shunned.add(leader)
-        state.drop(Drop.BELOW_COMMIT)
+        self.ignored_leaders.add(leader)
+        state.count_drop(Drop.BELOW_COMMIT)
         if leader_term > state.term or leader == state.leader:
             state.become_follower(leader_term)
         if state.now >= self._report_at:
@@ -65,9 +65,9 @@ class ConflictTracker:
             state.send_after.append(Send((), report))
             state.dirty = True
 
-    def forget(self, leader: str) -> None:
+    def stop_ignoring(self, leader: str) -> None:
         """Stop ignoring a leader whose log may be consistent again."""
-        self.shunned.discard(leader)
+        self.ignored_leaders.discard(leader)
         self.latest.pop(leader, None)
 
     def on_rejection(self, message: AppendReply) -> bool:

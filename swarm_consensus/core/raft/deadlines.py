@@ -44,7 +44,7 @@ class Deadlines(Generic[WaitingT]):
         if not due:
             del self._due[tick]
 
-    def at(self, tick: int) -> tuple[WaitingT, ...]:
+    def due_at(self, tick: int) -> tuple[WaitingT, ...]:
         """Return the requests due at a tick, in insertion order, without removing them."""
         due = self._due.get(tick)
         return () if due is None else tuple(due.values())

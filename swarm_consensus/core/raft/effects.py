@@ -6,11 +6,11 @@ The caller gets batches from `Raft.take_effects` and executes them in order. Wit
 1. `send_now` may be sent immediately, even before or while `persist` is written: a leader
    replicates in parallel with its own disk write (thesis 10.2.1).
 2. `persist` is written after all earlier ones. If it has an `end`, the caller calls
-   `Raft.persisted(*end)` when it is durable, once per batch and in order.
+   `Raft.on_persisted(*end)` when it is durable, once per batch and in order.
 3. `send_after` may be sent only once this `persist` and all earlier ones are durable. It contains
    promises (votes, acknowledgements, candidacies) that must survive a crash. These include
    heartbeat responses, which report how much of the log is durable. If a write is so slow that the
-   leader would time out, `Raft.sign_of_life` provides a response that promises nothing.
+   leader would time out, `Raft.keep_alive` provides a response that promises nothing.
 4. `install` replaces the state machine's state unconditionally; it is also in this batch's
    `persist`. Then `committed` is applied in order. These entries are durable on a quorum. They were
    in `persist` of this or an earlier batch, so after step 2 they are also durable locally.
@@ -66,7 +66,7 @@ class Persist:
 
     @property
     def end(self) -> tuple[int, int] | None:
-        """Return the (index, term) to pass to `Raft.persisted` once durable, or None."""
+        """Return the (index, term) to pass to `Raft.on_persisted` once durable, or None."""
         if self.entries:
             return self.entries[-1].index, self.entries[-1].term
         if self.snapshot is not None:

@@ -18,7 +18,7 @@ from swarm_consensus.core.raft.config import NUMBER_MAX, RANK_DECAY_ROUNDS
 from swarm_consensus.core.raft.effects import Send
 from swarm_consensus.core.raft.messages import VoteReply, VoteRequest
 from swarm_consensus.core.raft.outsiders import Outsiders
-from swarm_consensus.core.raft.quorum import Tally, halves, tally
+from swarm_consensus.core.raft.quorum import Tally, tally, voter_groups
 from swarm_consensus.core.raft.state import RaftState
 from swarm_consensus.core.raft.status import Drop, Role
 
@@ -33,10 +33,11 @@ class Elector:
 
     :ivar timeout: ticks without leader contact until the next campaign.
     :ivar _votes: responses to this robot's campaign, including its own vote.
-    :ivar _apart: whether the next campaign uses a random term that others are unlikely to reach.
+    :ivar _randomizes_term: whether the next campaign uses a random term that others are unlikely to
+        reach.
     :ivar _promised_at: for leases, the tick of the last contact with an earlier term's leader, or
         of the boot, since there may have been contact just before it.
-    :ivar _orphaned_at: tick since which no leader is known; valid only while there is none.
+    :ivar _leaderless_since: tick since which no leader is known; valid only while there is none.
     """
 
     def __init__(self, state: RaftState, outsiders: Outsiders, random: Random) -> None:
@@ -47,24 +48,24 @@ class Elector:
         self._random = random
         self.timeout = self._draw_timeout()
         self._votes: dict[str, bool] = {}
-        self._apart = False
+        self._randomizes_term = False
         # A robot still in term 0 has never had contact with a leader.
         self._promised_at = 0 if state.term else -state.config.election_ticks
-        self._orphaned_at = 0
+        self._leaderless_since = 0
 
     def on_role_ending(self) -> None:
         """Record the last contact with the leader, and draw a new timeout."""
         if self._state.leader:
-            self._orphaned_at, self._promised_at = self._state.now, self._state.timer
+            self._leaderless_since, self._promised_at = self._state.now, self._state.timer_reset_at
         self.timeout = self._draw_timeout()
 
     def on_leader_known(self) -> None:
         """Return to consecutive terms."""
-        self._apart = False
+        self._randomizes_term = False
 
-    def keep_apart(self) -> None:
+    def randomize_next_term(self) -> None:
         """Use a random term for the next campaign, if there is a log that could diverge."""
-        self._apart = self._log.last_index > 0
+        self._randomizes_term = self._log.last_index > 0
 
     def _draw_timeout(self) -> int:
         """Return a random timeout, so that robots do not campaign simultaneously."""
@@ -93,36 +94,36 @@ class Elector:
         """Campaign when the leader has been silent for too long."""
         if self._outsiders.waiting:
             if self._outsiders.expire_wait():
-                self._won()
-        elif self._state.now - self._state.timer >= self.timeout:
+                self._on_campaign_won()
+        elif self._state.now - self._state.timer_reset_at >= self.timeout:
             if self._may_campaign:
                 self._campaign(pre=True)
-                self._outsiders.ask_non_voters()
+                self._outsiders.query_non_voters()
             else:
-                self._outsiders.ask_some()
+                self._outsiders.query_random_peers()
 
-    def take_over(self) -> None:
+    def on_timeout_now(self) -> None:
         """Campaign at the leader's request."""
         if self._may_campaign:
             # Skip the pre-vote: the leader has verified that this robot can win.
             self._campaign(pre=False, transfer=True)
         else:
-            self._state.drop(Drop.UNASKED)
+            self._state.count_drop(Drop.UNASKED)
 
     def _campaign(self, pre: bool, transfer: bool = False) -> None:
         """Request pre-votes or, without `pre`, start a new term and request votes."""
         state = self._state
         if pre:
-            state.enter(state.term, Role.PRE_CANDIDATE)
+            state.enter_role(state.term, Role.PRE_CANDIDATE)
         else:
-            ahead = 1 + self._random.randrange(TERMS_APART) if self._apart else 1
-            state.enter(state.term + ahead, Role.CANDIDATE)
+            ahead = 1 + self._random.randrange(TERMS_APART) if self._randomizes_term else 1
+            state.enter_role(state.term + ahead, Role.CANDIDATE)
             state.vote_for(state.robot)
         self._votes = {state.robot: True}
         if tally(state.membership, self._votes) is Tally.WON:
-            self._won()
+            self._on_campaign_won()
             return
-        voters = dict.fromkeys(voter for half in halves(state.membership) for voter in half)
+        voters = dict.fromkeys(voter for half in voter_groups(state.membership) for voter in half)
         request = VoteRequest(
             state.term + 1 if pre else state.term,
             state.robot,
@@ -136,10 +137,10 @@ class Elector:
         # Persist the self-vote first, or this robot could vote twice in a term after a crash.
         (state.send_now if pre else state.send_after).append(send)
 
-    def _won(self) -> None:
+    def _on_campaign_won(self) -> None:
         state = self._state
         if state.role is not Role.PRE_CANDIDATE:
-            state.enter(state.term, Role.LEADER, state.robot)
+            state.enter_role(state.term, Role.LEADER, state.robot)
         elif not self._outsiders.await_responses(self._votes):
             self._campaign(pre=False)
 
@@ -149,7 +150,7 @@ class Elector:
         term = message.term
         # A voter still in term 0 can refuse because of its priority or a lost log.
         first = term == 0 and not message.granted
-        if not state.is_peer(message.voter) or not (first or state.is_term(term)):
+        if not state.is_peer(message.voter) or not (first or state.is_valid_term(term)):
             return
         if message.pre and message.granted:
             asked = state.role is Role.PRE_CANDIDATE and term == state.term + 1
@@ -160,12 +161,12 @@ class Elector:
             role = Role.PRE_CANDIDATE if message.pre else Role.CANDIDATE
             asked = state.role is role and term == state.term
         if not asked:
-            state.drop(Drop.STALE if term <= state.term else Drop.UNASKED)
+            state.count_drop(Drop.STALE if term <= state.term else Drop.UNASKED)
             return
         self._votes.setdefault(message.voter, message.granted)
         result = tally(state.membership, self._votes)
         if result is Tally.WON:
-            self._won()
+            self._on_campaign_won()
         elif result is Tally.LOST:
             state.become_follower(state.term)
 
@@ -176,25 +177,25 @@ class Elector:
         state = self._state
         term = message.term
         candidate = message.candidate
-        if not state.is_peer(candidate) or not state.is_term(term):
+        if not state.is_peer(candidate) or not state.is_valid_term(term):
             return
         if (
             not 0 <= message.last_term <= term
             or not 0 <= message.last_index <= NUMBER_MAX
             or not 0 <= message.priority <= NUMBER_MAX
         ):
-            state.drop(Drop.OUT_OF_RANGE)
+            state.count_drop(Drop.OUT_OF_RANGE)
             return
-        promised = term >= state.term and self._keeps_promise
-        if (promised or (term > state.term and state.hears_leader)) and not message.transfer:
-            state.drop(Drop.LEADER_HEARD)
+        promised = term >= state.term and self._is_bound_by_lease
+        if (promised or (term > state.term and state.has_leader_contact)) and not message.transfer:
+            state.count_drop(Drop.LEADER_HEARD)
             return
         if term > state.term and not message.pre:
             state.become_follower(term)
         if term >= state.term and self._would_vote(message):
             if not message.pre:
                 state.vote_for(candidate)
-                state.timer = state.now
+                state.timer_reset_at = state.now
             # Reply with the request's term: ours may be lower and would look stale.
             reply = VoteReply(term, state.robot, True, message.pre)
         else:
@@ -212,7 +213,7 @@ class Elector:
             return False
         if self._outsiders.forbids_vote(message):
             return False
-        if not log.up_to_date(message.last_index, message.last_term):
+        if not log.is_up_to_date(message.last_index, message.last_term):
             return False
         if message.term == state.term:
             if state.vote == message.candidate:
@@ -225,10 +226,10 @@ class Elector:
             # The leader chose this candidate, so priority does not apply.
             return True
         longer = (message.last_term, message.last_index) > (log.last_term, log.last_index)
-        return longer or message.priority >= self._rank
+        return longer or message.priority >= self._required_priority
 
     @property
-    def _rank(self) -> int:
+    def _required_priority(self) -> int:
         """Minimum priority required of a candidate whose log equals this robot's."""
         rank = self._config.priority
         if not rank or not self._may_campaign:
@@ -236,11 +237,11 @@ class Elector:
             return 0
         if self._state.leader:
             return rank
-        rounds = (self._state.now - self._orphaned_at) // (2 * self._config.election_ticks)
+        rounds = (self._state.now - self._leaderless_since) // (2 * self._config.election_ticks)
         return rank * max(0, RANK_DECAY_ROUNDS - rounds) // RANK_DECAY_ROUNDS
 
     @property
-    def _keeps_promise(self) -> bool:
+    def _is_bound_by_lease(self) -> bool:
         """
         Whether an earlier term's leader may hold a lease that this robot acknowledged.
 

@@ -25,8 +25,8 @@ class LogFollower:
 
     :ivar matched: index up to which the log is known to match the leader's.
     :ivar leader_commit: commit index reported by the current leader.
-    :ivar _ack: an acknowledgement of `matched` is due.
-    :ivar _pong: heartbeat round to answer; 0 if there is none.
+    :ivar _ack_due: an acknowledgement of `matched` is due.
+    :ivar _round_to_answer: heartbeat round to answer; 0 if there is none.
     :ivar _unacked: appends since the last acknowledgement.
     :ivar _gap_at: index that a learner should have; it reports a gap to the leader otherwise.
     """
@@ -44,12 +44,12 @@ class LogFollower:
         """Forget the leader's progress and the responses that are due."""
         self.matched = 0
         self.leader_commit = 0
-        self._pong = 0
+        self._round_to_answer = 0
         self._gap_at = 0
-        self._ack = False
+        self._ack_due = False
 
     @property
-    def confirmed(self) -> int:
+    def confirmed_commit(self) -> int:
         """Last matching index that the current leader has reported as committed."""
         return min(self.leader_commit, self.matched)
 
@@ -57,15 +57,15 @@ class LogFollower:
         """Send the leader one response for everything received."""
         state = self._state
         if state.lost:
-            self._forget_loss()
-        if self._ack:
-            self._ack = False
+            self._clear_loss_if_readmitted()
+        if self._ack_due:
+            self._ack_due = False
             self._unacked = 0
             reply = AppendReply(state.term, state.robot, False, self.matched, lost=state.lost)
             state.send_after.append(Send((state.leader,), reply))
-        if self._pong or self._gap_at > self.matched:
-            state.send_after.append(self._heartbeat_reply(self._pong, self.matched))
-            self._pong = 0
+        if self._round_to_answer or self._gap_at > self.matched:
+            state.send_after.append(self._heartbeat_reply(self._round_to_answer, self.matched))
+            self._round_to_answer = 0
             self._gap_at = 0
             self._unacked = 0
 
@@ -76,7 +76,7 @@ class LogFollower:
         )
         return Send((state.leader,), reply)
 
-    def _forget_loss(self) -> None:
+    def _clear_loss_if_readmitted(self) -> None:
         """Clear the loss token once the swarm has readmitted this robot as a learner."""
         state = self._state
         membership = state.memberships.at(self._log.commit)
@@ -84,15 +84,15 @@ class LogFollower:
             state.lost in membership.readmitted
             and state.robot not in membership.voters + membership.outgoing
         ):
-            state.clear_loss()
+            state.clear_loss_token()
 
-    def sign_of_life(self) -> Send | None:
+    def keep_alive(self) -> Send | None:
         """Return a heartbeat response that promises nothing, or None without a leader."""
-        if self._state.role is Role.LEADER or not self._state.hears_leader:
+        if self._state.role is Role.LEADER or not self._state.has_leader_contact:
             return None
         return self._heartbeat_reply(0, 0)
 
-    def follow(self, term: int, leader: str, index: int) -> bool:
+    def accept_leader(self, term: int, leader: str, index: int) -> bool:
         """
         Record contact from a leader; return whether to accept its message.
 
@@ -100,22 +100,22 @@ class LogFollower:
         """
         state = self._state
         if term == state.term and leader == state.leader and leader != state.robot:
-            state.timer = state.now
+            state.timer_reset_at = state.now
             return True
-        if not state.is_peer(leader) or not state.is_term(term):
+        if not state.is_peer(leader) or not state.is_valid_term(term):
             return False
         if term < state.term:
             # The sender may be isolated in an old term; our reply makes it step down.
-            state.drop(Drop.STALE)
+            state.count_drop(Drop.STALE)
             reply = AppendReply(state.term, state.robot, True, index)
             state.send_after.append(Send((leader,), reply))
             state.dirty = True
             return False
-        if leader in self._conflicts.shunned:
-            state.drop(Drop.BELOW_COMMIT)
+        if leader in self._conflicts.ignored_leaders:
+            state.count_drop(Drop.BELOW_COMMIT)
             return False
         if term == state.term and state.leader:
-            state.drop(Drop.SECOND_LEADER)
+            state.count_drop(Drop.SECOND_LEADER)
             return False
         state.become_follower(term, leader)
         return True
@@ -130,32 +130,32 @@ class LogFollower:
         term = message.prev_term
         memberships: dict[int, Membership] | None = None
         if not 0 <= prev <= NUMBER_MAX or not 0 <= term or not 0 <= message.commit <= NUMBER_MAX:
-            state.drop(Drop.OUT_OF_RANGE)
+            state.count_drop(Drop.OUT_OF_RANGE)
             return
         for entry in entries:
             index += 1
             if entry.index != index or entry.term < term or not entry.term:
-                state.drop(Drop.MALFORMED)
+                state.count_drop(Drop.MALFORMED)
                 return
             term = entry.term
             if entry.kind is _CONFIG:
                 membership = decode_membership(entry.data)
                 if membership is None:
-                    state.drop(Drop.MALFORMED)
+                    state.count_drop(Drop.MALFORMED)
                     return
                 memberships = {**(memberships or {}), index: membership}
         if term > message.term:
-            state.drop(Drop.MALFORMED)
+            state.count_drop(Drop.MALFORMED)
             return
-        if prev <= log.sealed and message.term >= state.term:
-            at = min(index, log.sealed)
+        if prev <= log.highest_commit and message.term >= state.term:
+            at = min(index, log.highest_commit)
             there = entries[at - prev - 1].term if at > prev else message.prev_term
-            if not self._conflicts.agrees(message.leader, message.term, at, there):
+            if not self._conflicts.check_entry(message.leader, message.term, at, there):
                 return
-        elif self._conflicts.shunned:
+        elif self._conflicts.ignored_leaders:
             # The leader is probing again from the end of its log; check its next append.
-            self._conflicts.forget(message.leader)
-        if not self.follow(message.term, message.leader, prev):
+            self._conflicts.stop_ignoring(message.leader)
+        if not self.accept_leader(message.term, message.leader, prev):
             return
         state.dirty = True
         if prev < log.commit:
@@ -163,7 +163,7 @@ class LogFollower:
             entries = entries[log.commit - prev :]
             index = max(index, log.commit)
         elif log.term(prev) != message.prev_term:
-            self._reject(prev, message.prev_term)
+            self._reject_append(prev, message.prev_term)
             return
         if entries:
             first = log.merge(entries)
@@ -173,12 +173,12 @@ class LogFollower:
         in_step = self._host.direct and 0 < self.matched == prev < index == message.commit
         self._unacked += 1
         if not in_step or state.is_voter or self._unacked >= ACK_APPENDS:
-            self._ack = True
+            self._ack_due = True
         if index > self.matched:
             self.matched = index
         if message.commit > self.leader_commit:
             self.leader_commit = message.commit
-        self._follow_commit()
+        self._advance_commit()
 
     def _merge_memberships(self, first: int, memberships: dict[int, Membership]) -> None:
         """Apply the memberships set from index `first` on, and drop the truncated ones."""
@@ -191,7 +191,7 @@ class LogFollower:
                 state.memberships.append(index, membership)
         state.adopt_membership()
 
-    def _reject(self, prev: int, prev_term: int) -> None:
+    def _reject_append(self, prev: int, prev_term: int) -> None:
         """Reject an append, with a hint of the last index that could match."""
         state = self._state
         log = self._log
@@ -201,14 +201,14 @@ class LogFollower:
         reply = AppendReply(state.term, state.robot, True, prev, hint, hint_term, lost=state.lost)
         state.send_after.append(Send((state.leader,), reply))
 
-    def reach(self, index: int) -> None:
+    def commit_and_ack(self, index: int) -> None:
         """Commit up to `index`, which is known to match the leader's log, and acknowledge it."""
         self.matched = max(self.matched, index, self._log.commit)
         self.leader_commit = max(self.leader_commit, index)
-        self._follow_commit()
-        self._ack = True
+        self._advance_commit()
+        self._ack_due = True
 
-    def _follow_commit(self) -> None:
+    def _advance_commit(self) -> None:
         """Advance the commit index to the leader's, as far as the logs are known to match."""
         commit = self._log.commit
         if self.leader_commit > commit and self.matched > commit:
@@ -218,16 +218,16 @@ class LogFollower:
         """Adopt the leader's commit index and schedule a response."""
         state = self._state
         if not 0 <= message.commit <= NUMBER_MAX or not 0 <= message.round <= NUMBER_MAX:
-            state.drop(Drop.OUT_OF_RANGE)
+            state.count_drop(Drop.OUT_OF_RANGE)
             return
-        if not self.follow(message.term, message.leader, 0):
+        if not self.accept_leader(message.term, message.leader, 0):
             return
         if self._host.direct and message.commit > self.matched > 0 and not state.is_voter:
             self._gap_at = message.commit
             state.dirty = True
-        if message.round > self._pong:
-            self._pong = message.round
+        if message.round > self._round_to_answer:
+            self._round_to_answer = message.round
             state.dirty = True
         if message.commit > self.leader_commit:
             self.leader_commit = message.commit
-            self._follow_commit()
+            self._advance_commit()

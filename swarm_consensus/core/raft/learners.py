@@ -46,22 +46,22 @@ class Learners:
         self._batch_end = 0
         self._eager_until: dict[str, int] = {}
 
-    def hurry(self, robot: str, now: int) -> None:
+    def skip_batching(self, robot: str, now: int) -> None:
         """Temporarily skip batching for a learner that is waiting on a proposal or read."""
         self._eager_until[robot] = now + self._config.heartbeat_ticks
 
-    def release(self, commit: int, now: int) -> None:
+    def release_batch(self, commit: int, now: int) -> None:
         """Release the committed entries as a batch, if one is due."""
         if commit > self._batch_end and now >= self._batch_at:
             self._batch_end = commit
             self._batch_at = now + max(1, len(self.names) // APPENDS_PER_TICK)
         self.waiting = commit > self._batch_end
 
-    def limit(self, robot: str, commit: int, now: int) -> int:
+    def last_sendable_index(self, robot: str, commit: int, now: int) -> int:
         """Return the last entry that a learner may be sent now."""
         return commit if now < self._eager_until.get(robot, 0) else self._batch_end
 
-    def heartbeats(
+    def due_heartbeats(
         self, followers: Iterable[FollowerProgress], commit: int, lossy: Container[str], now: int
     ) -> dict[tuple[int, bool], list[str]]:
         """Return the learners that are due a heartbeat, by (commit index, answer wanted)."""
@@ -73,7 +73,7 @@ class Learners:
             if p.robot not in self.names:
                 continue
             ask = p.flow is not Flow.REPLICATE or now - p.answered_at > election // 2
-            urgent = (ask or p.robot in lossy) and now - p.heard < PATIENCE * election
+            urgent = (ask or p.robot in lossy) and now - p.heard_at < PATIENCE * election
             # Send at least three heartbeats per election timeout.
             period = beat if urgent or election < 3 * quiet_period else quiet_period
             if (ask and urgent) or now - p.sent_at >= period:
@@ -85,7 +85,7 @@ class Learners:
 
 def heartbeat_due_ns(*, heard_ns: int, appended_ns: int, round_ns: int, lossy: bool) -> int:
     """
-    Return the latest time at which `Learners.heartbeats` sends a learner its next heartbeat.
+    Return the latest time at which `Learners.due_heartbeats` sends a learner its next heartbeat.
 
     :param heard_ns: when the learner last received a frame.
     :param appended_ns: when it last received an append.

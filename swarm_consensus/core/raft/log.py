@@ -50,8 +50,8 @@ class RaftLog:
     :ivar snapshot_index: index of the latest snapshot; 0 if there is none.
     :ivar last_index: end of the log.
     :ivar commit: last entry known to be committed.
-    :ivar sealed: last entry that is known to be committed, now or in an earlier boot.
-    :ivar handed: last entry delivered to be applied.
+    :ivar highest_commit: last entry that is known to be committed, now or in an earlier boot.
+    :ivar delivered: last entry delivered to be applied.
     :ivar persisted: last entry that is locally durable and has not been overwritten.
     """
 
@@ -63,7 +63,7 @@ class RaftLog:
         self.snapshot_index = self.base_index = 0 if mark is None else mark.index
         self._base_term = 0 if mark is None else mark.term
         self._entries: list[Entry] = list(restored.entries)
-        self._check(restored)
+        self._check_restored(restored)
         self.last_index = self.base_index + len(self._entries)
         if restored.applied > self.last_index:
             raise InvariantError(
@@ -72,14 +72,14 @@ class RaftLog:
                 last_index=self.last_index,
             )
         self.commit = max(self.snapshot_index, restored.applied)
-        self.sealed = max(self.commit, min(restored.committed, self.last_index))
-        self.handed = self.commit
+        self.highest_commit = max(self.commit, min(restored.committed, self.last_index))
+        self.delivered = self.commit
         self.persisted = self.last_index
         self._unsaved = self.last_index + 1
         self._unsaved_snapshot = False
         self._writes: deque[_Write] = deque()
 
-    def _check(self, restored: Restored) -> None:
+    def _check_restored(self, restored: Restored) -> None:
         index = self.base_index
         term = self._base_term
         if restored.snapshot is not None and (index < 0 or (index > 0) != (term > 0)):
@@ -129,7 +129,7 @@ class RaftLog:
         offset = self.base_index
         return self._entries[first - 1 - offset : last - offset]
 
-    def up_to_date(self, index: int, term: int) -> bool:
+    def is_up_to_date(self, index: int, term: int) -> bool:
         """Return whether a log ending at (index, term) is as up to date as this (thesis 3.6.1)."""
         last_term = self.last_term
         return term > last_term or (term == last_term and index >= self.last_index)
@@ -141,8 +141,8 @@ class RaftLog:
         Logs that share an entry share all earlier ones, so one index covers the whole prefix. Terms
         never decrease, which allows checking indexes outside this log.
         """
-        if index > self.sealed:
-            return 0 <= term < self.term(self.sealed)
+        if index > self.highest_commit:
+            return 0 <= term < self.term(self.highest_commit)
         here = self.term(index)
         return term > self._base_term if here == UNAVAILABLE else term != here
 
@@ -176,7 +176,7 @@ class RaftLog:
         """
         first = entries[0].index
         if first <= self.last_index:
-            skip = self._agreeing(entries)
+            skip = self._count_matching(entries)
             if skip == len(entries):
                 return 0
             entries = entries[skip:]
@@ -187,7 +187,7 @@ class RaftLog:
         self.last_index = entries[-1].index
         return first
 
-    def _agreeing(self, entries: tuple[Entry, ...]) -> int:
+    def _count_matching(self, entries: tuple[Entry, ...]) -> int:
         """Return how many of the entries are already in the log."""
         first = entries[0].index
         overlap = min(self.last_index - first + 1, len(entries))
@@ -201,16 +201,16 @@ class RaftLog:
 
     def _truncate(self, first: int) -> None:
         """Truncate the log from index `first` on."""
-        if first <= self.sealed:
+        if first <= self.highest_commit:
             raise InvariantError(
-                'a committed entry would be overwritten', first=first, commit=self.sealed
+                'a committed entry would be overwritten', first=first, commit=self.highest_commit
             )
         del self._entries[first - 1 - self.base_index :]
         self.last_index = first - 1
         self._unsaved = min(self._unsaved, first)
-        self._stands_to(first - 1)
+        self._invalidate_writes_after(first - 1)
 
-    def _stands_to(self, index: int) -> None:
+    def _invalidate_writes_after(self, index: int) -> None:
         """Invalidate completed and pending writes beyond `index`."""
         self.persisted = min(self.persisted, index)
         for write in self._writes:
@@ -227,13 +227,13 @@ class RaftLog:
             or has not been delivered.
         """
         mark = snapshot.mark
-        fits = self.snapshot_index < mark.index <= self.handed
+        fits = self.snapshot_index < mark.index <= self.delivered
         if not fits or self.term(mark.index) != mark.term:
             raise InvariantError(
                 'a snapshot must be at an entry that was delivered for applying, after the '
                 'previous snapshot',
                 mark=(mark.index, mark.term),
-                handed=self.handed,
+                handed=self.delivered,
                 snapshot_index=self.snapshot_index,
             )
         base = min(first - 1, mark.index)
@@ -241,7 +241,7 @@ class RaftLog:
             self._base_term = self.term(base)
             del self._entries[: base - self.base_index]
             self.base_index = base
-        self._take(snapshot)
+        self._set_snapshot(snapshot)
 
     def install(self, snapshot: Snapshot) -> None:
         """
@@ -258,15 +258,15 @@ class RaftLog:
                 mark=(mark.index, mark.term),
                 commit=self.commit,
             )
-        self._stands_to(self.commit)
+        self._invalidate_writes_after(self.commit)
         self._entries.clear()
-        self.base_index = self.last_index = self.commit = self.handed = mark.index
-        self.sealed = max(self.sealed, mark.index)
+        self.base_index = self.last_index = self.commit = self.delivered = mark.index
+        self.highest_commit = max(self.highest_commit, mark.index)
         self._base_term = mark.term
         self._unsaved = mark.index + 1
-        self._take(snapshot)
+        self._set_snapshot(snapshot)
 
-    def _take(self, snapshot: Snapshot) -> None:
+    def _set_snapshot(self, snapshot: Snapshot) -> None:
         self.snapshot = snapshot
         self.snapshot_index = snapshot.mark.index
         self._unsaved_snapshot = True
@@ -289,18 +289,18 @@ class RaftLog:
                 last_index=self.last_index,
             )
         self.commit = index
-        if index > self.sealed:
-            self.sealed = index
+        if index > self.highest_commit:
+            self.highest_commit = index
         return self._entries[before - self.base_index : index - self.base_index]
 
-    def hand_out(self) -> tuple[Entry, ...]:
+    def take_committed(self) -> tuple[Entry, ...]:
         """Return the committed entries that have not been delivered yet."""
-        handed = self.handed
+        handed = self.delivered
         base = self.base_index
-        self.handed = self.commit
+        self.delivered = self.commit
         return tuple(self._entries[handed - base : self.commit - base])
 
-    def save(self, hard_state: HardState | None) -> Persist | None:
+    def take_unsaved(self, hard_state: HardState | None) -> Persist | None:
         """Return the changes to persist, or None."""
         last = self.last_index
         if self._unsaved > last:
@@ -321,7 +321,7 @@ class RaftLog:
             self._writes.append(_Write(*persist.end))
         return persist
 
-    def saved(self, index: int, term: int) -> bool:
+    def on_persisted(self, index: int, term: int) -> bool:
         """
         Record that a write is durable; writes complete in the order they were issued.
 

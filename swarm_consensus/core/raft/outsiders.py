@@ -37,8 +37,8 @@ class Outsiders:
         no election would succeed if each started with it.
     :ivar _holder: robot that reported a log excluding this robot; '' if there is none. Irrelevant
         once this robot has a log.
-    :ivar _held_at: tick of the holder's last report.
-    :ivar _asked_at: tick at which this robot last sent a query with an empty log.
+    :ivar _holder_heard_at: tick of the holder's last report.
+    :ivar _queried_at: tick at which this robot last sent a query with an empty log.
     """
 
     def __init__(self, state: RaftState, random: Random) -> None:
@@ -48,8 +48,8 @@ class Outsiders:
         self.waiting = False
         self._waited = False
         self._holder = ''
-        self._held_at = 0
-        self._asked_at = -config.election_ticks
+        self._holder_heard_at = 0
+        self._queried_at = -config.election_ticks
         others = config.robots if config.founding_ticks else ()
         self._others = tuple(robot for robot in others if robot != config.robot)
 
@@ -58,7 +58,7 @@ class Outsiders:
         self.waiting = False
 
     @property
-    def holder(self) -> str:
+    def log_holder(self) -> str:
         """A robot that holds a log excluding this robot, or '' if there is none."""
         state = self._state
         if not state.log.last_index:
@@ -77,23 +77,23 @@ class Outsiders:
 
     # -- queries -----------------------------------------------------------------------------------
 
-    def ask_non_voters(self) -> None:
+    def query_non_voters(self) -> None:
         """Query the robots that a pre-vote does not reach, if the log is empty."""
         if not self._state.log.last_index:
             voters = self._state.membership.voters
-            self._ask(tuple(robot for robot in self._others if robot not in voters))
+            self._send_query(tuple(robot for robot in self._others if robot not in voters))
 
-    def ask_some(self) -> None:
+    def query_random_peers(self) -> None:
         """Query a few peers instead of campaigning, if the log is empty."""
         state = self._state
         if not state.log.last_index and self._others:
             state.become_follower(state.term)
             asked = self._random.sample(self._others, min(ASKED_MAX, len(self._others)))
-            self._ask(tuple(dict.fromkeys([*asked, self._holder or asked[0]])))
+            self._send_query(tuple(dict.fromkeys([*asked, self._holder or asked[0]])))
 
-    def _ask(self, robots: tuple[str, ...]) -> None:
+    def _send_query(self, robots: tuple[str, ...]) -> None:
         state = self._state
-        self._asked_at = state.now
+        self._queried_at = state.now
         if robots:
             priority = state.config.priority
             request = VoteRequest(state.term + 1, state.robot, 0, 0, True, priority=priority)
@@ -108,7 +108,7 @@ class Outsiders:
     def expire_wait(self) -> bool:
         """Return whether the wait for responses has timed out."""
         state = self._state
-        self._waited = state.now - state.timer >= state.config.founding_ticks
+        self._waited = state.now - state.timer_reset_at >= state.config.founding_ticks
         return self._waited
 
     # -- responses ---------------------------------------------------------------------------------
@@ -120,7 +120,7 @@ class Outsiders:
         candidate = message.candidate
         if message.last_index or not log.last_index:
             return False
-        if candidate not in state.known or self._is_member(candidate):
+        if candidate not in state.known_robots or self._is_member(candidate):
             return False
         reply = AppendReply(state.term, state.robot, True, 0, log.last_index, log.last_term)
         state.send_now.append(Send((candidate,), reply))
@@ -133,16 +133,16 @@ class Outsiders:
         ticks = self._state.config.election_ticks
         if (
             message.hint_index <= 0
-            or state.now - self._asked_at > ticks
+            or state.now - self._queried_at > ticks
             or state.log.last_index
             or state.role is Role.LEADER
             or not state.is_peer(message.follower)
         ):
             return False
         # Keep the same holder while it responds, because its name is shown to users.
-        if not self._holder or state.now - self._held_at > HOLDER_TIMEOUTS * ticks:
+        if not self._holder or state.now - self._holder_heard_at > HOLDER_TIMEOUTS * ticks:
             self._holder = message.follower
         if self._holder == message.follower:
-            self._held_at = state.now
+            self._holder_heard_at = state.now
         state.become_follower(state.term)
         return True

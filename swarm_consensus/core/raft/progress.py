@@ -35,10 +35,10 @@ class FollowerProgress:
 
     robot: str
     next: int  # index of the next entry to send
-    heard: int  # tick of the follower's last message
+    heard_at: int  # tick of the follower's last message
     match: int = 0  # last index that is durable at the follower and matches the leader's log
     flow: Flow = Flow.PROBE
-    probing: bool = False  # in PROBE, whether an append is awaiting its response
+    probe_sent: bool = False  # in PROBE, whether an append is awaiting its response
     # In REPLICATE, the last index of each append in flight.
     inflight: deque[int] = field(default_factory=deque)
     # In SNAPSHOT, the current transfer. It is kept for a while afterward, in case what the follower
@@ -60,9 +60,9 @@ class FollowerProgress:
     steady_since: int = field(init=False)  # tick since which each check found it reachable
 
     def __post_init__(self) -> None:
-        self.sent_at = self.answered_at = self.steady_since = self.heard
+        self.sent_at = self.answered_at = self.steady_since = self.heard_at
 
-    def accepted(self, index: int) -> None:
+    def on_accepted(self, index: int) -> None:
         """Record that the follower's log is durable and matches ours up to `index`."""
         moved = index > self.match
         if moved:
@@ -74,9 +74,9 @@ class FollowerProgress:
             while inflight and inflight[0] <= index:
                 inflight.popleft()
         elif moved or (index == self.match and self.flow is Flow.PROBE):
-            self.replicate()
+            self.become_replicate()
 
-    def rejected(self, index: int, next_guess: int, gap: bool) -> bool:
+    def on_rejected(self, index: int, next_guess: int, gap: bool) -> bool:
         """
         Record that the follower rejected an append whose previous index is `index`.
 
@@ -93,71 +93,71 @@ class FollowerProgress:
             return False
         next_index = max(min(index, next_guess), self.match + 1)
         if self.flow is Flow.PROBE or not gap:
-            self.probe(next_index)
+            self.become_probe(next_index)
         elif index < self.resent:
             # This responds to an append sent before the retransmission.
             return False
         else:
-            self._restart(next_index)
+            self._reset_next(next_index)
         return True
 
-    def lost_log(self, token: str, round_: int) -> None:
+    def on_log_lost(self, token: str, round_: int) -> None:
         """Record that the follower lost its log, and reset its progress."""
         self.lost = token
         self.lost_round = round_
         self.match = 0
-        self.probe(self.next)
+        self.become_probe(self.next)
 
-    def probe(self, next_index: int) -> None:
+    def become_probe(self, next_index: int) -> None:
         """Switch to one append at a time, starting at `next_index`."""
         self.flow = Flow.PROBE
-        self._restart(next_index)
+        self._reset_next(next_index)
 
-    def replicate(self) -> None:
+    def become_replicate(self) -> None:
         """Start pipelining appends from the first unacknowledged entry."""
         self.flow = Flow.REPLICATE
-        self._restart(self.match + 1)
+        self._reset_next(self.match + 1)
 
-    def send_snapshot(self, source: SnapshotSource) -> None:
+    def become_snapshot(self, source: SnapshotSource) -> None:
         """Send a snapshot instead of entries, resuming an earlier transfer if possible."""
         self.flow = Flow.SNAPSHOT
         if self.outgoing is None or self.outgoing.source is not source:
             self.outgoing = OutgoingSnapshot(source)
-        self._restart(source.index + 1)
+        self._reset_next(source.index + 1)
 
     def resend(self) -> None:
         """Resend all unacknowledged entries."""
-        self._restart(self.match + 1)
+        self._reset_next(self.match + 1)
 
-    def _restart(self, next_index: int) -> None:
+    def _reset_next(self, next_index: int) -> None:
         self.resent = max(self.resent, self.next - 1)
         self.next = next_index
-        self.probing = False
+        self.probe_sent = False
         self.inflight.clear()
         self.sent_commit = min(self.sent_commit, next_index - 1)
         self.mark_round = 0
 
-    def sent(self, last_index: int, commit: int) -> None:
+    def on_append_sent(self, last_index: int, commit: int) -> None:
         """Record a sent append that ends at `last_index` or is empty."""
         self.sent_commit = commit
         if self.flow is Flow.PROBE:
-            self.probing = True
+            self.probe_sent = True
         elif last_index >= self.next:
             self.next = last_index + 1
             self.inflight.append(last_index)
 
-    def mark(self, round_: int) -> None:
+    def mark_send_position(self, round_: int) -> None:
         """Record the send position at the start of a heartbeat round."""
         if not self.mark_round:
             self.mark_round = round_
             self.mark_next = self.next
             self.mark_match = self.match
             if self.outgoing is not None:
-                self.outgoing.mark()
+                self.outgoing.mark_progress()
 
-    def answered(self, round_: int, match: int) -> bool:
+    def on_heartbeat_reply(self, round_: int, match: int) -> bool:
         """
-        Record a heartbeat response; call this after passing its match to `accepted`.
+        Record a heartbeat response; call this after passing its match to `on_accepted`.
 
         :param match: last matching index that the follower has confirmed since it booted.
         :returns: whether anything must be resent.
@@ -170,14 +170,14 @@ class FollowerProgress:
         restarted = match < self.mark_match
         self.mark_round = 0
         if self.flow is Flow.SNAPSHOT:
-            return self.outgoing is not None and self.outgoing.heartbeat_answered()
+            return self.outgoing is not None and self.outgoing.rewind_if_stalled()
         if self.flow is Flow.PROBE:
-            again = self.probing
-            self.probing = False
+            again = self.probe_sent
+            self.probe_sent = False
             return again
         if restarted:
             # The follower rebooted and cannot commit until a probe confirms that its log matches.
-            self.probe(self.match + 1)
+            self.become_probe(self.match + 1)
             return True
         if self.match < expected:
             self.resend()

@@ -13,7 +13,7 @@ it, and is not persisted.
 from __future__ import annotations
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.raft.changes import robot_of
+from swarm_consensus.core.raft.changes import robot_of_token
 from swarm_consensus.core.raft.entry import Restored
 from swarm_consensus.core.raft.following import LogFollower
 from swarm_consensus.core.raft.messages import VoteReply, VoteRequest
@@ -53,7 +53,7 @@ def is_kept(promise: Promise, restored: Restored) -> bool:
     return place < len(entries) and promise.index_term in (0, entries[place].term)
 
 
-def _joined(old: Promise, new: Promise) -> Promise:
+def _merge_promises(old: Promise, new: Promise) -> Promise:
     """Merge two promises of the same robot."""
     if old.term != new.term:
         return max(old, new, key=lambda each: each.term)
@@ -66,7 +66,7 @@ class PromiseTracker:
     The promises of this robot's peers.
 
     :ivar _promises: each robot's promises from earlier terms or from its vote.
-    :ivar _dealt_with: log-loss tokens (HardState.lost) of robots whose earlier promises are void.
+    :ivar _readmitted: log-loss tokens (HardState.lost) of robots whose earlier promises are void.
     """
 
     def __init__(self, state: RaftState, replicator: LogReplicator, follower: LogFollower) -> None:
@@ -74,52 +74,56 @@ class PromiseTracker:
         self._replicator = replicator
         self._follower = follower
         self._promises: dict[str, Promise] = {}
-        self._dealt_with = state.membership.readmitted
+        self._readmitted = state.membership.readmitted
 
     def promise_of(self, robot: str) -> Promise:
         """Return the state that another robot's disk is known to need."""
-        return _joined(self._promises.get(robot, Promise()), self._present(robot))
+        return _merge_promises(self._promises.get(robot, Promise()), self._current_promise(robot))
 
-    def _present(self, robot: str) -> Promise:
+    def _current_promise(self, robot: str) -> Promise:
         """Return a robot's promise in the term that this robot leads or follows."""
         p = self._replicator.progress.get(robot)
         if p is not None:
-            return self._at('', 0 if p.lost else p.match)
+            return self._make_promise('', 0 if p.lost else p.match)
         if robot == self._state.leader and robot != self._state.robot:
             # A leader reports a commit only once it is durable on its disk
             # (core/loop/raft_driver.py).
-            return self._at(robot, self._follower.confirmed)
+            return self._make_promise(robot, self._follower.confirmed_commit)
         return Promise()
 
-    def _at(self, vote: str, index: int) -> Promise:
+    def _make_promise(self, vote: str, index: int) -> Promise:
         if not index and not vote:
             return Promise()
         return Promise(self._state.term, vote, index, max(0, self._state.log.term(index)))
 
-    def _note(self, robot: str, promise: Promise) -> None:
-        self._promises[robot] = _joined(self._promises.get(robot, Promise()), promise)
+    def _record_promise(self, robot: str, promise: Promise) -> None:
+        self._promises[robot] = _merge_promises(self._promises.get(robot, Promise()), promise)
 
     def on_vote_request(self, message: VoteRequest) -> None:
         """Record a candidate's vote for itself; call this after the term is updated."""
         state = self._state
-        if not message.pre and message.term == state.term and message.candidate in state.known:
-            self._note(message.candidate, Promise(message.term, message.candidate))
+        if (
+            not message.pre
+            and message.term == state.term
+            and message.candidate in state.known_robots
+        ):
+            self._record_promise(message.candidate, Promise(message.term, message.candidate))
 
     def on_vote_reply(self, message: VoteReply) -> None:
         """Record a vote for this robot."""
         if message.granted and not message.pre and message.term == self._state.term:
-            self._note(message.voter, Promise(message.term, self._state.robot))
+            self._record_promise(message.voter, Promise(message.term, self._state.robot))
 
     def on_role_ending(self) -> None:
         """Record the promises of this term, before the replication progress is discarded."""
         for robot in (*self._replicator.names, self._state.leader):
-            promise = self._present(robot)
+            promise = self._current_promise(robot)
             if promise.term:
-                self._note(robot, promise)
+                self._record_promise(robot, promise)
 
     def on_membership(self) -> None:
         """Forget the promises of robots that were readmitted after losing their logs."""
         readmitted = self._state.membership.readmitted
-        for token in set(readmitted).difference(self._dealt_with):
-            self._promises.pop(robot_of(token), None)
-        self._dealt_with = readmitted
+        for token in set(readmitted).difference(self._readmitted):
+            self._promises.pop(robot_of_token(token), None)
+        self._readmitted = readmitted

@@ -49,15 +49,15 @@ class _Proposal:
 
 class ProposalTracker:
     """
-    This robot's pending proposals. Each is in `_held`, `_forwarded` or `_placed`.
+    This robot's pending proposals. Each is in `_queued`, `_forwarded` or `_by_index`.
 
     :ivar _proposals: pending proposals, by request ID; `pending` is a live view of the IDs.
     :ivar _bytes: total payload size of the pending proposals.
-    :ivar _due: pending proposals, by deadline.
-    :ivar _held: proposals waiting for a leader, in creation order.
+    :ivar _deadlines: pending proposals, by deadline.
+    :ivar _queued: proposals waiting for a leader, in creation order.
     :ivar _forwarded: forwarded proposals awaiting the leader's response, oldest first.
-    :ivar _placed: proposals with an assigned log index, by index.
-    :ivar _displaced: whether `_placed` has indexes from an older term, which may be lost.
+    :ivar _by_index: proposals with an assigned log index, by index.
+    :ivar _has_stale_indexes: whether `_by_index` has indexes from an older term, which may be lost.
     """
 
     def __init__(
@@ -72,19 +72,19 @@ class ProposalTracker:
         self._proposals: dict[str, _Proposal] = {}
         self.pending = self._proposals.keys()
         self._bytes = 0
-        self._due: Deadlines[_Proposal] = Deadlines()
-        self._held: list[_Proposal] = []
+        self._deadlines: Deadlines[_Proposal] = Deadlines()
+        self._queued: list[_Proposal] = []
         self._forwarded: dict[str, _Proposal] = {}
-        self._placed: dict[int, _Proposal] = {}
-        self._displaced = False
+        self._by_index: dict[int, _Proposal] = {}
+        self._has_stale_indexes = False
 
     def on_role_ending(self) -> None:
         """Record that the assigned indexes may be lost."""
-        self._displaced = bool(self._placed)
+        self._has_stale_indexes = bool(self._by_index)
 
     def on_leader_known(self) -> None:
         """Retry the forwarded proposals, which the previous leader may not have accepted."""
-        self._held.extend(self._forwarded.values())
+        self._queued.extend(self._forwarded.values())
         self._forwarded.clear()
 
     def on_resumed(self) -> None:
@@ -103,7 +103,7 @@ class ProposalTracker:
             return
         config = self._config
         size = len(data)
-        at_once = self._state.role is _LEADER and not self._held and not self._transfer.active
+        at_once = self._state.role is _LEADER and not self._queued and not self._transfer.active
         if at_once:
             fits = self._replicator.has_room(size)
         else:
@@ -116,86 +116,86 @@ class ProposalTracker:
         proposal = _Proposal(request_id, data, deadline)
         self._proposals[request_id] = proposal
         self._bytes += size
-        self._due.add(deadline, request_id, proposal)
+        self._deadlines.add(deadline, request_id, proposal)
         if at_once:
-            self._place_own(proposal)
+            self._append_local(proposal)
         else:
-            self._held.append(proposal)
+            self._queued.append(proposal)
 
-    def _place_own(self, proposal: _Proposal) -> None:
+    def _append_local(self, proposal: _Proposal) -> None:
         """Append one of the leader's own proposals."""
         proposal.tries += 1
         index = self._replicator.append(_COMMAND, proposal.data)
-        if self._displaced:
-            self._place(proposal, index, self._state.term)
+        if self._has_stale_indexes:
+            self._track_index(proposal, index, self._state.term)
             return
         proposal.index = index
         proposal.term = self._state.term
-        self._placed[index] = proposal
+        self._by_index[index] = proposal
 
-    def _is_under_way(self, proposal: _Proposal) -> bool:
+    def _is_pending(self, proposal: _Proposal) -> bool:
         return self._proposals.get(proposal.request_id) is proposal
 
-    def _end(
+    def _finish(
         self, proposal: _Proposal, outcome: ProposalOutcome, reason: Refusal = Refusal.NONE
     ) -> None:
         """Finish a pending proposal that was already removed from its queue."""
         request_id = proposal.request_id
         del self._proposals[request_id]
-        self._due.remove(proposal.deadline, request_id)
+        self._deadlines.remove(proposal.deadline, request_id)
         self._bytes -= len(proposal.data)
         self._state.proposal_results.append(
             ProposalResult(request_id, outcome, proposal.index, proposal.term, reason)
         )
         self._state.dirty = True
 
-    def _withdraw(self, proposal: _Proposal) -> None:
-        """Remove a proposal from its queue; `_held` is filtered later."""
+    def _dequeue(self, proposal: _Proposal) -> None:
+        """Remove a proposal from its queue; `_queued` is filtered later."""
         self._forwarded.pop(proposal.request_id, None)
-        if self._placed.get(proposal.index) is proposal:
-            del self._placed[proposal.index]
+        if self._by_index.get(proposal.index) is proposal:
+            del self._by_index[proposal.index]
 
-    def settle(self, request_id: str, index: int, term: int) -> None:
+    def on_applied(self, request_id: str, index: int, term: int) -> None:
         """Finish a proposal that the state machine reports as committed."""
         proposal = self._proposals.get(request_id)
         if proposal is not None:
-            self._withdraw(proposal)
+            self._dequeue(proposal)
             proposal.index = index
             proposal.term = term
-            self._end(proposal, _COMMITTED)
+            self._finish(proposal, _COMMITTED)
 
     def tick(self) -> None:
         """Expire overdue proposals and retry unanswered ones."""
         state = self._state
-        due = self._due.at(state.now)
+        due = self._deadlines.due_at(state.now)
         for proposal in due:
-            self._withdraw(proposal)
+            self._dequeue(proposal)
             if proposal.tries:
-                self._end(proposal, ProposalOutcome.UNKNOWN)
+                self._finish(proposal, ProposalOutcome.UNKNOWN)
             elif self._transfer.active:
-                self._end(proposal, _REFUSED, Refusal.TRANSFERRING)
+                self._finish(proposal, _REFUSED, Refusal.TRANSFERRING)
             else:
-                self._end(proposal, _REFUSED, Refusal.NO_QUORUM)
+                self._finish(proposal, _REFUSED, Refusal.NO_QUORUM)
         if due:
-            self._held = list(filter(self._is_under_way, self._held))
+            self._queued = list(filter(self._is_pending, self._queued))
         if self._forwarded and state.leader and not self._host.appends_paused:
             if not self._host.in_transit(state.leader, False):
-                self._hold_unanswered()
-        if self._held and state.leader:
+                self._requeue_unanswered()
+        if self._queued and state.leader:
             # The leader may be reachable again.
             state.dirty = True
 
-    def _hold_unanswered(self) -> None:
+    def _requeue_unanswered(self) -> None:
         due = self._state.now - self._config.retry_after_ticks
         for proposal in list(takewhile(lambda p: p.sent_at <= due, self._forwarded.values())):
             del self._forwarded[proposal.request_id]
-            self._hold(proposal)
+            self._requeue(proposal)
 
-    def _hold(self, proposal: _Proposal) -> None:
+    def _requeue(self, proposal: _Proposal) -> None:
         """Queue a proposal to be sent to the leader again."""
         proposal.index = 0
         proposal.term = 0
-        self._held.append(proposal)
+        self._queued.append(proposal)
         self._state.dirty = True
 
     def flush(self) -> None:
@@ -206,23 +206,23 @@ class ProposalTracker:
         robot can be reported as definitely failed.
         """
         state = self._state
-        if not self._held or self._transfer.active or not state.hears_leader:
+        if not self._queued or self._transfer.active or not state.has_leader_contact:
             return
         if self._host.appends_paused and state.role is not _LEADER:
             return
-        held = [proposal for proposal in self._held if self._is_under_way(proposal)]
-        self._held = []
+        held = [proposal for proposal in self._queued if self._is_pending(proposal)]
+        self._queued = []
         if state.role is not _LEADER:
             self._forward(held)
             return
         for proposal in held:
             if self._replicator.has_room(len(proposal.data)):
-                self._place_own(proposal)
+                self._append_local(proposal)
             elif proposal.tries:
                 # An earlier attempt may be in the log, so wait for capacity instead of refusing.
-                self._held.append(proposal)
+                self._queued.append(proposal)
             else:
-                self._end(proposal, _REFUSED, Refusal.OVERLOADED)
+                self._finish(proposal, _REFUSED, Refusal.OVERLOADED)
 
     def _forward(self, held: list[_Proposal]) -> None:
         """Forward proposals to the leader, in batches the size of an append."""
@@ -252,7 +252,7 @@ class ProposalTracker:
 
     # -- tracking in the log -----------------------------------------------------------------------
 
-    def _place(self, proposal: _Proposal, index: int, term: int) -> None:
+    def _track_index(self, proposal: _Proposal, index: int, term: int) -> None:
         """Watch a proposal's log index, or resolve it now if the outcome is known."""
         state = self._state
         log = self._log
@@ -261,21 +261,21 @@ class ProposalTracker:
         if index <= log.commit:
             entry = log.entry(index)
             if entry is not None:
-                self._judge(proposal, entry)
+                self._finish_or_retry(proposal, entry)
             # Otherwise the entry was compacted; the state machine or the deadline resolves it.
         elif term < state.term and log.term(log.commit) == state.term:
-            self._hold(proposal)
+            self._requeue(proposal)
         else:
-            other = self._placed.get(index)
+            other = self._by_index.get(index)
             if other is None or other.term < term:
-                self._placed[index] = proposal
-                self._displaced = self._displaced or term < state.term
+                self._by_index[index] = proposal
+                self._has_stale_indexes = self._has_stale_indexes or term < state.term
             else:
                 other = proposal
             if other is not None:
-                self._ask_again(other)
+                self._retry_later(other)
 
-    def _ask_again(self, proposal: _Proposal) -> None:
+    def _retry_later(self, proposal: _Proposal) -> None:
         """
         Retry a proposal after a delay, because another proposal claims its index.
 
@@ -283,46 +283,46 @@ class ProposalTracker:
         immediate retry would get the same response in a busy loop.
         """
         if self._state.role is _LEADER:
-            self._hold(proposal)
+            self._requeue(proposal)
             return
         proposal.index = 0
         proposal.term = 0
         proposal.sent_at = self._state.now
         self._forwarded[proposal.request_id] = proposal
 
-    def _judge(self, proposal: _Proposal, entry: Entry) -> None:
+    def _finish_or_retry(self, proposal: _Proposal, entry: Entry) -> None:
         """Finish a proposal if the committed entry at its index matches; otherwise retry."""
         if entry.term == proposal.term and entry.data == proposal.data:
-            self._end(proposal, _COMMITTED)
+            self._finish(proposal, _COMMITTED)
         else:
-            self._hold(proposal)
+            self._requeue(proposal)
 
     def on_committed(self, entries: list[Entry]) -> None:
         """Finish or retry the proposals whose indexes are now committed."""
-        if self._placed:
-            take = self._placed.pop
+        if self._by_index:
+            take = self._by_index.pop
             for entry in entries:
                 proposal = take(entry.index, None)
                 if proposal is not None:
-                    self._judge(proposal, entry)
-            if self._displaced and entries[-1].term == self._state.term:
-                self._replace_displaced()
+                    self._finish_or_retry(proposal, entry)
+            if self._has_stale_indexes and entries[-1].term == self._state.term:
+                self._requeue_stale()
 
     def on_installed(self) -> None:
-        """Stop watching the indexes that a snapshot skipped; `settle` or the deadline ends them."""
-        for index in [index for index in self._placed if index <= self._log.snapshot_index]:
-            del self._placed[index]
+        """Forget the indexes that a snapshot skipped; `on_applied` or the deadline ends them."""
+        for index in [index for index in self._by_index if index <= self._log.snapshot_index]:
+            del self._by_index[index]
 
-    def _replace_displaced(self) -> None:
+    def _requeue_stale(self) -> None:
         """
         Retry the proposals that have an uncommitted index from an older term.
 
         An entry of this term is committed, so no future log can have an older-term entry after it.
         """
-        self._displaced = False
-        for proposal in [p for p in self._placed.values() if p.term < self._state.term]:
-            del self._placed[proposal.index]
-            self._hold(proposal)
+        self._has_stale_indexes = False
+        for proposal in [p for p in self._by_index.values() if p.term < self._state.term]:
+            del self._by_index[proposal.index]
+            self._requeue(proposal)
 
     # -- messages ---------------------------------------------------------------------------------
 
@@ -335,24 +335,24 @@ class ProposalTracker:
         elif message.reason in (Refusal.OVERLOADED, Refusal.TOO_LARGE):
             self._on_refused(message)
         elif message.reason not in (Refusal.NOT_LEADER, Refusal.TRANSFERRING):
-            self._state.drop(Drop.OUT_OF_RANGE)
+            self._state.count_drop(Drop.OUT_OF_RANGE)
         # For NOT_LEADER and TRANSFERRING, retry when a leader is known or after retry_ticks.
 
     def _on_accepted(self, message: ProposalReply) -> None:
         state = self._state
         if len(message.indexes) != len(message.request_ids):
-            state.drop(Drop.MALFORMED)
+            state.count_drop(Drop.MALFORMED)
             return
-        if not state.is_term(message.term):
+        if not state.is_valid_term(message.term):
             return
         for request_id, index in zip(message.request_ids, message.indexes, strict=True):
             if not 0 < index <= NUMBER_MAX:
-                state.drop(Drop.OUT_OF_RANGE)
+                state.count_drop(Drop.OUT_OF_RANGE)
                 continue
             # A missing proposal has finished, or is being retried and awaits a later response.
             proposal = self._forwarded.pop(request_id, None)
             if proposal is not None:
-                self._place(proposal, index, message.term)
+                self._track_index(proposal, index, message.term)
 
     def _on_refused(self, message: ProposalReply) -> None:
         for request_id in message.request_ids:
@@ -361,14 +361,14 @@ class ProposalTracker:
                 # An earlier attempt may be in the log, so the refusal is not definitive.
                 continue
             del self._forwarded[request_id]
-            self._end(proposal, _REFUSED, Refusal(message.reason))
+            self._finish(proposal, _REFUSED, Refusal(message.reason))
 
 
 class ProposalIntake:
     """
     The leader's handling of forwarded proposals.
 
-    :ivar _remembered: the (index, term) of forwarded proposals, by (origin, request ID).
+    :ivar _appended: the (index, term) of forwarded proposals, by (origin, request ID).
     """
 
     def __init__(
@@ -381,7 +381,7 @@ class ProposalIntake:
         self._transfer = transfer
         self._paused = False
         self._paused_replies: set[tuple[str, ProposalReply]] = set()
-        self._remembered: dict[tuple[str, str], tuple[int, int]] = {}
+        self._appended: dict[tuple[str, str], tuple[int, int]] = {}
 
     def set_paused(self, paused: bool) -> None:
         """Record whether log messages are queued; meanwhile each reply is sent only once."""
@@ -397,17 +397,17 @@ class ProposalIntake:
         if not state.is_peer(origin):
             return
         if len(ids) != len(message.data):
-            state.drop(Drop.MALFORMED)
+            state.count_drop(Drop.MALFORMED)
             return
         state.dirty = True
         if state.role is not _LEADER:
-            self._answer(origin, state.term, list(ids), [], Refusal.NOT_LEADER)
+            self._send_reply(origin, state.term, list(ids), [], Refusal.NOT_LEADER)
             return
-        self._replicator.hurry(origin)
+        self._replicator.skip_batching(origin)
         accepted: dict[int, tuple[list[str], list[int]]] = {}
         refused: dict[Refusal, list[str]] = {}
         for request_id, data in zip(ids, message.data, strict=True):
-            place = self._take_in(origin, request_id, data)
+            place = self._append_forwarded(origin, request_id, data)
             if isinstance(place, Refusal):
                 refused.setdefault(place, []).append(request_id)
             else:
@@ -416,14 +416,16 @@ class ProposalIntake:
                 names.append(request_id)
                 indexes.append(index)
         for term, (names, indexes) in accepted.items():
-            self._answer(origin, term, names, indexes, Refusal.NONE)
+            self._send_reply(origin, term, names, indexes, Refusal.NONE)
         for reason, names in refused.items():
-            self._answer(origin, state.term, names, [], reason)
+            self._send_reply(origin, state.term, names, [], reason)
 
-    def _take_in(self, origin: str, request_id: str, data: bytes) -> tuple[int, int] | Refusal:
+    def _append_forwarded(
+        self, origin: str, request_id: str, data: bytes
+    ) -> tuple[int, int] | Refusal:
         """Append a forwarded proposal; return its (index, term) or the refusal."""
         key = (origin, request_id)
-        place = self._remembered.get(key)
+        place = self._appended.get(key)
         if place is not None:
             term = self._log.term(place[0])
             # An entry that this leader appended and has since compacted is committed.
@@ -436,12 +438,12 @@ class ProposalIntake:
         if not self._replicator.has_room(len(data)):
             return Refusal.OVERLOADED
         place = (self._replicator.append(_COMMAND, data), self._state.term)
-        self._remembered[key] = place
-        if len(self._remembered) > self._config.proposals_max:
-            del self._remembered[next(iter(self._remembered))]
+        self._appended[key] = place
+        if len(self._appended) > self._config.proposals_max:
+            del self._appended[next(iter(self._appended))]
         return place
 
-    def _answer(
+    def _send_reply(
         self, origin: str, term: int, ids: list[str], indexes: list[int], reason: Refusal
     ) -> None:
         state = self._state

@@ -25,7 +25,7 @@ def majority(count: int) -> int:
     return count // 2 + 1
 
 
-def reached(values: list[int]) -> int:
+def majority_value(values: list[int]) -> int:
     """
     Return the largest number that a majority of voters has reached.
 
@@ -34,7 +34,7 @@ def reached(values: list[int]) -> int:
     return sorted(values)[(len(values) - 1) // 2]
 
 
-def halves(membership: Membership) -> tuple[tuple[str, ...], ...]:
+def voter_groups(membership: Membership) -> tuple[tuple[str, ...], ...]:
     """Return the voter groups that must each provide a majority."""
     if membership.outgoing:
         return membership.voters, membership.outgoing
@@ -44,7 +44,8 @@ def halves(membership: Membership) -> tuple[tuple[str, ...], ...]:
 def has_quorum(membership: Membership, robots: Set[str]) -> bool:
     """Return whether `robots` hold a majority of every half."""
     return all(
-        sum(voter in robots for voter in half) >= majority(len(half)) for half in halves(membership)
+        sum(voter in robots for voter in half) >= majority(len(half))
+        for half in voter_groups(membership)
     )
 
 
@@ -55,7 +56,7 @@ def tally(membership: Membership, votes: Mapping[str, bool]) -> Tally:
     :param votes: responses so far; those from non-voters are ignored.
     """
     won = True
-    for half in halves(membership):
+    for half in voter_groups(membership):
         yes = sum(votes.get(voter, False) for voter in half)
         no = sum(not votes.get(voter, True) for voter in half)
         if no > len(half) - majority(len(half)):
@@ -66,4 +67,4 @@ def tally(membership: Membership, votes: Mapping[str, bool]) -> Tally:
 
 def quorum_size(membership: Membership) -> int:
     """Return the majority size of the larger voter group."""
-    return max(majority(len(half)) for half in halves(membership))
+    return max(majority(len(half)) for half in voter_groups(membership))

@@ -13,7 +13,8 @@ messages; calling it after every input gives the lowest latency.
 
 `Raft` only routes inputs to its components and fixes their order. Each component owns its fields;
 the public ones are read-only for the others. A component calls those created before it, and shares
-`RaftState` with all of them. Changes of that state reach it through the listeners in `_connect`.
+`RaftState` with all of them. Changes of that state reach it through the listeners in
+`_connect_listeners`.
 """
 
 from __future__ import annotations
@@ -64,9 +65,9 @@ class Raft:
         self.host = host = host or RaftHost()
         self._conflicts = ConflictTracker(state)
         self._follower = LogFollower(state, host, self._conflicts)
-        self._receiver = SnapshotReceiver(state, host, self._follower, self._conflicts)
+        self._snapshot_receiver = SnapshotReceiver(state, host, self._follower, self._conflicts)
         self._replicator = replicator = LogReplicator(state, host)
-        self._sender = SnapshotSender(state, replicator)
+        self._snapshot_sender = SnapshotSender(state, replicator)
         self._transfer = transfer = LeaderTransfer(state, host, replicator)
         self._reads = ReadTracker(state, replicator, transfer, random)
         self._proposals = ProposalTracker(state, host, replicator, transfer)
@@ -88,28 +89,33 @@ class Raft:
             messages.ReadRequest: self._reads.on_request,
             messages.ReadReply: self._reads.on_reply,
             messages.TimeoutNow: self._on_timeout_now,
-            messages.SnapshotChunk: self._receiver.on_chunk,
-            messages.SnapshotReply: self._sender.on_reply,
+            messages.SnapshotChunk: self._snapshot_receiver.on_chunk,
+            messages.SnapshotReply: self._snapshot_sender.on_reply,
             messages.ChangeRequest: self._changes.on_request,
             messages.ChangeReply: self._changes.on_reply,
         }
-        self._connect()
+        self._connect_listeners()
         if restored.snapshot is not None:
-            self._sender.check_size(len(restored.snapshot.data))
+            self._snapshot_sender.check_size(len(restored.snapshot.data))
 
-    def _connect(self) -> None:
+    def _connect_listeners(self) -> None:
         """Connect the components to the events of the shared state, in calling order."""
         state = self._state
         transfer = self._transfer
         proposals = self._proposals
         requests = (transfer, self._reads, proposals, self._changes)
-        replication = (self._follower, self._receiver, self._replicator, self._sender)
+        replication = (
+            self._follower,
+            self._snapshot_receiver,
+            self._replicator,
+            self._snapshot_sender,
+        )
         # The promises are first, because they record the progress that replication discards.
         ending = (self._promises, *replication, *requests, self._outsiders, self._elector)
         state.on_role_ending = [each.on_role_ending for each in ending]
         state.on_leader_known = [each.on_leader_known for each in (*requests, self._elector)]
         # The replicator is first, because it appends the entry that membership changes wait for.
-        elected = (self._replicator, self._receiver, transfer, self._changes, self._voters)
+        elected = (self._replicator, self._snapshot_receiver, transfer, self._changes, self._voters)
         state.on_elected = [each.on_elected for each in elected]
         state.on_membership = (
             self._replicator.track_members,
@@ -129,10 +135,10 @@ class Raft:
         state.now += 1
         if state.role is _LEADER:
             self._replicator.tick()
-            self._sender.tick()
+            self._snapshot_sender.tick()
             # Check only at heartbeats, when followers report their state and traffic is due anyway.
-            if self._replicator.beat:
-                self._transfer.hand_over_by_rank()
+            if self._replicator.heartbeat_due:
+                self._transfer.transfer_by_priority()
                 if state.config.voters_max:
                     self._voters.check_voters()
         else:
@@ -166,9 +172,13 @@ class Raft:
         replicator = self._replicator
         if state.dirty or self._proposals.pending or self._reads.pending or self._changes.pending:
             return 1
-        if self._sender.due or self._outsiders.waiting or replicator.learners.waiting:
+        if self._snapshot_sender.due or self._outsiders.waiting or replicator.learners.waiting:
             return 1
-        due = replicator.beat_at if state.role is _LEADER else state.timer + self._elector.timeout
+        due = (
+            replicator.heartbeat_at
+            if state.role is _LEADER
+            else state.timer_reset_at + self._elector.timeout
+        )
         if self._transfer.target:
             due = min(due, self._transfer.due)
         return max(1, due - state.now)
@@ -179,7 +189,7 @@ class Raft:
         """Process a peer's message. Invalid messages are counted and dropped, never raised."""
         handler = self._handlers.get(type(message))
         if handler is None:
-            self._state.drop(Drop.MALFORMED)
+            self._state.count_drop(Drop.MALFORMED)
         else:
             handler(message)
 
@@ -205,13 +215,13 @@ class Raft:
     def _on_heartbeat_reply(self, message: messages.HeartbeatReply) -> None:
         if self._replicator.on_heartbeat_reply(message):
             self._reads.on_round_answered()
-        self._sender.on_heartbeat_reply()
+        self._snapshot_sender.on_heartbeat_reply()
         if message.lost:
             self._transfer.check_target()
 
     def _on_timeout_now(self, message: messages.TimeoutNow) -> None:
-        if self._follower.follow(message.term, message.leader, 0):
-            self._elector.take_over()
+        if self._follower.accept_leader(message.term, message.leader, 0):
+            self._elector.on_timeout_now()
 
     # -- requests -----------------------------------------------------------------------------
 
@@ -226,14 +236,14 @@ class Raft:
         """
         self._proposals.start(request_id, data, self._deadline(deadline_ticks))
 
-    def settle(self, request_id: str, index: int, term: int) -> None:
+    def on_proposal_applied(self, request_id: str, index: int, term: int) -> None:
         """
         Report that the state machine applied a proposal, finishing it as committed.
 
         This call is optional. It avoids retrying a forwarded proposal if the leader's response was
         lost. Unknown IDs are ignored.
         """
-        self._proposals.settle(request_id, index, term)
+        self._proposals.on_applied(request_id, index, term)
 
     def read(self, request_id: str, deadline_ticks: int = 0) -> None:
         """
@@ -244,7 +254,7 @@ class Raft:
         """
         self._reads.start(request_id, self._deadline(deadline_ticks))
 
-    def transfer(self, target: str = '') -> None:
+    def transfer_leadership(self, target: str = '') -> None:
         """
         Transfer leadership (leader only); a TransferResult follows.
 
@@ -257,7 +267,7 @@ class Raft:
         """
         self._transfer.request(target)
 
-    def change(
+    def change_membership(
         self,
         request_id: str,
         voters: Iterable[str],
@@ -285,7 +295,7 @@ class Raft:
 
     # -- reports of the caller ----------------------------------------------------------------
 
-    def pause(self, appends: bool, pieces: bool) -> None:
+    def set_backpressure(self, appends: bool, pieces: bool) -> None:
         """
         Report which outgoing messages are still queued; see config.append_target_bytes.
 
@@ -315,21 +325,21 @@ class Raft:
             self.host.direct = direct
             self._replicator.on_direct_changed()
 
-    def meet(self, robot: str) -> None:
+    def allow_peer(self, robot: str) -> None:
         """Accept messages from a robot that is in neither the configuration nor the log."""
-        if robot not in self._state.known:
-            self._state.known |= {robot}
+        if robot not in self._state.known_robots:
+            self._state.known_robots |= {robot}
 
-    def keep_apart(self) -> None:
+    def randomize_next_term(self) -> None:
         """
         Report that unreachable robots may have continued from this robot's log.
 
         The next campaign then uses a term they are unlikely to reach, so that the logs can be
         distinguished by term.
         """
-        self._elector.keep_apart()
+        self._elector.randomize_next_term()
 
-    def persisted(self, index: int, term: int) -> None:
+    def on_persisted(self, index: int, term: int) -> None:
         """
         Report that a `Persist` is durable; call this in batch order.
 
@@ -338,14 +348,14 @@ class Raft:
         """
         self._replicator.on_persisted(index, term)
 
-    def sign_of_life(self) -> Send | None:
+    def keep_alive(self) -> Send | None:
         """
         Return a keep-alive for the leader, for use during a slow disk write.
 
         It may be sent before anything is durable because it promises nothing: it acknowledges no
         round (on which reads and leases depend) and no entries. Returns None if there is no leader.
         """
-        return self._follower.sign_of_life()
+        return self._follower.keep_alive()
 
     @property
     def snapshot_bytes(self) -> int:
@@ -368,7 +378,7 @@ class Raft:
             snapshot.
         :raises ConfigError: `data` is larger than snapshot_bytes_max; nothing was changed.
         """
-        self._sender.compact(index, data, digest)
+        self._snapshot_sender.compact(index, data, digest)
 
     # -- effects ------------------------------------------------------------------------------
 
@@ -387,20 +397,20 @@ class Raft:
             else:
                 self._reads.flush_follower()
                 self._follower.flush()
-                self._receiver.flush()
-        self._reads.release()
+                self._snapshot_receiver.flush()
+        self._reads.finish_ready_reads()
         return state.take_effects()
 
     def _flush_leader(self) -> None:
         self._reads.flush_leader()
         if compacted := self._replicator.flush_appends():
-            self._sender.start(compacted)
+            self._snapshot_sender.start(compacted)
         if self._replicator.flush_heartbeats():
             self._reads.on_round_started()
         if self._transfer.active:
             self._transfer.flush()
         self._changes.step_down_if_removed()
-        self._sender.flush()
+        self._snapshot_sender.flush()
 
     # -- status -------------------------------------------------------------------------------
 
@@ -431,10 +441,10 @@ class Raft:
             reads=len(self._reads.pending),
             transfer=self._transfer.target if self._transfer.active else '',
             drops=dict(state.drops),
-            changing=leads and bool(self._changes.settling) or state.membership.joint,
+            changing=leads and bool(self._changes.pending_index) or state.membership.joint,
             lost=state.lost,
-            contradictions=self.contradictions,
-            outside=self.outside,
+            contradictions=self.log_conflicts,
+            outside=self.excluded_by,
         )
 
     # Status properties that are polled every step, so that changes are reported immediately.
@@ -443,15 +453,19 @@ class Raft:
     def has_quorum(self) -> bool:
         """Return whether this robot reaches a quorum, directly or through its leader."""
         state = self._state
-        return self._replicator.quorum_heard() if state.role is _LEADER else state.hears_leader
+        return (
+            self._replicator.is_quorum_active()
+            if state.role is _LEADER
+            else state.has_leader_contact
+        )
 
     @property
-    def lost(self) -> str:
+    def loss_token(self) -> str:
         """Return `HardState.lost`."""
         return self._state.lost
 
     @property
-    def contradictions(self) -> tuple[LogConflict, ...]:
+    def log_conflicts(self) -> tuple[LogConflict, ...]:
         """Return the contradictions between peers' logs and the local log."""
         return tuple(self._conflicts.latest.values())
 
@@ -496,25 +510,25 @@ class Raft:
         return self._state.membership
 
     @property
-    def outside(self) -> str:
+    def excluded_by(self) -> str:
         """A robot that holds a log excluding this robot, or '' if there is none."""
-        return self._outsiders.holder
+        return self._outsiders.log_holder
 
     @property
-    def under_way(self) -> KeysView[str]:
+    def pending_proposals(self) -> KeysView[str]:
         """Live view of the request IDs of this robot's pending proposals."""
         return self._proposals.pending
 
     @property
-    def forgetful(self) -> tuple[str, ...]:
+    def followers_without_log(self) -> tuple[str, ...]:
         """At the leader, the robots that lost their logs and are not yet readmitted."""
         return tuple(p.robot for p in self._replicator.followers if p.lost)
 
-    def heirs(self) -> tuple[str, ...]:
+    def transfer_candidates(self) -> tuple[str, ...]:
         """Return the voters that could take over immediately; () if this is not the leader."""
-        return tuple(p.robot for p in self._transfer.heirs())
+        return tuple(p.robot for p in self._transfer.candidates())
 
-    def silent(self, ticks: int) -> tuple[str, ...]:
+    def silent_followers(self, ticks: int) -> tuple[str, ...]:
         """
         Return the followers that have not responded for `ticks` ticks.
 
@@ -523,7 +537,7 @@ class Raft:
         return tuple(
             p.robot
             for p in self._replicator.followers
-            if self._state.now - p.heard >= ticks and p.robot not in self._conflicts.latest
+            if self._state.now - p.heard_at >= ticks and p.robot not in self._conflicts.latest
         )
 
     @property

@@ -53,16 +53,16 @@ class ReadTracker:
     Pending reads, and the leader's lease.
 
     :ivar _reads: pending local reads, by request ID; `pending` is a live view of the IDs.
-    :ivar _due: pending reads, by deadline.
-    :ivar _held: reads waiting for a leader.
-    :ivar _asked: at a follower, reads sent to the leader, by request number, oldest first.
-    :ivar _asked_at: tick when the leader was last asked.
-    :ivar _ask: at a follower, whether to send a request at the next flush.
+    :ivar _deadlines: pending reads, by deadline.
+    :ivar _queued: reads waiting for a leader.
+    :ivar _requested: at a follower, reads sent to the leader, by request number, oldest first.
+    :ivar _requested_at: tick when the leader was last asked.
+    :ivar _request_due: at a follower, whether to send a request at the next flush.
     :ivar _ready: at a follower, reads paired with the index that must first be committed locally.
     :ivar _remote: at the leader, each peer's newest request number. Its response also covers that
         peer's earlier requests.
     :ivar _rounds: at the leader, rounds started for reads, oldest first.
-    :ivar _begun: at the leader with leases, unconfirmed rounds and their start ticks.
+    :ivar _round_starts: at the leader with leases, unconfirmed rounds and their start ticks.
     :ivar _lease_until: at the leader, the tick at which the lease expires; 0 if there was none.
     """
 
@@ -76,16 +76,16 @@ class ReadTracker:
         self._transfer = transfer
         self._reads: dict[str, _Read] = {}
         self.pending = self._reads.keys()
-        self._due: Deadlines[_Read] = Deadlines()
-        self._held: list[_Read] = []
-        self._asked: dict[int, list[_Read]] = {}
-        self._asked_at = 0
-        self._ask = False
+        self._deadlines: Deadlines[_Read] = Deadlines()
+        self._queued: list[_Read] = []
+        self._requested: dict[int, list[_Read]] = {}
+        self._requested_at = 0
+        self._request_due = False
         self._ready: list[tuple[int, list[_Read]]] = []
         self._remote: dict[str, int] = {}
         self._rounds: deque[_Round] = deque()
         self._lease_ticks = self._config.lease_ticks
-        self._begun: deque[tuple[int, int]] = deque()
+        self._round_starts: deque[tuple[int, int]] = deque()
         self._lease_until = 0
         # Start at a random number, so that responses meant for an earlier boot do not match.
         self._number = random.getrandbits(40) << 20
@@ -93,23 +93,23 @@ class ReadTracker:
     def on_role_ending(self) -> None:
         """Hold the unconfirmed local reads for the next leader, and drop the remote ones."""
         for round_ in self._rounds:
-            self._held.extend(round_.own)
+            self._queued.extend(round_.own)
         self._rounds.clear()
         self._remote = {}
         self.end_lease()
 
     def end_lease(self) -> None:
         """End the lease, and ignore the rounds that would renew it."""
-        self._begun.clear()
+        self._round_starts.clear()
         self._lease_until = 0
 
     def on_leader_known(self) -> None:
         """Direct the pending reads to the new leader."""
         if self._state.leader == self._state.robot:
-            for reads in self._asked.values():
-                self._held.extend(reads)
-            self._asked.clear()
-        self._ask = bool(self._asked or self._held)
+            for reads in self._requested.values():
+                self._queued.extend(reads)
+            self._requested.clear()
+        self._request_due = bool(self._requested or self._queued)
 
     # -- at every robot -------------------------------------------------------------------------
 
@@ -123,45 +123,47 @@ class ReadTracker:
             return
         read = _Read(request_id, deadline)
         self._reads[request_id] = read
-        self._due.add(deadline, request_id, read)
-        self._held.append(read)
-        self._ask = True
+        self._deadlines.add(deadline, request_id, read)
+        self._queued.append(read)
+        self._request_due = True
 
     def tick(self) -> None:
         """Expire overdue reads and retry unanswered ones."""
         state = self._state
-        due = self._due.at(state.now)
+        due = self._deadlines.due_at(state.now)
         for read in due:
             self._end_read(read, 0, Refusal.TIMEOUT if read.asked else Refusal.NO_QUORUM)
         if due:
             self._forget_ended_reads()
-        if self._asked and state.now - self._asked_at >= self._config.retry_after_ticks:
-            self._ask = True
+        if self._requested and state.now - self._requested_at >= self._config.retry_after_ticks:
+            self._request_due = True
             state.dirty = True
 
-    def _is_open(self, read: _Read) -> bool:
+    def _is_pending(self, read: _Read) -> bool:
         return self._reads.get(read.request_id) is read
 
     def _forget_ended_reads(self) -> None:
-        self._held = list(filter(self._is_open, self._held))
-        self._asked = {
-            number: reads for number, reads in self._asked.items() if any(map(self._is_open, reads))
+        self._queued = list(filter(self._is_pending, self._queued))
+        self._requested = {
+            number: reads
+            for number, reads in self._requested.items()
+            if any(map(self._is_pending, reads))
         }
         self._ready = [
-            (index, reads) for index, reads in self._ready if any(map(self._is_open, reads))
+            (index, reads) for index, reads in self._ready if any(map(self._is_pending, reads))
         ]
 
     def _end_reads(self, index: int, reads: list[_Read]) -> None:
         """Complete the reads that are still pending."""
         for read in reads:
-            if self._is_open(read):
+            if self._is_pending(read):
                 self._end_read(read, index)
         self._state.dirty = True
 
     def _end_read(self, read: _Read, index: int, reason: Refusal = Refusal.NONE) -> None:
         """Finish a pending read."""
         del self._reads[read.request_id]
-        self._due.remove(read.deadline, read.request_id)
+        self._deadlines.remove(read.deadline, read.request_id)
         self._state.read_results.append(ReadResult(read.request_id, index, reason))
         self._state.dirty = True
 
@@ -169,13 +171,13 @@ class ReadTracker:
 
     def flush_leader(self) -> None:
         """Serve pending reads by lease or with the next heartbeat round, if allowed yet."""
-        if not (self._held or self._remote) or self._log.commit < self._replicator.term_start:
+        if not (self._queued or self._remote) or self._log.commit < self._replicator.term_start:
             return
-        for read in self._held:
+        for read in self._queued:
             read.asked = True
-        own = self._held
+        own = self._queued
         remote = self._remote
-        self._held = []
+        self._queued = []
         self._remote = {}
         if self._holds_lease:
             self._serve_reads(self._log.commit, own, remote)
@@ -186,7 +188,11 @@ class ReadTracker:
     @property
     def _holds_lease(self) -> bool:
         transfer = self._transfer
-        return self._state.now < self._lease_until and not transfer.active and not transfer.urged
+        return (
+            self._state.now < self._lease_until
+            and not transfer.active
+            and not transfer.timeout_now_sent
+        )
 
     def _serve_reads(self, index: int, own: list[_Read], remote: dict[str, int]) -> None:
         self._end_reads(index, own)
@@ -196,14 +202,14 @@ class ReadTracker:
     def on_round_started(self) -> None:
         """Record the start of a heartbeat round, from which a lease would run."""
         if self._lease_ticks:
-            self._begun.append((self._replicator.round, self._state.now))
+            self._round_starts.append((self._replicator.round, self._state.now))
         # No responses are needed if this robot alone is a quorum.
         self.on_round_answered()
 
     def on_round_answered(self) -> None:
         """Renew the lease and serve the reads of the rounds that a quorum has answered."""
         rounds = self._rounds
-        begun = self._begun
+        begun = self._round_starts
         if not rounds and not begun:
             return
         confirmed = self._replicator.confirmed_round()
@@ -219,13 +225,13 @@ class ReadTracker:
         if not state.is_peer(message.origin):
             return
         if not 0 < message.number <= NUMBER_MAX:
-            state.drop(Drop.OUT_OF_RANGE)
+            state.count_drop(Drop.OUT_OF_RANGE)
         elif state.role is not Role.LEADER:
             # The origin retries once it knows the leader.
-            state.drop(Drop.UNASKED)
+            state.count_drop(Drop.UNASKED)
         elif message.number > self._remote.get(message.origin, 0):
             self._remote[message.origin] = message.number
-            self._replicator.hurry(message.origin)
+            self._replicator.skip_batching(message.origin)
             state.dirty = True
 
     # -- at a follower --------------------------------------------------------------------------
@@ -233,17 +239,17 @@ class ReadTracker:
     def flush_follower(self) -> None:
         """Request the read index from the leader for the pending reads."""
         state = self._state
-        if not self._ask:
+        if not self._request_due:
             return
-        self._ask = False
-        if self._held:
+        self._request_due = False
+        if self._queued:
             self._number += 1
-            for read in self._held:
+            for read in self._queued:
                 read.asked = True
-            self._asked[self._number] = self._held
-            self._held = []
-        if self._asked:
-            self._asked_at = state.now
+            self._requested[self._number] = self._queued
+            self._queued = []
+        if self._requested:
+            self._requested_at = state.now
             # The newest request number also covers the older ones.
             request = ReadRequest(state.robot, self._number)
             state.send_now.append(Send((state.leader,), request))
@@ -254,18 +260,18 @@ class ReadTracker:
         if not state.is_peer(message.leader):
             return
         if not 0 <= message.index <= NUMBER_MAX:
-            state.drop(Drop.OUT_OF_RANGE)
+            state.count_drop(Drop.OUT_OF_RANGE)
             return
         # A retry carries the newest number, whose own reads may already have finished.
-        answered = [number for number in self._asked if number <= message.number]
+        answered = [number for number in self._requested if number <= message.number]
         if message.number > self._number or not answered:
-            state.drop(Drop.STALE)
+            state.count_drop(Drop.STALE)
             return
         for number in answered:
-            self._ready.append((message.index, self._asked.pop(number)))
+            self._ready.append((message.index, self._requested.pop(number)))
         state.dirty = True
 
-    def release(self) -> None:
+    def finish_ready_reads(self) -> None:
         """Complete the reads whose index is now committed locally."""
         if not self._ready:
             return

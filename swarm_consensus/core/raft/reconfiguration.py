@@ -37,7 +37,13 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from swarm_consensus.core.raft.changes import begin, encode_membership, fault, finish, same
+from swarm_consensus.core.raft.changes import (
+    begin_change,
+    change_error,
+    encode_membership,
+    has_members,
+    leave_joint,
+)
 from swarm_consensus.core.raft.effects import ChangeEnd, ChangeResult, Send
 from swarm_consensus.core.raft.entry import Entry, EntryKind, Membership
 from swarm_consensus.core.raft.messages import ChangeReply, ChangeRequest, Heartbeat, TimeoutNow
@@ -73,9 +79,9 @@ class Reconfigurer:
     :ivar _changes: pending local changes, by request ID; `pending` is a live view of the IDs.
     :ivar _change: at the leader, the (origin, request ID) of the change in progress; None if no
         requester is waiting.
-    :ivar _change_ends: at the leader, the results of this term's changes, by (origin, request ID).
-    :ivar settling: at the leader, the entry that must commit before the next change: the latest
-        membership entry or the term's first entry; 0 if there is none.
+    :ivar _results: at the leader, the results of this term's changes, by (origin, request ID).
+    :ivar pending_index: at the leader, the entry that must commit before the next change: the
+        latest membership entry or the term's first entry; 0 if there is none.
     :ivar _leaving: whether the leader must step down because its removal as a voter is committed.
     """
 
@@ -95,8 +101,8 @@ class Reconfigurer:
     def on_role_ending(self) -> None:
         """Forget the leader's state."""
         self._change: _Key | None = None
-        self._change_ends: dict[_Key, tuple[ChangeEnd, str]] = {}
-        self.settling = 0
+        self._results: dict[_Key, tuple[ChangeEnd, str]] = {}
+        self.pending_index = 0
         self._leaving = False
 
     def on_leader_known(self) -> None:
@@ -108,7 +114,7 @@ class Reconfigurer:
 
     def on_elected(self) -> None:
         """Allow no change until the term's first entry is committed."""
-        self.settling = self._replicator.term_start
+        self.pending_index = self._replicator.term_start
 
     # -- at every robot -------------------------------------------------------------------------
 
@@ -149,7 +155,7 @@ class Reconfigurer:
         state = self._state
         for change in list(self._changes.values()):
             if state.role is Role.LEADER:
-                self._take_own_change(change)
+                self._start_local_change(change)
             elif not change.term or state.now - change.sent_at >= self._config.retry_after_ticks:
                 change.term = state.term
                 change.sent_at = state.now
@@ -158,12 +164,12 @@ class Reconfigurer:
                 )
                 state.send_now.append(Send((state.leader,), request))
 
-    def _take_own_change(self, change: _Change) -> None:
+    def _start_local_change(self, change: _Change) -> None:
         if change.term or self._log.commit < self._replicator.term_start:
             return
         change.term = self._state.term
         key = (self._state.robot, change.request_id)
-        self._answer_change(key, self._take_change(key, change.voters, change.learners))
+        self._report_result(key, self._try_start_change(key, change.voters, change.learners))
 
     def on_reply(self, message: ChangeReply) -> None:
         """End a change with the leader's result."""
@@ -172,11 +178,11 @@ class Reconfigurer:
             return
         change = self._changes.get(message.request_id)
         if message.end not in (ChangeEnd.DONE, ChangeEnd.ILLEGAL, ChangeEnd.BUSY):
-            state.drop(Drop.OUT_OF_RANGE)
+            state.count_drop(Drop.OUT_OF_RANGE)
         elif change is None or not change.term or message.term != change.term:
-            state.drop(Drop.STALE)
+            state.count_drop(Drop.STALE)
         elif message.term == state.term and message.leader != state.leader:
-            state.drop(Drop.SECOND_LEADER)
+            state.count_drop(Drop.SECOND_LEADER)
         else:
             self._end_change(change, ChangeEnd(message.end), message.reason)
 
@@ -189,36 +195,38 @@ class Reconfigurer:
             return
         if state.role is not Role.LEADER or message.term != state.term:
             # The origin discovers the new term's leader by itself.
-            state.drop(Drop.UNASKED)
+            state.count_drop(Drop.UNASKED)
         elif self._log.commit >= self._replicator.term_start:
             # Before the term's first commit, ignore the request; the origin retries.
             key = (message.origin, message.request_id)
-            self._answer_change(key, self._take_change(key, message.voters, message.learners))
+            self._report_result(key, self._try_start_change(key, message.voters, message.learners))
 
-    def _take_change(
+    def _try_start_change(
         self, key: _Key, voters: Iterable[str], learners: Iterable[str]
     ) -> tuple[ChangeEnd, str] | None:
         """Start a change; return its result if already known, or None if it is in progress."""
         state = self._state
-        known = self._change_ends.get(key)
+        known = self._results.get(key)
         if known is not None or key == self._change:
             return known
-        if self.settling or state.membership.joint:
+        if self.pending_index or state.membership.joint:
             return ChangeEnd.BUSY, 'another change is under way'
         if self._transfer.active:
             return ChangeEnd.BUSY, f'leadership is being handed over to {self._transfer.target}'
-        if same(state.membership, voters, learners):
+        if has_members(state.membership, voters, learners):
             return ChangeEnd.DONE, ''
-        reason = fault(state.membership, voters, learners) or self._unfit(tuple(voters))
+        reason = change_error(state.membership, voters, learners) or self._check_voters_available(
+            tuple(voters)
+        )
         if reason:
             return ChangeEnd.ILLEGAL, reason
         if set(voters) != set(state.membership.voters):
             self._host.on_voters_chosen(tuple(voters))
         self._change = key
-        self.begin(voters, learners)
+        self.append_change(voters, learners)
         return None
 
-    def _unfit(self, voters: tuple[str, ...]) -> str:
+    def _check_voters_available(self, voters: tuple[str, ...]) -> str:
         """Return a readable reason why these voters cannot commit now, or '' if they can."""
         state = self._state
         replicator = self._replicator
@@ -233,26 +241,26 @@ class Reconfigurer:
                 return f'{voter} lost its log and has not caught up as a learner yet'
         return ''
 
-    def begin(self, voters: Iterable[str], learners: Iterable[str]) -> None:
+    def append_change(self, voters: Iterable[str], learners: Iterable[str]) -> None:
         """Append the first membership of a valid change."""
         losses = [p.lost for p in self._replicator.followers if p.lost]
-        self._set_membership(begin(self._state.membership, voters, learners, losses))
+        self._append_membership(begin_change(self._state.membership, voters, learners, losses))
 
-    def _set_membership(self, membership: Membership) -> None:
+    def _append_membership(self, membership: Membership) -> None:
         index = self._replicator.append(EntryKind.CONFIG, encode_membership(membership))
         self._state.memberships.append(index, membership)
-        self.settling = index
+        self.pending_index = index
         self._state.adopt_membership()
 
-    def _answer_change(self, key: _Key, ended: tuple[ChangeEnd, str] | None) -> None:
+    def _report_result(self, key: _Key, ended: tuple[ChangeEnd, str] | None) -> None:
         """Report a change's result and cache it for retries."""
         state = self._state
         if ended is None:
             return
         end, reason = ended
-        self._change_ends[key] = ended
-        if len(self._change_ends) > ENDS_MAX:
-            del self._change_ends[next(iter(self._change_ends))]
+        self._results[key] = ended
+        if len(self._results) > ENDS_MAX:
+            del self._results[next(iter(self._results))]
         origin, request_id = key
         if origin != state.robot:
             reply = ChangeReply(state.term, state.robot, request_id, int(end), reason)
@@ -267,26 +275,26 @@ class Reconfigurer:
 
     def on_committed(self, entries: list[Entry]) -> None:
         """Continue the change whose entry is now committed."""
-        if self.settling and self._log.commit >= self.settling:
-            self._settle_membership()
+        if self.pending_index and self._log.commit >= self.pending_index:
+            self._on_membership_committed()
 
-    def _settle_membership(self) -> None:
+    def _on_membership_committed(self) -> None:
         """Take the next step after a membership is committed."""
         state = self._state
-        self.settling = 0
+        self.pending_index = 0
         if state.membership.joint:
-            self._set_membership(finish(state.membership))
+            self._append_membership(leave_joint(state.membership))
             return
-        self._let_go()
+        self._drop_removed_members()
         if self._change is not None:
             key = self._change
             self._change = None
-            self._answer_change(key, (ChangeEnd.DONE, ''))
+            self._report_result(key, (ChangeEnd.DONE, ''))
         self._leaving = not state.is_voter
         # Changes that were waiting for the term's first commit can now proceed.
         state.dirty = True
 
-    def _let_go(self) -> None:
+    def _drop_removed_members(self) -> None:
         """Stop tracking removed members and send them the commit of their removal."""
         state = self._state
         gone = [name for name in self._replicator.names if name not in state.membership.robots]

@@ -12,7 +12,7 @@ syncs in sequence cost more. Reads would also have to wait for commits that only
 
 from __future__ import annotations
 
-from swarm_consensus.core.raft.changes import TOKEN_BYTES_MAX, robot_of
+from swarm_consensus.core.raft.changes import TOKEN_BYTES_MAX, robot_of_token
 from swarm_consensus.core.raft.config import ENTRY_OVERHEAD_BYTES, NUMBER_MAX
 from swarm_consensus.core.raft.effects import Send
 from swarm_consensus.core.raft.entry import Entry, EntryKind
@@ -25,7 +25,7 @@ from swarm_consensus.core.raft.messages import (
     Message,
 )
 from swarm_consensus.core.raft.progress import Flow, FollowerProgress
-from swarm_consensus.core.raft.quorum import Tally, halves, has_quorum, reached, tally
+from swarm_consensus.core.raft.quorum import Tally, has_quorum, majority_value, tally, voter_groups
 from swarm_consensus.core.raft.state import RaftHost, RaftState
 from swarm_consensus.core.raft.status import Drop, Role
 
@@ -47,15 +47,15 @@ class LogReplicator:
     :ivar learners: send schedule of the learners.
     :ivar term_start: index of the term's first entry; 0 unless leading. Once it is committed, all
         commits of older terms are known.
-    :ivar uncommitted: size in bytes of the entries after the commit index, while leading.
+    :ivar uncommitted_bytes: size in bytes of the entries after the commit index, while leading.
     :ivar round: number of heartbeat rounds started in this term.
-    :ivar beat: whether a periodic round is due, whose responses reveal losses; `beat_at` is the
-        tick of the next one.
+    :ivar heartbeat_due: whether a periodic round is due, whose responses reveal losses;
+        `heartbeat_at` is the tick of the next one.
     :ivar _round_wanted: whether a heartbeat round is due, periodic or not.
-    :ivar _groups: voter progress, grouped by joint half. None represents the leader, whose match is
-        its own persisted index.
-    :ivar _out: queue for messages to followers: `send_now`, or `send_after` until the term is known
-        to be durable.
+    :ivar _voter_groups: voter progress, grouped by joint half. None represents the leader, whose
+        match is its own persisted index.
+    :ivar _send_queue: queue for messages to followers: `send_now`, or `send_after` until the term
+        is known to be durable.
     :ivar _appends_due: whether entries, probes or a commit index are waiting to be sent.
     """
 
@@ -64,9 +64,9 @@ class LogReplicator:
         self._config = state.config
         self._log = state.log
         self._host = host
-        self.uncommitted = 0
-        self.beat_at = 0
-        self._out = state.send_after
+        self.uncommitted_bytes = 0
+        self.heartbeat_at = 0
+        self._send_queue = state.send_after
         self._watched = ''
         self._append_room = state.config.append_room_bytes
         # Maximum number of entries per append, assuming empty payloads.
@@ -78,12 +78,12 @@ class LogReplicator:
         self.progress: dict[str, FollowerProgress] = {}
         self.followers: tuple[FollowerProgress, ...] = ()
         self.names: tuple[str, ...] = ()
-        self._groups: tuple[tuple[FollowerProgress | None, ...], ...] = ()
+        self._voter_groups: tuple[tuple[FollowerProgress | None, ...], ...] = ()
         self.term_start = 0
         self.round = 0
         self.learners = Learners(self._config)
         self._round_wanted = False
-        self.beat = False
+        self.heartbeat_due = False
         self._appends_due = False
 
     def on_elected(self) -> None:
@@ -91,14 +91,14 @@ class LogReplicator:
         state = self._state
         log = self._log
         self.track_members()
-        self.beat_at = state.now + self._config.heartbeat_ticks
-        self.uncommitted = _size(log.slice(log.commit + 1, log.last_index))
+        self.heartbeat_at = state.now + self._config.heartbeat_ticks
+        self.uncommitted_bytes = _size(log.slice(log.commit + 1, log.last_index))
         # A no-op entry lets the leader commit entries of older terms immediately (thesis 6.4).
         self.term_start = self.append(EntryKind.NOOP, b'')
         # Vote requests are sent only after the term is durable. A robot that is a quorum by itself
         # sent none, so its messages must wait for the disk.
         alone = tally(state.membership, {state.robot: True}) is Tally.WON
-        self._out = state.send_after if alone else state.send_now
+        self._send_queue = state.send_after if alone else state.send_now
 
     def on_direct_changed(self) -> None:
         """Move the learners to or from their own send schedule."""
@@ -111,7 +111,7 @@ class LogReplicator:
         """Resume sending, because appends are no longer queued locally."""
         self._appends_due = True
         self._state.dirty = True
-        self._mark(self.round + 1)
+        self._mark_send_positions(self.round + 1)
 
     # -- leading ------------------------------------------------------------------------------
 
@@ -134,18 +134,18 @@ class LogReplicator:
         self.learners.names = frozenset(learners).difference(state.membership.outgoing)
         self._group_voters()
 
-    def patience(self, p: FollowerProgress) -> int:
+    def timeout_ticks(self, p: FollowerProgress) -> int:
         """Return the ticks of silence after which a follower counts as absent."""
         return self._config.election_ticks * (PATIENCE if p.robot in self.learners.names else 1)
 
     def is_live(self, p: FollowerProgress) -> bool:
         """Return whether a follower responds and has not lost its log."""
-        return self._state.now - p.heard < self.patience(p) and not p.lost
+        return self._state.now - p.heard_at < self.timeout_ticks(p) and not p.lost
 
-    def hurry(self, robot: str) -> None:
+    def skip_batching(self, robot: str) -> None:
         """Record that a robot is waiting for committed entries."""
         if robot in self.learners.names:
-            self.learners.hurry(robot, self._state.now)
+            self.learners.skip_batching(robot, self._state.now)
             self._appends_due = True
             self._state.dirty = True
 
@@ -155,17 +155,17 @@ class LogReplicator:
         p = self.progress.get(robot)
         if robot == state.robot:
             self._round_wanted = True
-            self.beat = True
+            self.heartbeat_due = True
             state.dirty = True
         elif p is not None and p.resynced_at < state.now:
             p.resynced_at = state.now
-            if p.flow is _REPLICATE and not self._delayed(p):
+            if p.flow is _REPLICATE and not self._has_queued_messages(p):
                 p.resend()
-            self._heartbeat((robot,), min(self._log.commit, p.next - 1), 0)
+            self._send_heartbeat((robot,), min(self._log.commit, p.next - 1), 0)
             self._appends_due = True
             state.dirty = True
 
-    def watch(self, robot: str) -> None:
+    def watch_follower(self, robot: str) -> None:
         """Flush whenever this follower accepts entries; '' for none."""
         self._watched = robot
 
@@ -175,11 +175,12 @@ class LogReplicator:
         return self.round + 1
 
     def _group_voters(self) -> None:
-        self._groups = tuple(
-            tuple(self._counted(voter) for voter in half) for half in halves(self._state.membership)
+        self._voter_groups = tuple(
+            tuple(self._voter_progress(voter) for voter in half)
+            for half in voter_groups(self._state.membership)
         )
 
-    def _counted(self, voter: str) -> FollowerProgress | None:
+    def _voter_progress(self, voter: str) -> FollowerProgress | None:
         if voter == self._state.robot:
             return None
         p = self.progress[voter]
@@ -189,14 +190,17 @@ class LogReplicator:
         """Append an entry of this term and return its index."""
         index = self._log.last_index + 1
         self._log.append(Entry(index, self._state.term, kind, data))
-        self.uncommitted += len(data) + ENTRY_OVERHEAD_BYTES
+        self.uncommitted_bytes += len(data) + ENTRY_OVERHEAD_BYTES
         self._appends_due = True
         self._state.dirty = True
         return index
 
     def has_room(self, size: int) -> bool:
         """Return whether `size` more bytes fit within the uncommitted limit."""
-        return not self.uncommitted or self.uncommitted + size <= self._config.uncommitted_bytes_max
+        return (
+            not self.uncommitted_bytes
+            or self.uncommitted_bytes + size <= self._config.uncommitted_bytes_max
+        )
 
     def tick(self) -> None:
         """Schedule a heartbeat round when one is due, or step down without a quorum."""
@@ -205,36 +209,39 @@ class LogReplicator:
             self.learners.waiting = False
             self._appends_due = True
             state.dirty = True
-        if state.now < self.beat_at:
+        if state.now < self.heartbeat_at:
             return
-        if not self.quorum_heard(self._config.grace_ticks):
+        if not self.is_quorum_active(self._config.grace_ticks):
             # CheckQuorum: a leader that cannot commit must step down (thesis 6.2).
             state.become_follower(state.term)
             return
-        self.beat_at = state.now + self._config.heartbeat_ticks
+        self.heartbeat_at = state.now + self._config.heartbeat_ticks
         self._round_wanted = True
-        self.beat = True
+        self.heartbeat_due = True
         state.dirty = True
 
-    def quorum_heard(self, grace_ticks: int = 0) -> bool:
+    def is_quorum_active(self, grace_ticks: int = 0) -> bool:
         """Return whether a quorum, including this robot, responded within the election timeout."""
         state = self._state
         since = state.now - self._config.election_ticks - grace_ticks
-        heard = {p.robot for p in self.followers if p.heard > since and not p.lost}
+        heard = {p.robot for p in self.followers if p.heard_at > since and not p.lost}
         heard.add(state.robot)
         return has_quorum(state.membership, heard)
 
     def confirmed_round(self) -> int:
         """Return the latest heartbeat round that a majority of each half has answered."""
         own = self.round
-        return min(reached([own if p is None else p.round for p in half]) for half in self._groups)
+        return min(
+            majority_value([own if p is None else p.round for p in half])
+            for half in self._voter_groups
+        )
 
     def _advance_commit(self) -> None:
         """Commit up to the index durable on a quorum, if it is of this term (thesis 3.6.2)."""
         log = self._log
         own = log.persisted
         index = NUMBER_MAX
-        for group in self._groups:
+        for group in self._voter_groups:
             half = sorted([own if p is None else p.match for p in group])[(len(group) - 1) // 2]
             if half < index:
                 index = half
@@ -243,30 +250,30 @@ class LogReplicator:
             if self.learners.names:
                 self._appends_due = True
             entries = self._state.commit_to(index)
-            self.uncommitted -= _size(entries)
+            self.uncommitted_bytes -= _size(entries)
 
     def on_persisted(self, index: int, term: int) -> None:
         """Record a durable write, which may complete a quorum."""
-        if self._log.saved(index, term) and self._state.role is _LEADER:
+        if self._log.on_persisted(index, term) and self._state.role is _LEADER:
             if self._log.persisted >= self.term_start:
-                self._out = self._state.send_now
+                self._send_queue = self._state.send_now
             self._advance_commit()
 
     # -- sending ------------------------------------------------------------------------------
 
     def send(self, to: tuple[str, ...], message: Message) -> None:
         """Send a message as the leader, once the term is durable."""
-        self._out.append(Send(to, message))
+        self._send_queue.append(Send(to, message))
 
     def flush_appends(self) -> list[FollowerProgress]:
         """Send the pending appends; return the followers that need a snapshot instead."""
-        if self.beat and self.learners.names:
-            self._beat_learners()
+        if self.heartbeat_due and self.learners.names:
+            self._send_learner_heartbeats()
         if self._appends_due and not self._host.appends_paused:
             self._appends_due = False
-            if self.beat and (self._host.direct or self._config.append_target_bytes):
+            if self.heartbeat_due and (self._host.direct or self._config.append_target_bytes):
                 # The upcoming heartbeat round may overtake these appends.
-                self._mark(self.round + 1)
+                self._mark_send_positions(self.round + 1)
             return self._send_appends()
         return []
 
@@ -283,21 +290,23 @@ class LogReplicator:
             if p.sent_commit < commit and p.flow is _REPLICATE and p.sent_commit < p.next - 1
         ]
         if behind:
-            self._heartbeat(self.recipients(behind), commit, 0)
+            self._send_heartbeat(self.recipients(behind), commit, 0)
             for p in behind:
                 p.sent_commit = commit
         return False
 
-    def _heartbeat(self, to: tuple[str, ...], commit: int, round_: int) -> None:
-        self._out.append(Send(to, Heartbeat(self._state.term, self._state.robot, commit, round_)))
+    def _send_heartbeat(self, to: tuple[str, ...], commit: int, round_: int) -> None:
+        self._send_queue.append(
+            Send(to, Heartbeat(self._state.term, self._state.robot, commit, round_))
+        )
 
-    def _beat_learners(self) -> None:
+    def _send_learner_heartbeats(self) -> None:
         """Send the upcoming round's heartbeats to the learners."""
         lossy = self._host.lossy
         now = self._state.now
-        groups = self.learners.heartbeats(self.followers, self._log.commit, lossy, now)
+        groups = self.learners.due_heartbeats(self.followers, self._log.commit, lossy, now)
         for (commit, ask), names in groups.items():
-            self._heartbeat(tuple(names), commit, self.round + 1 if ask else 0)
+            self._send_heartbeat(tuple(names), commit, self.round + 1 if ask else 0)
 
     def _begin_round(self) -> None:
         """Send a heartbeat that requires a response and carries the commit index."""
@@ -305,20 +314,20 @@ class LogReplicator:
         commit = self._log.commit
         asked = [p for p in self.followers if p.robot not in self.learners.names]
         if asked:
-            self._heartbeat(self.recipients(asked), commit, self.round)
+            self._send_heartbeat(self.recipients(asked), commit, self.round)
         for p in asked:
             p.sent_commit = commit
-        if self.beat:
-            self.beat = False
-            self._mark(self.round)
+        if self.heartbeat_due:
+            self.heartbeat_due = False
+            self._mark_send_positions(self.round)
 
-    def _mark(self, round_: int) -> None:
+    def _mark_send_positions(self, round_: int) -> None:
         """Record the send positions, so that responses to this round reveal losses."""
         for p in self.followers:
-            if not self._delayed(p):
-                p.mark(round_)
+            if not self._has_queued_messages(p):
+                p.mark_send_position(round_)
 
-    def _delayed(self, p: FollowerProgress) -> bool:
+    def _has_queued_messages(self, p: FollowerProgress) -> bool:
         """Return whether messages for a follower are still queued locally."""
         snapshot = p.flow is Flow.SNAPSHOT
         paused = self._host.chunks_paused if snapshot else self._host.appends_paused
@@ -337,17 +346,17 @@ class LogReplicator:
         learners = self.learners
         commit = self._log.commit
         if learners.names:
-            learners.release(commit, self._state.now)
+            learners.release_batch(commit, self._state.now)
         # Followers grouped by the first and last entry that they may receive.
         groups: dict[tuple[int, int], list[FollowerProgress]] = {}
         for p in self.followers:
             last = self._log.last_index
             if p.flow is _REPLICATE:
                 if p.robot in learners.names:
-                    last = learners.limit(p.robot, commit, self._state.now)
+                    last = learners.last_sendable_index(p.robot, commit, self._state.now)
                 wants = p.next <= last and len(p.inflight) < window
             else:
-                wants = p.flow is _PROBE and not p.probing
+                wants = p.flow is _PROBE and not p.probe_sent
             if wants:
                 groups.setdefault((p.next, last), []).append(p)
         compacted: list[FollowerProgress] = []
@@ -378,40 +387,40 @@ class LogReplicator:
         message = AppendEntries(
             state.term, state.robot, first - 1, log.term(first - 1), tuple(entries), log.commit
         )
-        self._out.append(Send(self.recipients(group), message))
+        self._send_queue.append(Send(self.recipients(group), message))
         end = first - 1 + len(entries)
         for p in group:
-            p.sent(end, log.commit)
+            p.on_append_sent(end, log.commit)
             p.sent_at = state.now
         return end
 
     # -- responses ---------------------------------------------------------------------------------
 
-    def responder(self, term: int, follower: str, index: int) -> FollowerProgress | None:
+    def validate_response(self, term: int, follower: str, index: int) -> FollowerProgress | None:
         """Return the follower's progress if its response is valid; otherwise count a drop."""
         state = self._state
         p = self.progress.get(follower)
         if p is not None and term == state.term:
             if 0 <= index <= self._log.last_index:
-                p.heard = state.now
+                p.heard_at = state.now
                 return p
-            state.drop(Drop.OUT_OF_RANGE)
+            state.count_drop(Drop.OUT_OF_RANGE)
             return None
-        if not state.is_peer(follower) or not state.is_term(term):
+        if not state.is_peer(follower) or not state.is_valid_term(term):
             return None
         if term > state.term:
             state.become_follower(term)
         else:
-            state.drop(Drop.STALE if term < state.term else Drop.UNASKED)
+            state.count_drop(Drop.STALE if term < state.term else Drop.UNASKED)
         return None
 
     def on_append_reply(self, message: AppendReply) -> None:
         """Update a follower's progress after it accepted or rejected an append."""
         index = message.index
-        p = self.responder(message.term, message.follower, index)
+        p = self.validate_response(message.term, message.follower, index)
         if p is None:
             return
-        if message.lost != p.lost and not self._note_loss(p, message.lost):
+        if message.lost != p.lost and not self._update_loss_token(p, message.lost):
             return
         if message.rejected:
             log = self._log
@@ -422,13 +431,13 @@ class LogReplicator:
                 guess = log.last_index_of_term(hint, message.hint_term) + 1
             # Logs that share an entry are identical up to it (Log Matching, paper 5.3).
             gap = hint > 0 and log.term(hint) == message.hint_term
-            if p.rejected(index, guess, gap):
+            if p.on_rejected(index, guess, gap):
                 self._appends_due = True
                 self._state.dirty = True
             return
-        self._accept(p, index)
+        self._advance_match(p, index)
 
-    def _note_loss(self, p: FollowerProgress, token: str, round_: int = 0) -> bool:
+    def _update_loss_token(self, p: FollowerProgress, token: str, round_: int = 0) -> bool:
         """
         Record that a follower lost its log or has recovered; see reconfiguration.py.
 
@@ -438,24 +447,24 @@ class LogReplicator:
         """
         state = self._state
         if token:
-            if robot_of(token) != p.robot or len(token) > TOKEN_BYTES_MAX:
-                state.drop(Drop.MALFORMED)
+            if robot_of_token(token) != p.robot or len(token) > TOKEN_BYTES_MAX:
+                state.count_drop(Drop.MALFORMED)
                 return False
-            p.lost_log(token, self.round)
+            p.on_log_lost(token, self.round)
             self._appends_due = True
             state.dirty = True
         elif round_ > p.lost_round:
             # This answers a heartbeat that was sent after the loss was reported.
             p.lost = ''
         else:
-            state.drop(Drop.STALE)
+            state.count_drop(Drop.STALE)
             return False
         self._group_voters()
         return True
 
-    def _accept(self, p: FollowerProgress, index: int) -> None:
+    def _advance_match(self, p: FollowerProgress, index: int) -> None:
         moved = index > p.match
-        p.accepted(index)
+        p.on_accepted(index)
         if p.next <= self._log.last_index:
             # The window opened, or a probe found the match.
             self._appends_due = True
@@ -468,17 +477,17 @@ class LogReplicator:
     def on_heartbeat_reply(self, message: HeartbeatReply) -> bool:
         """Update a follower's progress and detect losses; return whether the response is valid."""
         state = self._state
-        p = self.responder(message.term, message.follower, message.match)
+        p = self.validate_response(message.term, message.follower, message.match)
         if p is None:
             return False
         if not 0 <= message.round <= self.round or not 0 <= message.priority <= NUMBER_MAX:
-            state.drop(Drop.OUT_OF_RANGE)
+            state.count_drop(Drop.OUT_OF_RANGE)
             return False
-        if message.lost != p.lost and not self._note_loss(p, message.lost, message.round):
+        if message.lost != p.lost and not self._update_loss_token(p, message.lost, message.round):
             return False
         p.priority = message.priority
         if message.match > p.match:
-            self._accept(p, message.match)
+            self._advance_match(p, message.match)
         if message.round:
             p.answered_at = state.now
             if self._host.in_transit(p.robot, p.flow is Flow.SNAPSHOT):
@@ -487,7 +496,7 @@ class LogReplicator:
             p.resend()
             self._appends_due = True
             state.dirty = True
-        if p.answered(message.round, message.match):
+        if p.on_heartbeat_reply(message.round, message.match):
             self._appends_due = True
             state.dirty = True
         return True
@@ -496,7 +505,7 @@ class LogReplicator:
         """Return whether a learner's unsolicited response shows that appends were lost."""
         if p.robot not in self.learners.names or p.flow is not _REPLICATE:
             return False
-        return 0 < match == p.match < p.next - 1 and not self._delayed(p)
+        return 0 < match == p.match < p.next - 1 and not self._has_queued_messages(p)
 
 
 def _size(entries: list[Entry]) -> int:

@@ -16,7 +16,7 @@ log that it contradicts. Only the caller can detect this, because it understands
 
 from __future__ import annotations
 
-from swarm_consensus.core.raft.changes import is_sound
+from swarm_consensus.core.raft.changes import is_valid_membership
 from swarm_consensus.core.raft.chunks import DIGEST_BYTES, IncomingSnapshot, SnapshotSource
 from swarm_consensus.core.raft.config import NUMBER_MAX, TRAILING_FACTOR_SENDING
 from swarm_consensus.core.raft.conflicts import ConflictTracker
@@ -69,11 +69,11 @@ class SnapshotSender:
         state = self._state
         log = self._log
         self.check_size(len(data))
-        if index > log.handed:
+        if index > log.delivered:
             raise InvariantError(
                 'a snapshot must be at an entry that was delivered for applying',
                 index=index,
-                handed=log.handed,
+                handed=log.delivered,
             )
         if index == log.snapshot_index:
             return
@@ -105,16 +105,18 @@ class SnapshotSender:
         return max(min(first, source.index + 1), index + 1 - TRAILING_FACTOR_SENDING * trailing)
 
     def _is_receiving(self, p: FollowerProgress) -> bool:
-        return p.flow is Flow.SNAPSHOT and self._state.now - p.heard < self._config.election_ticks
+        return (
+            p.flow is Flow.SNAPSHOT and self._state.now - p.heard_at < self._config.election_ticks
+        )
 
     # -- sending --------------------------------------------------------------------------------
 
     def start(self, group: list[FollowerProgress]) -> None:
         """Send a snapshot to followers that need entries that are no longer in memory."""
-        self._point_at_source(group)
+        self._assign_snapshot(group)
         self.due = True
 
-    def _point_at_source(self, group: list[FollowerProgress]) -> SnapshotSource:
+    def _assign_snapshot(self, group: list[FollowerProgress]) -> SnapshotSource:
         """Assign followers the snapshot being sent, or the latest if that one is too old."""
         source = self._source
         snapshot = self._log.snapshot
@@ -128,7 +130,7 @@ class SnapshotSender:
             source = self._source = SnapshotSource(snapshot, digest)
         for p in group:
             if p.flow is not Flow.SNAPSHOT or p.outgoing is None or p.outgoing.source is not source:
-                p.send_snapshot(source)
+                p.become_snapshot(source)
         return source
 
     def tick(self) -> None:
@@ -150,7 +152,7 @@ class SnapshotSender:
             else:
                 p.outgoing = None
         if receivers:
-            self._send_chunks(self._point_at_source(receivers), receivers)
+            self._send_chunks(self._assign_snapshot(receivers), receivers)
         else:
             self._source = None
 
@@ -160,7 +162,7 @@ class SnapshotSender:
         groups: dict[int, list[FollowerProgress]] = {}
         while True:
             for p in receivers:
-                if p.outgoing is not None and p.outgoing.wants(size):
+                if p.outgoing is not None and p.outgoing.can_send(size):
                     groups.setdefault(p.outgoing.sent, []).append(p)
             if not groups:
                 return
@@ -187,25 +189,25 @@ class SnapshotSender:
         self._replicator.send(self._replicator.recipients(group), chunk)
         for p in group:
             if p.outgoing is not None:
-                p.outgoing.piece_sent(len(data))
+                p.outgoing.on_chunk_sent(len(data))
 
     def on_reply(self, message: SnapshotReply) -> None:
         """Record how much of the snapshot a follower has."""
         state = self._state
-        p = self._replicator.responder(message.term, message.follower, message.index)
+        p = self._replicator.validate_response(message.term, message.follower, message.index)
         if p is None:
             return
         outgoing = p.outgoing
         if p.flow is not Flow.SNAPSHOT or outgoing is None:
-            state.drop(Drop.STALE)
+            state.count_drop(Drop.STALE)
             return
         source = outgoing.source
         if (message.index, message.digest) != (source.index, source.digest):
-            state.drop(Drop.STALE)
+            state.count_drop(Drop.STALE)
         elif not 0 <= message.received <= len(source.data):
-            state.drop(Drop.OUT_OF_RANGE)
+            state.count_drop(Drop.OUT_OF_RANGE)
         else:
-            outgoing.answered(message.received, self._config.snapshot_window)
+            outgoing.on_reply(message.received, self._config.snapshot_window)
             self.due = True
 
     def on_heartbeat_reply(self) -> None:
@@ -247,37 +249,37 @@ class SnapshotReceiver:
     def on_chunk(self, message: SnapshotChunk) -> None:
         """Store a chunk, and install the snapshot once it is complete."""
         state = self._state
-        if not self._is_sane(message):
+        if not self._is_well_formed(message):
             return
         log = self._log
         index = message.index
         if message.term >= state.term and message.digest == self._refused:
-            if state.is_peer(message.leader) and state.is_term(message.term):
-                self._conflicts.shun(message.leader, message.term, log.sealed, 0)
+            if state.is_peer(message.leader) and state.is_valid_term(message.term):
+                self._conflicts.ignore_leader(message.leader, message.term, log.highest_commit, 0)
             return
-        if message.term >= state.term and not self._conflicts.agrees(
+        if message.term >= state.term and not self._conflicts.check_entry(
             message.leader, message.term, index, message.index_term
         ):
             return
-        if not self._follower.follow(message.term, message.leader, message.index):
+        if not self._follower.accept_leader(message.term, message.leader, message.index):
             return
         state.dirty = True
         if index <= log.commit or log.term(index) == message.index_term:
             # The log already has this entry, and a leader's snapshot implies that it is committed.
             self._incoming = None
-            self._follower.reach(index)
+            self._follower.commit_and_ack(index)
         elif index <= self._follower.matched:
             # This contradicts entries already matched with the same leader.
-            state.drop(Drop.MALFORMED)
+            state.count_drop(Drop.MALFORMED)
         elif message.size > self._config.snapshot_bytes_max:
-            state.drop(Drop.TOO_LARGE)
+            state.count_drop(Drop.TOO_LARGE)
         else:
-            self._take_chunk(message)
+            self._store_chunk(message)
 
-    def _is_sane(self, message: SnapshotChunk) -> bool:
+    def _is_well_formed(self, message: SnapshotChunk) -> bool:
         """Return whether the chunk is well-formed; count a drop if not."""
         if not 0 < message.index <= NUMBER_MAX or not 0 <= message.size <= NUMBER_MAX:
-            self._state.drop(Drop.OUT_OF_RANGE)
+            self._state.count_drop(Drop.OUT_OF_RANGE)
             return False
         end = message.offset + len(message.data)
         if (
@@ -287,41 +289,43 @@ class SnapshotReceiver:
             and (message.data or not message.size)
         ):
             return True
-        self._state.drop(Drop.MALFORMED)
+        self._state.count_drop(Drop.MALFORMED)
         return False
 
-    def _take_chunk(self, message: SnapshotChunk) -> None:
+    def _store_chunk(self, message: SnapshotChunk) -> None:
         state = self._state
         incoming = self._incoming
-        if incoming is None or not incoming.same(message):
+        if incoming is None or not incoming.matches_chunk(message):
             newer = incoming is None or message.term > incoming.term
             if not newer and incoming is not None and message.index <= incoming.mark.index:
                 # The chunk belongs to a snapshot that is no longer being sent.
-                state.drop(Drop.STALE)
+                state.count_drop(Drop.STALE)
                 return
-            if not is_sound(message.membership):
-                state.drop(Drop.MALFORMED)
+            if not is_valid_membership(message.membership):
+                state.count_drop(Drop.MALFORMED)
                 return
             incoming = self._incoming = IncomingSnapshot(message, self._config.snapshot_window)
         incoming.term = message.term
-        incoming.take(message.offset, message.data)
+        incoming.add_chunk(message.offset, message.data)
         received = incoming.received
-        if incoming.complete:
+        if incoming.is_complete:
             self._incoming = None
             snapshot = incoming.snapshot()
             log = self._log
-            kept = log.slice(log.handed + 1, log.sealed)
+            kept = log.slice(log.delivered + 1, log.highest_commit)
             continues = None if snapshot is None else self._host.continues(kept, snapshot)
             if snapshot is not None and continues is not None:
                 self._ack = None
                 if continues:
-                    state.install(snapshot)
-                    self._follower.reach(snapshot.mark.index)
+                    state.install_snapshot(snapshot)
+                    self._follower.commit_and_ack(snapshot.mark.index)
                 else:
                     self._refused = message.digest
-                    self._conflicts.shun(message.leader, message.term, log.sealed, 0)
+                    self._conflicts.ignore_leader(
+                        message.leader, message.term, log.highest_commit, 0
+                    )
                 return
-            state.drop(Drop.MALFORMED)
+            state.count_drop(Drop.MALFORMED)
             received = 0
         self._ack = SnapshotReply(state.term, state.robot, message.index, message.digest, received)
 

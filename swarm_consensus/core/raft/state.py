@@ -2,7 +2,8 @@
 The state that all components of Raft share: term, role, log, membership, clock and effects.
 
 Components read its fields directly and change them through its methods, which notify the listeners
-that `Raft` has connected. The exceptions are `dirty`, `timer` and the lists of pending effects.
+that `Raft` has connected. The exceptions are `dirty`, `timer_reset_at` and the lists of pending
+effects.
 """
 
 from __future__ import annotations
@@ -72,12 +73,12 @@ class RaftState:
     :ivar leader: leader of `term`, or '' if unknown; equals this robot's name exactly when the role
         is LEADER.
     :ivar membership: current membership, the latest in `memberships`.
-    :ivar known: robots whose messages are accepted: all configured robots and all that have been
-        members since this robot started. Current membership is irrelevant, because either side may
-        lag.
+    :ivar known_robots: robots whose messages are accepted: all configured robots and all that have
+        been members since this robot started. Current membership is irrelevant, because either side
+        may lag.
     :ivar now: ticks since start.
-    :ivar timer: tick at which the election timer was reset by leader contact, a granted vote or a
-        new campaign.
+    :ivar timer_reset_at: tick at which the election timer was reset by leader contact, a granted
+        vote or a new campaign.
     :ivar dirty: whether effects may be pending.
     """
 
@@ -94,7 +95,7 @@ class RaftState:
         self.role = Role.FOLLOWER
         self.leader = ''
         self.now = 0
-        self.timer = 0
+        self.timer_reset_at = 0
         self.drops: dict[Drop, int] = {}
 
         self.dirty = False
@@ -118,7 +119,7 @@ class RaftState:
         mark = None if restored.snapshot is None else restored.snapshot.mark
         self.membership = config.membership if mark is None else mark.membership
         self.memberships = Memberships(self.log.snapshot_index, self.membership)
-        self.known = frozenset(config.membership.robots + config.robots)
+        self.known_robots = frozenset(config.membership.robots + config.robots)
         for entry in restored.entries:
             if entry.kind is EntryKind.CONFIG:
                 self._restore_membership(entry)
@@ -129,11 +130,11 @@ class RaftState:
         if membership is None:
             raise InvariantError('a restored membership is invalid', entry=entry)
         self.memberships.append(entry.index, membership)
-        self.known |= frozenset(membership.robots)
+        self.known_robots |= frozenset(membership.robots)
 
     # -- role and term ------------------------------------------------------------------------
 
-    def enter(self, term: int, role: Role, leader: str = '') -> None:
+    def enter_role(self, term: int, role: Role, leader: str = '') -> None:
         """Assume a role in a term, clearing the vote if the term is new."""
         if term < self.term:
             raise InvariantError('the term must not decrease', term=self.term, to=term)
@@ -143,7 +144,7 @@ class RaftState:
             self.vote_for('')
         self.role = role
         self.leader = leader
-        self.timer = self.now
+        self.timer_reset_at = self.now
         self.dirty = True
         if leader:
             _notify(self.on_leader_known)
@@ -152,24 +153,24 @@ class RaftState:
 
     def become_follower(self, term: int, leader: str = '') -> None:
         """Become a follower in `term` (at least the current one); `leader` is '' if unknown."""
-        self.enter(term, Role.FOLLOWER, leader)
+        self.enter_role(term, Role.FOLLOWER, leader)
 
     def vote_for(self, candidate: str) -> None:
         """Set this term's vote."""
         self.vote = candidate
         self._hard_state_changed = True
 
-    def clear_loss(self) -> None:
+    def clear_loss_token(self) -> None:
         """Clear the token for the loss of this robot's log."""
         self.lost = ''
         self._hard_state_changed = True
 
     @property
-    def hears_leader(self) -> bool:
+    def has_leader_contact(self) -> bool:
         """Whether this robot leads or had leader contact within the election timeout."""
         if self.role is Role.LEADER:
             return True
-        return bool(self.leader) and self.now - self.timer < self.config.election_ticks
+        return bool(self.leader) and self.now - self.timer_reset_at < self.config.election_ticks
 
     # -- log and membership -------------------------------------------------------------------
 
@@ -181,7 +182,7 @@ class RaftState:
             listener(entries)
         return entries
 
-    def install(self, snapshot: Snapshot) -> None:
+    def install_snapshot(self, snapshot: Snapshot) -> None:
         """Replace the log with a leader's snapshot."""
         self.log.install(snapshot)
         self.memberships.reset(snapshot.mark.index, snapshot.mark.membership)
@@ -192,7 +193,7 @@ class RaftState:
     def adopt_membership(self) -> None:
         """Adopt the log's latest membership after an append, truncation or snapshot install."""
         self.membership = self.memberships.latest
-        self.known |= frozenset(self.membership.robots)
+        self.known_robots |= frozenset(self.membership.robots)
         _notify(self.on_membership)
 
     @property
@@ -202,25 +203,25 @@ class RaftState:
 
     # -- peers --------------------------------------------------------------------------------
 
-    def drop(self, reason: Drop) -> None:
+    def count_drop(self, reason: Drop) -> None:
         """Count a dropped message."""
         self.drops[reason] = self.drops.get(reason, 0) + 1
 
     def is_peer(self, robot: str) -> bool:
         """Return whether the robot is a known peer; count a drop if not."""
         if robot == self.robot:
-            self.drop(Drop.OWN_NAME)
+            self.count_drop(Drop.OWN_NAME)
             return False
-        if robot not in self.known:
-            self.drop(Drop.STRANGER)
+        if robot not in self.known_robots:
+            self.count_drop(Drop.STRANGER)
             return False
         return True
 
-    def is_term(self, term: int) -> bool:
+    def is_valid_term(self, term: int) -> bool:
         """Return whether the term is plausible; count a drop if not."""
         if 0 < term <= min(NUMBER_MAX, self.term + TERM_JUMP_MAX):
             return True
-        self.drop(Drop.OUT_OF_RANGE)
+        self.count_drop(Drop.OUT_OF_RANGE)
         return False
 
     # -- effects ------------------------------------------------------------------------------
@@ -230,8 +231,8 @@ class RaftState:
         log = self.log
         install = self.installed
         self.installed = None
-        persist = log.save(self._take_hard_state() if self._hard_state_changed else None)
-        committed = log.hand_out() if log.handed < log.commit else ()
+        persist = log.take_unsaved(self._take_hard_state() if self._hard_state_changed else None)
+        committed = log.take_committed() if log.delivered < log.commit else ()
         send_now = self.send_now
         send_after = self.send_after
         results = self.proposal_results

@@ -19,7 +19,7 @@ from swarm_consensus.core.raft.config import HANDOVER_TIMEOUTS, HANDOVER_TIMEOUT
 from swarm_consensus.core.raft.effects import TransferEnd, TransferResult
 from swarm_consensus.core.raft.messages import TimeoutNow
 from swarm_consensus.core.raft.progress import Flow, FollowerProgress
-from swarm_consensus.core.raft.quorum import halves
+from swarm_consensus.core.raft.quorum import voter_groups
 from swarm_consensus.core.raft.replication import LogReplicator
 from swarm_consensus.core.raft.state import RaftHost, RaftState
 from swarm_consensus.core.raft.status import Role
@@ -33,10 +33,10 @@ class LeaderTransfer:
         leader is known, so that the outcome can be reported.
     :ivar active: at the leader, whether a transfer is in progress and blocks proposals.
     :ivar due: tick at which the transfer ends as TIMEOUT.
-    :ivar urged: whether this leader sent a TimeoutNow in this term. It stays set after an abort,
-        because the message may arrive late and still trigger an election.
-    :ivar _urged_at: tick at which TimeoutNow was last sent.
-    :ivar _asked: whether the transfer was requested, rather than triggered by priority.
+    :ivar timeout_now_sent: whether this leader sent a TimeoutNow in this term. It stays set after
+        an abort, because the message may arrive late and still trigger an election.
+    :ivar _timeout_now_at: tick at which TimeoutNow was last sent.
+    :ivar _requested: whether the transfer was requested, rather than triggered by priority.
     :ivar _handover_at: at the leader, the earliest tick for a priority handover;
         `_handover_timeouts` is the number of election timeouts between attempts.
     """
@@ -49,10 +49,10 @@ class LeaderTransfer:
         self._replicator = replicator
         self.target = ''
         self.active = False
-        self.urged = False
-        self._asked = False
+        self.timeout_now_sent = False
+        self._requested = False
         self.due = 0
-        self._urged_at = 0
+        self._timeout_now_at = 0
         self._handover_at = 0
         self._handover_timeouts = HANDOVER_TIMEOUTS
 
@@ -61,13 +61,13 @@ class LeaderTransfer:
         if self.active:
             self.active = False
             self.due = self._state.now + self._config.election_ticks
-        self.urged = False
+        self.timeout_now_sent = False
 
     def on_leader_known(self) -> None:
         """Report the outcome of the transfer."""
         if self.target:
             reached = self._state.leader == self.target
-            self._end(TransferEnd.DONE if reached else TransferEnd.OTHER_LEADER)
+            self._finish(TransferEnd.DONE if reached else TransferEnd.OTHER_LEADER)
 
     def request(self, target: str) -> None:
         """Start a transfer, or report why it is not possible."""
@@ -77,52 +77,54 @@ class LeaderTransfer:
             state.transfer_results.append(TransferResult(target, TransferEnd.NOT_LEADER))
             return
         if self.active and target in ('', self.target):
-            self._asked = True
+            self._requested = True
             return
         target = target or self.best_target()
         if not self._can_lead(target):
             state.transfer_results.append(TransferResult(target, TransferEnd.NO_TARGET))
             return
         if self.active:
-            self._end(TransferEnd.REPLACED)
+            self._finish(TransferEnd.REPLACED)
         self._start(target, asked=True)
         if target == state.robot:
-            self._end(TransferEnd.DONE)
+            self._finish(TransferEnd.DONE)
 
     def _can_lead(self, target: str) -> bool:
         """Return whether a robot is a voter that has not lost its log."""
         p = self._replicator.progress.get(target)
-        return any(target in half for half in halves(self._state.membership)) and not (p and p.lost)
+        return any(target in half for half in voter_groups(self._state.membership)) and not (
+            p and p.lost
+        )
 
     def check_target(self) -> None:
         """Abort the transfer if its target can no longer lead."""
         if self.active and not self._can_lead(self.target):
-            self._end(TransferEnd.NO_TARGET)
+            self._finish(TransferEnd.NO_TARGET)
 
     def _start(self, target: str, asked: bool) -> None:
         self.target = target
-        self._replicator.watch(target)
-        self._asked = asked
+        self._replicator.watch_follower(target)
+        self._requested = asked
         self.active = True
         self.due = self._state.now + self._config.election_ticks
-        self._urged_at = self._state.now - self._config.heartbeat_ticks
+        self._timeout_now_at = self._state.now - self._config.heartbeat_ticks
 
     def best_target(self) -> str:
         """Return the most up-to-date reachable voter, or '' if there is none."""
-        fit = self._heard_voters()
+        fit = self._active_voters()
         return max(fit, key=lambda p: (p.match, p.priority)).robot if fit else ''
 
-    def _heard_voters(self) -> list[FollowerProgress]:
+    def _active_voters(self) -> list[FollowerProgress]:
         since = self._state.now - self._config.election_ticks
         followers = self._replicator.followers
-        return [p for p in followers if p.heard > since and self._can_lead(p.robot)]
+        return [p for p in followers if p.heard_at > since and self._can_lead(p.robot)]
 
-    def heirs(self) -> list[FollowerProgress]:
+    def candidates(self) -> list[FollowerProgress]:
         """Return the reachable voters that have all committed entries."""
         commit = self._log.commit
         if commit < self._replicator.term_start:
             return []
-        return [p for p in self._heard_voters() if p.flow is Flow.REPLICATE and p.match >= commit]
+        return [p for p in self._active_voters() if p.flow is Flow.REPLICATE and p.match >= commit]
 
     def on_elected(self) -> None:
         """Restart the wait for a priority handover."""
@@ -132,11 +134,11 @@ class LeaderTransfer:
     def _postpone_handover(self) -> None:
         self._handover_at = self._state.now + self._handover_timeouts * self._config.election_ticks
 
-    def hand_over_by_rank(self) -> None:
+    def transfer_by_priority(self) -> None:
         """Start a transfer to the eligible voter with the highest priority above this robot's."""
         if self.active or self._state.now < self._handover_at:
             return
-        fit = [p for p in self.heirs() if p.priority > self._config.priority]
+        fit = [p for p in self.candidates() if p.priority > self._config.priority]
         fit.sort(key=lambda p: (p.priority, p.match), reverse=True)
         heir = next((p.robot for p in fit if self._host.may_succeed(p.robot)), '')
         if heir:
@@ -144,10 +146,10 @@ class LeaderTransfer:
             self._handover_timeouts = min(2 * self._handover_timeouts, HANDOVER_TIMEOUTS_MAX)
             self._postpone_handover()
 
-    def _end(self, end: TransferEnd) -> None:
-        self._state.transfer_results.append(TransferResult(self.target, end, self._asked))
+    def _finish(self, end: TransferEnd) -> None:
+        self._state.transfer_results.append(TransferResult(self.target, end, self._requested))
         self.target = ''
-        self._replicator.watch('')
+        self._replicator.watch_follower('')
         self.active = False
         # Held proposals can now proceed.
         self._state.dirty = True
@@ -155,7 +157,7 @@ class LeaderTransfer:
     def tick(self) -> None:
         """Abort a transfer that takes too long."""
         if self._state.now >= self.due:
-            self._end(TransferEnd.TIMEOUT)
+            self._finish(TransferEnd.TIMEOUT)
 
     def flush(self) -> None:
         """Send TimeoutNow to the target once its log has caught up."""
@@ -163,7 +165,7 @@ class LeaderTransfer:
         p = self._replicator.progress.get(self.target)
         if p is None or p.match < self._log.last_index:
             return
-        if state.now - self._urged_at >= self._config.heartbeat_ticks:
-            self._urged_at = state.now
-            self.urged = True
+        if state.now - self._timeout_now_at >= self._config.heartbeat_ticks:
+            self._timeout_now_at = state.now
+            self.timeout_now_sent = True
             self._replicator.send((self.target,), TimeoutNow(state.term, state.robot))

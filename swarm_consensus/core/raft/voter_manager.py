@@ -63,7 +63,7 @@ class Health:
     leaving: bool = False
 
 
-def plan(
+def plan_voter_change(
     membership: Membership,
     healths: Mapping[str, Health],
     leader: str,
@@ -86,17 +86,17 @@ def plan(
     lost = [name for name in voters + learners if healths[name].lost]
     wanted: list[str] = list(voters)
     if lost:
-        wanted = _without(voters, lost[0], fit if len(voters) <= voters_max else [])
+        wanted = _replace_voter(voters, lost[0], fit if len(voters) <= voters_max else [])
     elif (handed_over := _after_departures(membership, healths, usual)) != wanted:
         wanted = handed_over
     elif urgent_only:
         return None
     elif len(voters) > voters_max:
-        wanted = _best(voters, healths, leader)[:voters_max]
+        wanted = _rank_voters(voters, healths, leader)[:voters_max]
     else:
         silent = [name for name in voters if healths[name].silent]
         if silent and fit:
-            wanted = _without(voters, silent[0], fit)
+            wanted = _replace_voter(voters, silent[0], fit)
         elif len(voters) < voters_max:
             more = 1 if len(voters) % 2 == 0 else 2
             wanted += [health.robot for health in fit[:more]] if len(fit) >= more else []
@@ -116,32 +116,32 @@ def _after_departures(
     leaving = [name for name in membership.voters if healths[name].leaving]
     heirs = [healths[name] for name in membership.learners if healths[name].current]
     heirs.sort(key=lambda x: (not x.fit, x.robot not in usual, -x.priority, -x.match, x.robot))
-    return _swapped(membership.voters, leaving, [each.robot for each in heirs])
+    return _swap_voters(membership.voters, leaving, [each.robot for each in heirs])
 
 
 def _after_returns(
     membership: Membership, healths: Mapping[str, Health], usual: Collection[str], leader: str
 ) -> list[str]:
     """Return the voters, with the stable usual ones in place of their substitutes."""
-    worst_first = reversed(_best(membership.voters, healths, leader))
+    worst_first = reversed(_rank_voters(membership.voters, healths, leader))
     substitutes = [name for name in worst_first if name not in usual]
     returned = [name for name in membership.learners if name in usual and healths[name].stable]
-    return _swapped(membership.voters, substitutes, returned)
+    return _swap_voters(membership.voters, substitutes, returned)
 
 
-def _swapped(voters: tuple[str, ...], old: list[str], new: list[str]) -> list[str]:
+def _swap_voters(voters: tuple[str, ...], old: list[str], new: list[str]) -> list[str]:
     successors = dict(zip(old, new, strict=False))
     return [successors.get(name, name) for name in voters]
 
 
-def _without(voters: tuple[str, ...], gone: str, fit: list[Health]) -> list[str]:
+def _replace_voter(voters: tuple[str, ...], gone: str, fit: list[Health]) -> list[str]:
     """Return the voters with `gone` replaced by the best eligible learner."""
     if gone not in voters:
         return list(voters)
     return [name for name in voters if name != gone] + [health.robot for health in fit[:1]]
 
 
-def _best(voters: tuple[str, ...], healths: Mapping[str, Health], leader: str) -> list[str]:
+def _rank_voters(voters: tuple[str, ...], healths: Mapping[str, Health], leader: str) -> list[str]:
     def order(name: str) -> tuple[bool, bool, int, int, str]:
         health = healths[name]
         return name != leader, not health.live, -health.priority, -health.match, name
@@ -189,19 +189,19 @@ class VoterManager:
         state = self._state
         ticks = self._config.election_ticks
         for p in self._replicator.followers:
-            if state.now - p.heard > self._replicator.patience(p):
+            if state.now - p.heard_at > self._replicator.timeout_ticks(p):
                 p.steady_since = state.now
         if state.now >= self._sample_at:
             self._old_commit, self._next_commit = self._next_commit, self._log.commit
             self._sample_at = state.now + ticks
-        if self._changes.settling or state.membership.joint or self._transfer.active:
+        if self._changes.pending_index or state.membership.joint or self._transfer.active:
             return
         healths = {p.robot: self._health(p) for p in self._replicator.followers}
         healths[state.robot] = Health(
             state.robot, priority=self._config.priority, leaving=state.robot in self._host.leaving
         )
         urgent_only = state.now < self._change_at
-        planned = plan(
+        planned = plan_voter_change(
             state.membership,
             healths,
             state.robot,
@@ -210,8 +210,8 @@ class VoterManager:
             self._host.usual_voters,
         )
         if planned is not None:
-            self._change_at = state.now + self._config.give_up_ticks
-            self._changes.begin(*planned)
+            self._change_at = state.now + self._config.replace_after_ticks
+            self._changes.append_change(*planned)
 
     def _health(self, p: FollowerProgress) -> Health:
         state = self._state
@@ -226,10 +226,10 @@ class VoterManager:
             p.match,
             p.priority,
             live=live,
-            silent=state.now - p.heard >= config.give_up_ticks,
+            silent=state.now - p.heard_at >= config.replace_after_ticks,
             lost=bool(p.lost) and p.lost not in state.membership.readmitted,
-            fit=current and steady_ticks >= config.give_up_ticks,
+            fit=current and steady_ticks >= config.replace_after_ticks,
             current=current,
-            stable=current and steady_ticks >= 2 * config.give_up_ticks,
+            stable=current and steady_ticks >= 2 * config.replace_after_ticks,
             leaving=leaving,
         )

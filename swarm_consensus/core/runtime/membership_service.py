@@ -168,7 +168,7 @@ class MembershipService:
             gossip about false suspicions would keep the channel full.
         """
         if ticks > planned + self._stall_ticks:
-            self._swim.stalled()
+            self._swim.on_stall()
         else:
             self._stretch = OVERLOAD_STRETCH if overloaded else 1
             passed, self._remainder = divmod(self._remainder + ticks, self._stretch)
@@ -177,7 +177,7 @@ class MembershipService:
     def on_peer_heard(self, robot: str, incarnation: int, now_ns: int) -> None:
         """Immediately record a frame from a previously absent robot or a newer boot."""
         self._apply_elapsed_ticks(now_ns)
-        self._swim.heard(robot, incarnation)
+        self._swim.record_contact(robot, incarnation)
 
     def receive(self, sender: str, incarnation: int, message: Message, now_ns: int) -> None:
         """Process a membership message."""
@@ -192,7 +192,7 @@ class MembershipService:
         direct = self._members.direct
         voters = sender.links.voters
         self._swim.set_neighbours(direct, watched, overlay.audience, voters)
-        self._swim.throttled = overlay.throttled(now_ns)
+        self._swim.throttled = overlay.is_throttled(now_ns)
         if self._elapsed >= self._due:
             self._apply_elapsed_ticks(now_ns)
         effects = self._swim.take_effects()
@@ -202,17 +202,21 @@ class MembershipService:
         for send in effects.send:
             sender.offer(send.message, send.to)
             if isinstance(send.message, MemberGossip):
-                overlay.spend(send.to, len(send.message.claims), now_ns)
+                overlay.charge_gossip(send.to, len(send.message.claims), now_ns)
         for event in effects.events:
             self._report_event(event, outputs)
             if event.news is News.FORGOTTEN:
                 sender.links.forget(event.robot)
-            elif event.news is News.SUSPECTED and watched and event.robot in self._members.certain:
-                self._members.presume(event.robot, now_ns)
+            elif (
+                event.news is News.SUSPECTED
+                and watched
+                and event.robot in self._members.confirmed_alive
+            ):
+                self._members.presume_alive(event.robot, now_ns)
         if self._swim.changes != self._changes:
             self._changes = self._swim.changes
             states = {member.robot: member.state for member in self._swim.members()}
-            self._members.certain = frozenset(
+            self._members.confirmed_alive = frozenset(
                 r for r, s in states.items() if s is MemberState.ALIVE
             )
             self._members.suspects = frozenset(
@@ -243,7 +247,7 @@ class MembershipService:
         since_ns = self._heard_until_ns
         self._heard_until_ns = now_ns
         # The protocol's clock is still `_elapsed` ticks behind, so reduce the age accordingly.
-        self._swim.heard_all(
+        self._swim.record_contacts(
             (robot, incarnation, (now_ns - at_ns) // self._tick_ns // self._stretch - self._elapsed)
             for robot, incarnation, at_ns in self._members.heard_since(since_ns)
             if robot not in self._members.deaf

@@ -294,7 +294,7 @@ class Sender:
             self.offer(presence, self._own if presence.probing else ())
             return
         overlay = self.overlay
-        to_all, reachability = overlay.beat(self.now_ns)
+        to_all, reachability = overlay.start_heartbeat(self.now_ns)
         if to_all or self._peers.must_broadcast:
             self._peers.must_broadcast = False
             self.offer(presence)
@@ -338,7 +338,7 @@ class Sender:
         if not lossy or lossy.isdisjoint(receivers or self._peers.alive(self.now_ns)):
             return False
         copies = len(receivers) if receivers and of_class <= _LOG else self._listener_count()
-        return 0 < copies < REPAIR_ROBOTS_MAX and self.links.repair.allowed(self.now_ns)
+        return 0 < copies < REPAIR_ROBOTS_MAX and self.links.repair.is_allowed(self.now_ns)
 
     def _is_urgent_raft_message(self, message: object, to: tuple[str, ...]) -> bool:
         """Return whether to repair a direct Raft message fast; a small swarm repairs them all."""
@@ -414,9 +414,9 @@ class Sender:
         released = radio.release([], now_ns) if radio.held else []
         held = radio.held
         if held:
-            self.links.repair.congested(now_ns)
+            self.links.repair.on_congestion(now_ns)
         frames = self._outbox.flush(now_ns, held)
-        frames += self.links.take(now_ns, held, acks and TrafficClass.ELECTION not in held)
+        frames += self.links.take_due(now_ns, held, acks and TrafficClass.ELECTION not in held)
         if frames:
             released += radio.release(frames, now_ns)
         if released:
@@ -426,7 +426,7 @@ class Sender:
 
     def has_backlog(self, of_class: TrafficClass) -> bool:
         """Return whether messages of a class were still queued after the last send."""
-        return self.budgeted and any(budget.waits(of_class) for budget in self._budgets)
+        return self.budgeted and any(budget.is_waiting(of_class) for budget in self._budgets)
 
     def pressure(self, of_class: TrafficClass) -> float:
         """Return the byte budget pressure on a traffic class, from 0.0 to 1.0."""
@@ -442,7 +442,7 @@ class Sender:
         """Return how many more bytes of a class may be sent now; None if unlimited."""
         if not self.budgeted:
             return None
-        room = min(budget.room(of_class, self.now_ns) for budget in self._budgets)
+        room = min(budget.available_bytes(of_class, self.now_ns) for budget in self._budgets)
         return room - self._waiting_bytes(of_class)
 
     def _waiting_bytes(self, of_class: TrafficClass) -> int:

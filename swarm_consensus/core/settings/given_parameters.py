@@ -13,7 +13,7 @@ import re
 
 import yaml
 
-from swarm_consensus.core.base.typed_text import INVISIBLE, SPACES, plain
+from swarm_consensus.core.base.typed_text import INVISIBLE, SPACES, normalize_text
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.typing_slips import mistyped
 from swarm_consensus.core.settings.yaml_tree import compose, parse, read_text
@@ -124,7 +124,7 @@ def _named(character: str) -> str:
 def _parameters(file: str, full_name: str) -> Iterator[tuple[str, yaml.Node]]:
     """Yield a node's parameters in a file, named as `a.b.c`; later ones take precedence."""
     try:
-        root = compose(plain(read_text(Path(file), file)))
+        root = compose(normalize_text(read_text(Path(file), file)))
     except (SwarmFileError, yaml.YAMLError, RecursionError):
         return  # ROS has parsed the file by its own rules
     for path, node in _leaves(root, ()):

@@ -198,7 +198,7 @@ def check_identity(connection: sqlite3.Connection, path: Path, swarm: str, robot
             'swarm_consensus that wrote it, or remove the robot from the swarm and let it '
             'join again with an empty directory',
         )
-    with damage_in(path, 'table identity'):
+    with report_row_damage(path, 'table identity'):
         found = read_identity(connection.execute('SELECT * FROM identity').fetchall())
     if found[:2] != (swarm, robot):
         raise StorageForeign(
@@ -219,7 +219,7 @@ def _content_version(connection: sqlite3.Connection) -> int:
 
 
 @contextmanager
-def damage_in(path: Path, place: str) -> Iterator[None]:
+def report_row_damage(path: Path, place: str) -> Iterator[None]:
     """Translate a RowError into StorageDamaged."""
     try:
         yield
@@ -239,12 +239,12 @@ def typed_errors(path: Path) -> Iterator[None]:
     try:
         yield
     except sqlite3.Error as error:
-        raise _typed(path, error) from error
+        raise _to_storage_error(path, error) from error
     except OSError as error:
         raise storage_error(path, error, 'the log cannot be used') from error
 
 
-def _typed(path: Path, error: sqlite3.Error) -> StorageError:
+def _to_storage_error(path: Path, error: sqlite3.Error) -> StorageError:
     # An error without a code means that the sqlite3 module could not parse a value it read.
     code = getattr(error, 'sqlite_errorcode', sqlite3.SQLITE_CORRUPT) & 0xFF
     if code == sqlite3.SQLITE_FULL:

@@ -143,7 +143,7 @@ def sync_folder(folder: Path) -> None:
         os.close(descriptor)
 
 
-def unused(path: Path, mark: str) -> Path:
+def unused_path(path: Path, mark: str) -> Path:
     """Return the path with `mark` and the first unused number appended to its name."""
     number = 1
     while (found := path.with_name(f'{path.name}{mark}{number}')).exists():
@@ -180,7 +180,7 @@ class FolderLock:
         except BlockingIOError:
             holder = os.pread(self._descriptor, 4096, 0)
             os.close(self._descriptor)
-            raise _locked(folder, holder) from None
+            raise _locked_error(folder, holder) from None
         except OSError as error:
             os.close(self._descriptor)
             raise storage_error(
@@ -205,9 +205,9 @@ def holder_of(folder: Path) -> int:
     """Return the pid that locks a directory; 0 if none does or it is not recorded yet."""
     try:
         with (folder / LOCK_FILE).open('rb') as file:
-            process = _note(file.read(4096))[0]
+            process = _read_lock_holder(file.read(4096))[0]
             # Do not probe the lock of a dead process: a robot may be about to take it.
-            if not process or not _lives(process):
+            if not process or not _is_running(process):
                 return 0
             fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
     except BlockingIOError:
@@ -218,7 +218,7 @@ def holder_of(folder: Path) -> int:
     return 0
 
 
-def _lives(process: int) -> bool:
+def _is_running(process: int) -> bool:
     try:
         os.kill(process, 0)
     except ProcessLookupError:
@@ -228,7 +228,7 @@ def _lives(process: int) -> bool:
     return True
 
 
-def _note(note: bytes) -> tuple[int, str]:
+def _read_lock_holder(note: bytes) -> tuple[int, str]:
     """Return the lock holder's pid and robot, or (0, '') if they are not written yet."""
     try:
         found = json.loads(note)
@@ -237,8 +237,8 @@ def _note(note: bytes) -> tuple[int, str]:
         return 0, ''
 
 
-def _locked(folder: Path, note: bytes) -> StorageLocked:
-    pid, robot = _note(note)
+def _locked_error(folder: Path, note: bytes) -> StorageLocked:
+    pid, robot = _read_lock_holder(note)
     who = f"process {pid} (robot '{robot}')" if pid else 'another process'
     return StorageLocked(
         folder,

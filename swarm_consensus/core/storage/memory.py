@@ -17,7 +17,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.raft.effects import Persist
 from swarm_consensus.core.raft.entry import Entry, HardState, Snapshot, SnapshotMark
 from swarm_consensus.core.storage.errors import StorageDamaged, StorageError, StorageFull
-from swarm_consensus.core.storage.port import RecordsCopy, Recovered, require_joined
+from swarm_consensus.core.storage.port import RecordsCopy, Recovered, require_contiguous
 
 PLACE = Path('memory')
 
@@ -122,7 +122,7 @@ class _Image:
         # Every batch rewrites the state row.
         self.rotten.discard(_STATE)
         if write.snapshot is not None:
-            stays = require_joined(write, self.mark, self.last_index, self.term_at)
+            stays = require_contiguous(write, self.mark, self.last_index, self.term_at)
             behind = write.snapshot.mark.index + 1
             self._forget(_SNAPSHOT)
             self._forget_entries(self.first_index, behind - 1)
@@ -207,7 +207,7 @@ class MemoryDisk:
         return len(self._unsynced)
 
     @property
-    def stored(self) -> tuple[int, int]:
+    def stored_range(self) -> tuple[int, int]:
         """Return the first and last index of the stored log; last < first if it is empty."""
         return self._current.first_index, self._current.last_index
 
@@ -243,7 +243,7 @@ class MemoryDisk:
         """Return a copy of the durable state, like a backup or a disk image."""
         return DiskCopy(self._durable.copy())
 
-    def put_back(self, copy: DiskCopy) -> None:
+    def restore(self, copy: DiskCopy) -> None:
         """
         Restore the disk from a copy; its robot must be down.
 
@@ -256,18 +256,18 @@ class MemoryDisk:
         self._torn = False
         self.replaced += 1
 
-    def rot_entry(self, index: int) -> None:
+    def corrupt_entry(self, index: int) -> None:
         """
         Corrupt an entry: `load` raises StorageDamaged until it is overwritten or compacted.
 
-        :raises ValueError: there is no such entry on the disk (see `stored`).
+        :raises ValueError: there is no such entry on the disk (see `stored_range`).
         """
-        first, last = self.stored
+        first, last = self.stored_range
         if not first <= index <= last:
             raise ValueError(f'entry {index} is not on the disk, which has {first} to {last}')
-        self._rot(_entry(index))
+        self._corrupt(_entry(index))
 
-    def rot_snapshot(self) -> None:
+    def corrupt_snapshot(self) -> None:
         """
         Corrupt the snapshot: `load` raises StorageDamaged until it is replaced.
 
@@ -275,9 +275,9 @@ class MemoryDisk:
         """
         if self._current.snapshot is None:
             raise ValueError('there is no snapshot on the disk')
-        self._rot(_SNAPSHOT)
+        self._corrupt(_SNAPSHOT)
 
-    def rot_record(self, key: str) -> None:
+    def corrupt_record(self, key: str) -> None:
         """
         Corrupt a record: `load` raises StorageDamaged until it is overwritten or removed.
 
@@ -285,13 +285,13 @@ class MemoryDisk:
         """
         if key not in self._current.records:
             raise ValueError(f'there is no record {key!r} on the disk')
-        self._rot(_record(key))
+        self._corrupt(_record(key))
 
-    def rot_state(self) -> None:
+    def corrupt_state(self) -> None:
         """Corrupt term and vote: `load` raises StorageDamaged until the next write."""
-        self._rot(_STATE)
+        self._corrupt(_STATE)
 
-    def _rot(self, place: str) -> None:
+    def _corrupt(self, place: str) -> None:
         for image in (self._durable, self._current):
             image.rotten.add(place)
 
@@ -305,7 +305,7 @@ class MemoryDisk:
         """
         return MemoryStorage(self)
 
-    def salvage(self) -> int:
+    def salvage_incarnation(self) -> int:
         """Return the last boot number that is still readable."""
         return self._current.incarnation
 
@@ -373,17 +373,17 @@ class MemoryDisk:
         self._commit(write)
 
     def _commit(self, write: _Write) -> None:
-        self._pass(DurabilityPoint.BEFORE_WRITE, write)
+        self._maybe_crash(DurabilityPoint.BEFORE_WRITE, write)
         if self.full:
             raise StorageFull(PLACE, 'no space left; injected by the simulation')
-        self._pass(DurabilityPoint.MID_WRITE, write)
+        self._maybe_crash(DurabilityPoint.MID_WRITE, write)
         self._current.apply(write)
         self._unsynced.append(write)
         if not self.lies:
             self.sync()
-        self._pass(DurabilityPoint.AFTER_WRITE, write)
+        self._maybe_crash(DurabilityPoint.AFTER_WRITE, write)
 
-    def _pass(self, point: DurabilityPoint, write: _Write) -> None:
+    def _maybe_crash(self, point: DurabilityPoint, write: _Write) -> None:
         if self.crash_at is None:
             return
         persist = write.persist if isinstance(write, _Batch) else _NOTHING
@@ -450,7 +450,7 @@ class MemoryStorage:
         for record in records:
             # Reject keys that are not valid text, as the on-disk storage does.
             record.key.encode()
-        require_joined(persist, image.mark, image.last_index, image.term_at)
+        require_contiguous(persist, image.mark, image.last_index, image.term_at)
         self._disk.commit(_Batch(persist, tuple(records), self._committed))
 
     def note_committed(self, index: int, term: int, format_in_force: int) -> None:

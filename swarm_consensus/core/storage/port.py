@@ -15,7 +15,7 @@ from swarm_consensus.core.raft.errors import InvariantError
 RecordsCopy = Callable[[], tuple[Record, ...]]
 
 
-def require_joined(
+def require_contiguous(
     persist: Persist,
     stored_mark: SnapshotMark | None,
     last_index: int,

@@ -104,7 +104,7 @@ class RecordRows:
         whole = _table_checksum(count, checksums)
         return RecordChange(rows, emptied, whole, added, removed, free, checksums)
 
-    def carry_out(self, change: RecordChange) -> None:
+    def apply(self, change: RecordChange) -> None:
         """Apply a change after it has become durable."""
         for key in change.removed:
             del self._slots[key]

@@ -54,7 +54,7 @@ class StorageLocation(Protocol):
         :raises StorageError: see the implementation.
         """
 
-    def salvage(self) -> int:
+    def salvage_incarnation(self) -> int:
         """Return the last boot number that is readable despite damage, or 0."""
 
     def replace(self, incarnation: int, lost: str) -> str:
@@ -89,7 +89,7 @@ class SqlitePlace:
         """Open the storage; see SqliteStorage for the errors."""
         return SqliteStorage(self.folder, swarm=self.swarm, robot=self.robot)
 
-    def salvage(self) -> int:
+    def salvage_incarnation(self) -> int:
         """Return the last boot number that is readable despite damage, or 0."""
         return salvage_incarnation(self.folder)
 
@@ -168,7 +168,7 @@ def open_recovering(
             damage = error
     if on_damage is OnDamage.REFUSE:
         raise damage
-    incarnation = max(place.salvage() + 1, now_ms)
+    incarnation = max(place.salvage_incarnation() + 1, now_ms)
     aside = place.replace(incarnation, f'{robot}:{incarnation}')
     return _opened(*_load(place), _notice(damage, aside))
 

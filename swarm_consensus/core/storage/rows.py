@@ -2,8 +2,8 @@
 The tables of the database and the checksums of their rows.
 
 Each row has its own checksum. The `state` row also stores the log's bounds, its checksum chain at
-both ends (`link`), and the checksums of the snapshot and of all records (record_rows.py). This
-detects a row that is intact but stale because the disk lost a write.
+both ends (`chain_checksum`), and the checksums of the snapshot and of all records (record_rows.py).
+This detects a row that is intact but stale because the disk lost a write.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ CHAIN_START = 0
 _ENTRY = struct.Struct('<QQBI')
 
 
-def link(before: int, entry: Entry) -> int:
+def chain_checksum(before: int, entry: Entry) -> int:
     """
     Return the 32-bit checksum of an entry, given that of the previous entry.
 
@@ -128,7 +128,7 @@ def read_state(rows: Sequence[Row]) -> StateRow:
     :param rows: all rows of the table, without `id`.
     :raises RowError: the rows are corrupt.
     """
-    (row,) = _only(rows)
+    (row,) = _single_row(rows)
     term, vote, lost, *numbers, _ = row
     try:
         state = StateRow(HardState(term, vote, lost), *numbers)  # type: ignore[arg-type]
@@ -169,7 +169,7 @@ def read_tail(rows: Sequence[Row]) -> int:
 
 
 def _read_number(rows: Sequence[Row], row_of: Callable[[int], Row]) -> int:
-    (row,) = _only(rows)
+    (row,) = _single_row(rows)
     number = row[0]
     if not isinstance(number, int) or row_of(number) != row:
         raise RowError('the checksum is wrong')
@@ -193,7 +193,7 @@ def read_identity(rows: Sequence[Row]) -> tuple[str, str, int]:
 
     :raises RowError: the row is corrupt.
     """
-    (row,) = _only(rows)
+    (row,) = _single_row(rows)
     swarm, robot, version, _ = row
     if (
         not isinstance(swarm, str)
@@ -224,7 +224,7 @@ def read_snapshot(rows: Sequence[Row], state: StateRow) -> Snapshot | None:
     """
     if not rows and not state.mark_index:
         return None
-    (row,) = _only(rows)
+    (row,) = _single_row(rows)
     index, term, text, data, checksum = row
     try:
         members = json.loads(text)  # type: ignore[arg-type]
@@ -242,7 +242,7 @@ def read_snapshot(rows: Sequence[Row], state: StateRow) -> Snapshot | None:
     return snapshot
 
 
-def _only(rows: Sequence[Row]) -> Sequence[Row]:
+def _single_row(rows: Sequence[Row]) -> Sequence[Row]:
     if len(rows) != 1:
         raise RowError(f'{len(rows)} rows, not 1')
     return rows

@@ -37,15 +37,15 @@ from swarm_consensus.core.storage.database import (
     check_identity,
     connect,
     create_database,
-    damage_in,
     preallocate_wal,
     put_records,
+    report_row_damage,
     typed_errors,
 )
 from swarm_consensus.core.storage.errors import StorageDamaged, StorageError, StorageFull
 from swarm_consensus.core.storage.folder import FolderLock, make_folder, sync_folder
 from swarm_consensus.core.storage.journal import JOURNAL_FORMAT
-from swarm_consensus.core.storage.port import RecordsCopy, Recovered, require_joined
+from swarm_consensus.core.storage.port import RecordsCopy, Recovered, require_contiguous
 from swarm_consensus.core.storage.record_rows import RecordRows, read_records
 from swarm_consensus.core.storage.rows import (
     COMMITTED_TABLE,
@@ -53,8 +53,8 @@ from swarm_consensus.core.storage.rows import (
     Row,
     StateRow,
     boot_row,
+    chain_checksum,
     committed_row,
-    link,
     read_boot,
     read_snapshot,
     read_state,
@@ -109,16 +109,16 @@ class SqliteStorage:
                 preallocate_wal(self._path)
                 self._connection = connect(self._path)
                 version = check_identity(self._connection, self._path, swarm, robot)
-                with damage_in(self._path, 'table state'):
+                with report_row_damage(self._path, 'table state'):
                     self._state = read_state(self._rows('state'))
                 self._mark = self._read_mark()
                 self._records, _ = self._read_records()
                 self._swept = self._first_row()
                 if version == TAIL_VERSION:
-                    with damage_in(self._path, 'table tail'):
+                    with report_row_damage(self._path, 'table tail'):
                         generation = read_tail(self._rows('tail'))
                     self._committed = self._tail.recover(generation, self._state)
-                    self._end_tail()
+                    self._checkpoint_tail()
                 if self._tail.path.exists():
                     # Scan the file now, so that no commit waits for it.
                     self._tail.open()
@@ -146,7 +146,7 @@ class SqliteStorage:
 
     def load(self) -> Recovered:
         """Return the durable state; see `Storage`."""
-        self._alive()
+        self._require_connection()
         with self._typed_errors():
             snapshot = self._read_snapshot()
             _, records = self._read_records()
@@ -166,11 +166,11 @@ class SqliteStorage:
     def copy_records(self) -> RecordsCopy:
         """Copy the durable records; see `Storage`."""
         with self._typed_errors():
-            rows = self._alive().execute('SELECT * FROM record').fetchall()
+            rows = self._require_connection().execute('SELECT * FROM record').fetchall()
         checksum = self._state.records
 
         def checked() -> tuple[Record, ...]:
-            with damage_in(self._path, 'table record'):
+            with report_row_damage(self._path, 'table record'):
                 _, records = read_records(rows, checksum)
             return tuple(record for record in records if record.key != RECORDS_LOST_KEY)
 
@@ -219,17 +219,21 @@ class SqliteStorage:
             if empties_tail:
                 state = self._put_entries(connection, state, moved)
                 tail.invalidate(connection)
-            stays = require_joined(persist, mark, state.last_index, partial(self._term_at, state))
+            stays = require_contiguous(
+                persist, mark, state.last_index, partial(self._term_at, state)
+            )
             if change is not None:
                 put_records(connection, change)
             if persist.snapshot is not None:
                 state = self._put_snapshot(connection, state, persist.snapshot, stays)
                 mark = persist.snapshot.mark
             state = self._put_entries(connection, state, persist.entries)
-            swept = self._sweep(connection, state, len(moved) + len(persist.entries))
+            swept = self._delete_compacted_rows(
+                connection, state, len(moved) + len(persist.entries)
+            )
             self._committed_age += 1 + len(moved)
             if self._committed_age >= COMMITTED_WRITES:
-                self._keep_committed(connection, state)
+                self._store_commit_index(connection, state)
             _put_state(connection, state)
         self._state = state
         self._mark = mark
@@ -237,7 +241,7 @@ class SqliteStorage:
         if empties_tail:
             tail.restart()
         if change is not None:
-            self._records.carry_out(change)
+            self._records.apply(change)
 
     def close(self) -> None:
         """Release the directory; see `Storage`."""
@@ -246,10 +250,10 @@ class SqliteStorage:
                 # After a failure, the next open finds both in the files beside the database.
                 with suppress(StorageError):
                     if self._tail.in_use:
-                        self._end_tail()
+                        self._checkpoint_tail()
                     elif self._committed > self._committed_kept:
                         with self._transaction() as connection:
-                            self._keep_committed(connection, self._state)
+                            self._store_commit_index(connection, self._state)
                 self._connection.close()
         finally:
             self._connection = None
@@ -264,13 +268,13 @@ class SqliteStorage:
         :raises StorageError: the copy failed; this storage is unchanged.
         """
         if self._tail.in_use:
-            self._end_tail()
+            self._checkpoint_tail()
         make_folder(folder)
         draft = folder / f'{DATABASE_FILE}.new'
         with typed_errors(draft):
             with closing(sqlite3.connect(draft)) as copy:
                 copy.execute('PRAGMA synchronous = FULL')
-                self._alive().backup(copy)
+                self._require_connection().backup(copy)
             draft.rename(folder / DATABASE_FILE)
             sync_folder(folder)
 
@@ -285,7 +289,7 @@ class SqliteStorage:
         last_index = self._state.last_index + len(tail.entries)
         if any(entry.index != index for index, entry in enumerate(entries, last_index + 1)):
             return False
-        self._alive()
+        self._require_connection()
         try:
             if not tail.in_use:
                 with self._transaction() as connection:
@@ -297,12 +301,12 @@ class SqliteStorage:
             # The database may still have room.
             return False
 
-    def _end_tail(self) -> None:
+    def _checkpoint_tail(self) -> None:
         """Move the journal's entries into the database, which older releases can then read."""
         with self._transaction() as connection:
             state = self._put_entries(connection, self._state, self._tail.entries)
             _put_state(connection, state)
-            self._keep_committed(connection, state)
+            self._store_commit_index(connection, state)
             self._tail.end(connection)
         self._state = state
         self._tail.in_use = False
@@ -312,16 +316,16 @@ class SqliteStorage:
 
     def _rows(self, table: str) -> list[Row]:
         """Return the rows of a single-row table, without `id`."""
-        return [row[1:] for row in self._alive().execute(f'SELECT * FROM {table}')]
+        return [row[1:] for row in self._require_connection().execute(f'SELECT * FROM {table}')]
 
     def _read_boot(self) -> int:
-        with damage_in(self._path, 'table boot'):
+        with report_row_damage(self._path, 'table boot'):
             return read_boot(self._rows('boot'))
 
     def _read_snapshot(self) -> Snapshot | None:
-        with damage_in(self._path, 'the snapshot'):
+        with report_row_damage(self._path, 'the snapshot'):
             stored = read_snapshot(self._rows('snapshot'), self._state)
-            return None if stored is None else with_parts(self._alive(), stored)
+            return None if stored is None else with_parts(self._require_connection(), stored)
 
     def _read_mark(self) -> SnapshotMark | None:
         snapshot = self._read_snapshot()
@@ -329,14 +333,18 @@ class SqliteStorage:
 
     def _read_records(self) -> tuple[RecordRows, list[Record]]:
         """Return the slot table and all records, sorted by key."""
-        rows = self._alive().execute('SELECT * FROM record').fetchall()
-        with damage_in(self._path, 'table record'):
+        rows = self._require_connection().execute('SELECT * FROM record').fetchall()
+        with report_row_damage(self._path, 'table record'):
             return read_records(rows, self._state.records)
 
     def _read_committed(self) -> int:
         """Return the stored commit index, or 0 if it is missing or does not match this log."""
         rows = self._commit_file.rows()
-        if self._alive().execute("SELECT 1 FROM sqlite_schema WHERE name = 'committed'").fetchone():
+        if (
+            self._require_connection()
+            .execute("SELECT 1 FROM sqlite_schema WHERE name = 'committed'")
+            .fetchone()
+        ):
             rows += self._rows('committed')
         found = 0
         for index, term, checksum in rows:
@@ -347,7 +355,7 @@ class SqliteStorage:
         return found
 
     def _first_row(self) -> int:
-        (first,) = self._alive().execute('SELECT min(idx) FROM entry').fetchone()
+        (first,) = self._require_connection().execute('SELECT min(idx) FROM entry').fetchone()
         # A non-integer index is detected later, when the log is read.
         return first if isinstance(first, int) else self._state.mark_index + 1
 
@@ -355,13 +363,13 @@ class SqliteStorage:
         state = self._state
         expected = state.mark_index + 1
         chain = state.mark_chain
-        for index, term, kind, data, stored in self._alive().execute(
+        for index, term, kind, data, stored in self._require_connection().execute(
             'SELECT idx, term, kind, data, chain FROM entry WHERE idx > ? ORDER BY idx',
             (state.mark_index,),
         ):
             if index != expected:
                 raise StorageDamaged(self._path, f'log entry {expected}', 'the entry is missing')
-            entry, chain = self._checked(chain, index, term, kind, data, stored)
+            entry, chain = self._verify_row(chain, index, term, kind, data, stored)
             yield entry
             expected += 1
         if expected - 1 != state.last_index or chain != state.chain:
@@ -371,13 +379,13 @@ class SqliteStorage:
                 f'the log ends before this entry, but was written up to entry {state.last_index}',
             )
 
-    def _checked(
+    def _verify_row(
         self, before: int, index: int, term: int, kind: int, data: bytes, stored: int
     ) -> tuple[Entry, int]:
         """Verify a row against the previous chain value; return its entry and chain value."""
         try:
             entry = Entry(index, term, EntryKind(kind), data)
-            chain = link(before, entry)
+            chain = chain_checksum(before, entry)
         except (ValueError, struct.error, TypeError) as error:
             raise StorageDamaged(self._path, f'log entry {index}', str(error)) from error
         if chain != stored:
@@ -397,13 +405,13 @@ class SqliteStorage:
         if not state.mark_index < index <= state.last_index:
             return None
         row = (
-            self._alive()
+            self._require_connection()
             .execute('SELECT idx, term, kind, data, chain FROM entry WHERE idx = ?', (index,))
             .fetchone()
         )
         if row is None:
             raise StorageDamaged(self._path, f'log entry {index}', 'the entry is missing')
-        entry, _ = self._checked(self._chain_at(state, index - 1), *row)
+        entry, _ = self._verify_row(self._chain_at(state, index - 1), *row)
         return entry.term
 
     def _chain_at(self, state: StateRow, index: int) -> int:
@@ -412,7 +420,11 @@ class SqliteStorage:
             return state.mark_chain
         if index == state.last_index:
             return state.chain
-        row = self._alive().execute('SELECT chain FROM entry WHERE idx = ?', (index,)).fetchone()
+        row = (
+            self._require_connection()
+            .execute('SELECT chain FROM entry WHERE idx = ?', (index,))
+            .fetchone()
+        )
         if row is None:
             raise StorageDamaged(self._path, f'log entry {index}', 'the entry is missing')
         chain: int = row[0]
@@ -451,12 +463,12 @@ class SqliteStorage:
             connection.execute('DELETE FROM entry WHERE idx >= ?', (first_index,))
         rows = []
         for entry in entries:
-            chain = link(chain, entry)
+            chain = chain_checksum(chain, entry)
             rows.append((entry.index, entry.term, int(entry.kind), entry.data, chain))
         connection.executemany('INSERT INTO entry VALUES (?, ?, ?, ?, ?)', rows)
         return replace(state, last_index=entries[-1].index, chain=chain)
 
-    def _keep_committed(self, connection: sqlite3.Connection, state: StateRow) -> None:
+    def _store_commit_index(self, connection: sqlite3.Connection, state: StateRow) -> None:
         self._committed_age = 0
         index = min(self._committed, state.last_index)
         if index <= max(self._committed_kept, state.mark_index):
@@ -466,7 +478,9 @@ class SqliteStorage:
         connection.execute('REPLACE INTO committed VALUES (0, ?, ?, ?)', committed_row(index, term))
         self._committed_kept = index
 
-    def _sweep(self, connection: sqlite3.Connection, state: StateRow, added: int) -> int:
+    def _delete_compacted_rows(
+        self, connection: sqlite3.Connection, state: StateRow, added: int
+    ) -> int:
         """Delete some rows covered by the snapshot; return the first index that may remain."""
         if self._swept > state.mark_index:
             return self._swept
@@ -474,7 +488,7 @@ class SqliteStorage:
         connection.execute('DELETE FROM entry WHERE idx < ?', (end,))
         return end
 
-    def _alive(self) -> sqlite3.Connection:
+    def _require_connection(self) -> sqlite3.Connection:
         if self._failed:
             raise StorageError(self._path, f'an earlier write failed ({self._failed}); restart')
         if self._connection is None:
@@ -484,7 +498,7 @@ class SqliteStorage:
     @contextmanager
     def _transaction(self) -> Iterator[sqlite3.Connection]:
         """Commit the block durably, or roll it back on failure."""
-        connection = self._alive()
+        connection = self._require_connection()
         with self._typed_errors():
             connection.execute('BEGIN IMMEDIATE')
             try:

@@ -37,7 +37,7 @@ class Turns:
             self.closing = True
             self._changed.notify()
 
-    def not_after(self, due_s: float) -> None:
+    def wake_by(self, due_s: float) -> None:
         """Schedule the next turn no later than `due_s`."""
         with self._changed:
             self._bring_forward(due_s)
@@ -48,9 +48,9 @@ class Turns:
             self._changed.notify()
 
     @contextmanager
-    def next(self, due_s: float) -> Iterator[bool]:
+    def wait_for_turn(self, due_s: float) -> Iterator[bool]:
         """
-        Wait for the next turn; `put` is locked out while the block drains queues with `emptied`.
+        Wait for the next turn; `put` is locked out while the block calls `drain_queue`.
 
         :param due_s: time of the following turn.
         :returns: whether this is the last turn.
@@ -62,7 +62,7 @@ class Turns:
             yield self.closing
 
 
-def emptied(queue: deque[T]) -> list[T]:
+def drain_queue(queue: deque[T]) -> list[T]:
     """
     Drain a queue and return its items.
 
@@ -73,7 +73,7 @@ def emptied(queue: deque[T]) -> list[T]:
     return items
 
 
-def started(
+def start_thread(
     name: str, work: Callable[[], object], failed: Callable[[Exception], object]
 ) -> threading.Thread:
     """Start and return a thread; `failed` is called with the exception that stops it."""

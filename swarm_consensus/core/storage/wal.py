@@ -124,17 +124,17 @@ def _header_intact(data: bytes) -> bool:
     magic, _, page_bytes, _, _, _, sum_0, sum_1 = _HEADER.unpack_from(data)
     if magic & ~1 != _MAGIC or page_bytes < 512 or page_bytes & (page_bytes - 1):
         return False
-    return _checksum(data[:24], _order(magic), 0, 0) == (sum_0, sum_1)
+    return _checksum(data[:24], _byte_order(magic), 0, 0) == (sum_0, sum_1)
 
 
-def _order(magic: int) -> str:
+def _byte_order(magic: int) -> str:
     return '>' if magic & 1 else '<'
 
 
 def _frames(data: bytes) -> Iterator[_Frame]:
     """Yield the frames that claim to belong to this log, and every frame that is not intact."""
     magic, _, page_bytes, _, *salts, sum_0, sum_1 = _HEADER.unpack_from(data)
-    order = _order(magic)
+    order = _byte_order(magic)
     size = FRAME_HEADER_BYTES + page_bytes
     intact = True
     for offset in range(HEADER_BYTES, len(data) - size + 1, size):

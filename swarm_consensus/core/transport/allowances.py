@@ -115,18 +115,20 @@ class Allowances:
 
     def admits(self, header: FrameHeader, station: bool) -> bool:
         """Return whether a frame's sender has allowance left; if not, count a dropped frame."""
-        buckets, refilled, burst = self._account(header, station)
+        buckets, refilled, burst = self._buckets_for(header, station)
         bucket = buckets.get(header.sender)
         if bucket is None or bucket.refill(refilled, burst) > 0:
             return True
-        self._drop(header.sender, 'sends more than its limit, and frames are dropped').excess += 1
+        self._count_drop(
+            header.sender, 'sends more than its limit, and frames are dropped'
+        ).excess += 1
         return False
 
     def charge(self, header: FrameHeader, station: bool, work: int) -> None:
         """Charge the work for an authentic frame that `admits` has let in."""
         if header.sender == self._leader and header.traffic_class == _LOG:
             return
-        buckets, refilled, burst = self._account(header, station)
+        buckets, refilled, burst = self._buckets_for(header, station)
         if header.sender not in buckets:
             buckets[header.sender] = _Bucket(burst, refilled)
         buckets[header.sender].level -= work
@@ -136,7 +138,7 @@ class Allowances:
         if self._suspect_until_ns.get(name, 0) <= self._now_ns or self._unproven_left() > 0:
             return True
         text = 'is named in a flood of forged frames, so some of its own may be dropped unchecked'
-        self._drop(name, text).unchecked += 1
+        self._count_drop(name, text).unchecked += 1
         return False
 
     def charge_unproven(self, name: str, size: int) -> None:
@@ -151,7 +153,7 @@ class Allowances:
         self._suspect_until_ns.pop(sender, None)
         self._limited.pop(sender, None)
 
-    def limited(self) -> tuple[LimitedSender, ...]:
+    def limited_senders(self) -> tuple[LimitedSender, ...]:
         """Return the senders whose frames were dropped, sorted by name."""
         return tuple(
             LimitedSender(
@@ -163,7 +165,9 @@ class Allowances:
             for name, each in sorted(self._limited.items())
         )
 
-    def _account(self, header: FrameHeader, station: bool) -> tuple[dict[str, _Bucket], int, int]:
+    def _buckets_for(
+        self, header: FrameHeader, station: bool
+    ) -> tuple[dict[str, _Bucket], int, int]:
         """Return the buckets for a kind of frame, their total refill so far, and their size."""
         if not station:
             return self._robots, self._steps * ROBOT_WORK_PER_STEP, ROBOT_BURST
@@ -175,7 +179,7 @@ class Allowances:
         refilled = self._now_ns * UNPROVEN_WORK_PER_SECOND // SECOND
         return self._unproven.refill(refilled, UNPROVEN_BURST)
 
-    def _drop(self, name: str, text: str) -> _Dropped:
+    def _count_drop(self, name: str, text: str) -> _Dropped:
         dropped = self._limited.get(name) or self._limited.setdefault(name, _Dropped())
         dropped.at_ns = self._now_ns
         dropped.text = text

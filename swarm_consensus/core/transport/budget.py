@@ -111,7 +111,7 @@ class TokenBucket:
             raise ValueError(f'{amount} bytes of {self.level(now_ns)}')
         self._level -= amount * SECOND
 
-    def owe(self, amount: int) -> None:
+    def borrow(self, amount: int) -> None:
         """Remove bytes on credit; the level may become negative."""
         self._level -= amount * SECOND
 
@@ -165,7 +165,7 @@ class Budget:
         # Time at which each class last sent a frame or started waiting.
         self._served_ns = [now_ns] * len(TrafficClass)
 
-    def choose(self, costs: Mapping[TrafficClass, int], now_ns: int) -> TrafficClass | None:
+    def choose_class(self, costs: Mapping[TrafficClass, int], now_ns: int) -> TrafficClass | None:
         """
         Return the class that may send its next frame now, or None.
 
@@ -175,9 +175,9 @@ class Budget:
             return None
         level = self._bucket.level(now_ns)
         head = next(iter(costs))
-        saved = self._saved(costs, now_ns)
+        saved = self._reserved_bytes(costs, now_ns)
         others = sum(saved.values()) - saved.get(head, 0)
-        if level >= self._needed(head, costs[head] + others):
+        if level >= self._required_level(head, costs[head] + others):
             return head
         for saver, savings in saved.items():
             if savings == costs[saver] <= level:
@@ -189,11 +189,11 @@ class Budget:
         self._bucket.take(cost, now_ns)
         self._served_ns[traffic_class] = now_ns
 
-    def owe(self, cost: int) -> None:
+    def borrow(self, cost: int) -> None:
         """Charge the part of a frame that exceeds the burst; later frames wait for it."""
-        self._bucket.owe(cost)
+        self._bucket.borrow(cost)
 
-    def leave_waiting(self, waiting: Iterable[TrafficClass], now_ns: int) -> None:
+    def set_waiting(self, waiting: Iterable[TrafficClass], now_ns: int) -> None:
         """Record which classes are still waiting for bytes, and reset the others."""
         since = self._waits_since_ns
         still = set(waiting)
@@ -205,10 +205,10 @@ class Budget:
                 self._served_ns[traffic_class] = now_ns
 
     def due_ns(self, costs: Mapping[TrafficClass, int], now_ns: int) -> int:
-        """Return when the next frame may be sent; `costs` is as in `choose`, and not empty."""
+        """Return when the next frame may be sent; `costs` is as in `choose_class`, not empty."""
         bucket = self._bucket
         head = next(iter(costs))
-        saved = self._saved(costs, now_ns)
+        saved = self._reserved_bytes(costs, now_ns)
         # The savings of the other classes keep growing during the wait.
         others = sum(saved.values()) - saved.get(head, 0)
         growing = sum(self._shares[each] for each in saved if each is not head)
@@ -220,11 +220,11 @@ class Budget:
             wait_ns = min(wait_ns, max(turn_ns - now_ns, bucket.wait_ns(cost, now_ns)))
         return now_ns + wait_ns
 
-    def waits(self, traffic_class: TrafficClass) -> bool:
+    def is_waiting(self, traffic_class: TrafficClass) -> bool:
         """Return whether a class was still waiting for bytes after the last send."""
         return self._waits_since_ns[traffic_class] >= 0
 
-    def room(self, traffic_class: TrafficClass, now_ns: int) -> int:
+    def available_bytes(self, traffic_class: TrafficClass, now_ns: int) -> int:
         """Return how many bytes a class may send immediately; unlimited if the bucket is full."""
         level = self._bucket.level(now_ns)
         if level == self._bucket.burst:
@@ -244,12 +244,14 @@ class Budget:
             return 0.0
         return min(1.0, max(0, now_ns - since_ns) / PRESSURE_FULL_NS)
 
-    def _needed(self, traffic_class: TrafficClass, cost: int) -> int:
+    def _required_level(self, traffic_class: TrafficClass, cost: int) -> int:
         """Return the bucket level that a class needs to send a frame of this cost."""
         # A frame larger than the unreserved part is sent when the bucket is full.
         return min(cost + self._kept[traffic_class], self._bucket.burst)
 
-    def _saved(self, costs: Mapping[TrafficClass, int], now_ns: int) -> dict[TrafficClass, int]:
+    def _reserved_bytes(
+        self, costs: Mapping[TrafficClass, int], now_ns: int
+    ) -> dict[TrafficClass, int]:
         """Return each waiting class's savings for its next frame, most urgent first."""
         return {
             each: min(costs[each], (now_ns - self._served_ns[each]) * share // SECOND)

@@ -131,7 +131,7 @@ class UnitQueue:
         units.append(unit)
         self._count(call, unit, 1)
 
-    def unsent(self, call: int) -> bool:
+    def is_unsent(self, call: int) -> bool:
         """Return whether no byte of a call's opening has left."""
         units = self._calls.get(call)
         return units is not None and units[0].kind is UnitKind.OPEN and not units[0].sent
@@ -147,7 +147,7 @@ class UnitQueue:
         for call in tuple(self._calls):
             self.drop(call)
 
-    def chunk(self, size: int) -> bytes:
+    def take_chunk(self, size: int) -> bytes:
         """Remove and return the next chunk, of at most `size` bytes."""
         chunk = bytearray(_NUMBER.pack(self._chunks))
         self._chunks += 1

@@ -189,7 +189,9 @@ class Codec(Generic[MessageT]):
             data = self._encoder.encode((kind, values, to) if to else (kind, values))
             self._one.decode(data)
         except (*_MALFORMED, TypeError, AttributeError) as error:
-            raise EncodeError(f'{type(message).__name__}: {_short(error, message)}') from error
+            raise EncodeError(
+                f'{type(message).__name__}: {_truncated_error(error, message)}'
+            ) from error
         tap = _TAP.get()
         return data if tap is None else tap(data)
 
@@ -214,9 +216,9 @@ class Codec(Generic[MessageT]):
                 if not self._load_kinds((data,)):
                     raise
                 item = self._one.decode(data)
-            return self._open(item)
+            return self._to_message(item)
         except _MALFORMED as error:
-            raise MalformedError(_short(error)) from error
+            raise MalformedError(_truncated_error(error)) from error
 
     def join(self, messages: Sequence[bytes]) -> bytes:
         """
@@ -245,16 +247,16 @@ class Codec(Generic[MessageT]):
         :raises MalformedError: the batch or any of its messages is invalid.
         """
         try:
-            items = self._items(data)
+            items = self._decode_items(data)
             return tuple(
                 [
-                    self._open(item)
+                    self._to_message(item)
                     for item in items
                     if receiver is None or not item.to or receiver in item.to
                 ]
             )
         except _MALFORMED as error:
-            raise MalformedError(_short(error)) from error
+            raise MalformedError(_truncated_error(error)) from error
 
     def inspect_batch(self, data: Buffer) -> tuple[BatchItem[MessageT], ...]:
         """
@@ -264,12 +266,13 @@ class Codec(Generic[MessageT]):
         """
         try:
             return tuple(
-                BatchItem(self._kind(item), item.to, self._open(item)) for item in self._items(data)
+                BatchItem(self._kind(item), item.to, self._to_message(item))
+                for item in self._decode_items(data)
             )
         except _MALFORMED as error:
-            raise MalformedError(_short(error)) from error
+            raise MalformedError(_truncated_error(error)) from error
 
-    def _items(self, data: Buffer) -> list[Any]:
+    def _decode_items(self, data: Buffer) -> list[Any]:
         """Return the messages of a batch as structs, or `Unknown`."""
         many = self._many
         try:
@@ -278,7 +281,7 @@ class Codec(Generic[MessageT]):
             parts = self._parts.decode(data)
             self._load_kinds(parts)
             if self._many is not many:
-                return self._items(data)
+                return self._decode_items(data)
             items = []
             for part in parts:
                 labels = self._labels.decode(part)
@@ -307,7 +310,7 @@ class Codec(Generic[MessageT]):
         kind: int = item.kind if isinstance(item, Unknown) else self._incoming[type(item)][0]
         return kind
 
-    def _open(self, item: Any) -> MessageT:
+    def _to_message(self, item: Any) -> MessageT:
         if type(item) is Unknown:
             return item  # type: ignore[return-value]
         try:
@@ -331,7 +334,7 @@ def array_header(length: int) -> bytes:
     raise EncodeError(f'an array of {length} items is longer than any batch')
 
 
-def _short(error: Exception, message: object = None) -> str:
+def _truncated_error(error: Exception, message: object = None) -> str:
     """Return an error's text, truncated because a peer can make it very long."""
     # Only errors need this, and a client loads as little as it can.
     from swarm_consensus.core.transport.field_paths import readable

@@ -60,7 +60,7 @@ class Compressor:
         return batch
 
 
-class Expander:
+class Decompressor:
     """
     Decompressor for the batches of peers.
 
@@ -71,7 +71,7 @@ class Expander:
         self._bytes_max = bytes_max
         self._zstd = zstandard.ZstdDecompressor(max_window_size=WINDOW_BYTES_MAX)
 
-    def expand(self, batch: bytes) -> bytes:
+    def decompress(self, batch: bytes) -> bytes:
         """
         Return the decompressed batch, or the batch itself if it is not compressed.
 

@@ -65,7 +65,7 @@ class Framer:
             return Frame(header, batch)
         return Frame(header, batch, self._mac(header, batch) or self.signer.sign(header, batch))
 
-    def whole(self, traffic_class: int, batch: bytes) -> bytes:
+    def sign_batch(self, traffic_class: int, batch: bytes) -> bytes:
         """
         Return a batch followed by its signature, to be sent in pieces.
 

@@ -23,7 +23,7 @@ from swarm_consensus.core.transport.allowances import (
     batch_work,
 )
 from swarm_consensus.core.transport.codec import Codec, MessageT
-from swarm_consensus.core.transport.compression import MARK, Expander
+from swarm_consensus.core.transport.compression import MARK, Decompressor
 from swarm_consensus.core.transport.errors import MalformedError, OversizeError
 from swarm_consensus.core.transport.frame import (
     DIRECT_MARK,
@@ -176,7 +176,7 @@ class Guard(Generic[MessageT]):
         self._serves_stations = stations
         self._stations = StationWindows(STATIONS_MAX, self.forget)
         self._frame_bytes_max = frame_bytes_max
-        self._expander = Expander(frame_bytes_max)
+        self._decompressor = Decompressor(frame_bytes_max)
         self._agreement_bytes_max = batch_bytes_max(TrafficClass.AGREEMENT, frame_bytes_max)
         self._peers: dict[str, BootWindows] = {}
         self._robots: frozenset[str] = frozenset()
@@ -217,12 +217,12 @@ class Guard(Generic[MessageT]):
             return Receipt(FrameVerdict.OWN)
         self.counters.received += 1
         self.counters.received_bytes += len(batch)
-        if not right_swarm and (own_name or not self._from_station(header)):
+        if not right_swarm and (own_name or not self._is_from_station(header)):
             return self._drop(FrameVerdict.FOREIGN)
         if own_name:
-            return self._impostor(header, batch, signature)
+            return self._on_impostor(header, batch, signature)
         if self._keyring is not None and self._keyring.version != self._keys_version:
-            self._follow_keys(self._keyring)
+            self._reset_rekeyed_peers(self._keyring)
         if self._is_station(header):
             if not self._admits_station(header):
                 return replace(self._drop(FrameVerdict.STRANGER), station=True)
@@ -241,12 +241,12 @@ class Guard(Generic[MessageT]):
             return False
         if allowances is not None and not allowances.may_verify(header.sender):
             return False
-        valid = verifier.signed(header, batch, signature)
+        valid = verifier.verify_frame(header, batch, signature)
         if allowances is not None:
             allowances.charge_unproven(header.sender, len(batch))
         return valid
 
-    def _from_station(self, header: FrameHeader) -> bool:
+    def _is_from_station(self, header: FrameHeader) -> bool:
         """Return whether a frame is from a station, which knows nothing of generations."""
         ours = header.version == VERSION and header.swarm == self._station_swarm
         return ours and self._is_station(header)
@@ -260,13 +260,13 @@ class Guard(Generic[MessageT]):
         if size > self._agreement_bytes_max and size > self._bytes_max(header.traffic_class):
             return self._drop(FrameVerdict.OVERSIZE)
         if header.to and header.to not in self._for_us:
-            return self._overheard(header, batch, signature)
+            return self._on_overheard(header, batch, signature)
         if not 0 <= header.traffic_class < _CLASSES or header.sequence < 1:
             return self._drop(
                 FrameVerdict.MALFORMED, 'traffic class or sequence number out of range'
             )
         peer = self._stations.get(header) if station else self._peers.get(header.sender)
-        if peer is not None and peer.used(header):
+        if peer is not None and peer.is_replay(header):
             return self._drop(FrameVerdict.REPLAYED)
         if self._allowances is not None and not self._allowances.admits(header, station):
             return self._drop(FrameVerdict.OVERSIZE, _OVER_LIMIT)
@@ -282,18 +282,18 @@ class Guard(Generic[MessageT]):
                 work += SIGNATURE_WORK
             witness = Frame(header, batch, signature)
         try:
-            messages = self._decode_charged(header, batch, station, work)
+            messages = self._decode_and_charge(header, batch, station, work)
         except OversizeError as error:
             return self._drop(FrameVerdict.OVERSIZE, str(error))
         except MalformedError as error:
             return self._drop(FrameVerdict.MALFORMED, str(error))
         if station:
-            peer = self._stations.heard(header)
+            peer = self._stations.get_or_create(header)
         return self._accept(peer, header, messages, witness)
 
-    def assembled(self, header: FrameHeader, whole: bytes) -> Receipt[MessageT]:
+    def receive_reassembled(self, header: FrameHeader, whole: bytes) -> Receipt[MessageT]:
         """
-        Check a batch reassembled from pieces (`Framer.whole`).
+        Check a batch reassembled from pieces (`Framer.sign_batch`).
 
         One frame can complete hundreds of batches, so each needs its sender's allowance.
 
@@ -308,9 +308,9 @@ class Guard(Generic[MessageT]):
             self._charge(header, False, SIGNATURE_WORK)
             batch = whole[:-SIGNATURE_BYTES]
             witness = Frame(replace(header, to='', sequence=0), batch, whole[-SIGNATURE_BYTES:])
-            if not self._verifier.signed(*witness):
+            if not self._verifier.verify_frame(*witness):
                 raise MalformedError('the signature of a batch in pieces is invalid')
-        messages = self._decode_charged(header, batch, False, FRAME_WORK)
+        messages = self._decode_and_charge(header, batch, False, FRAME_WORK)
         return Receipt(
             _ACCEPTED, header.sender, messages, _SAME, frame=witness, incarnation=header.incarnation
         )
@@ -319,7 +319,7 @@ class Guard(Generic[MessageT]):
         # With a MAC, a robot could contradict itself in an agreement and leave no proof.
         if self._macs is None or header.to != self._direct or header.traffic_class == _AGREEMENT:
             return False
-        return self._macs.valid(header, batch, mac)
+        return self._macs.is_valid(header, batch, mac)
 
     def _verify(
         self,
@@ -335,21 +335,21 @@ class Guard(Generic[MessageT]):
         :param replayable: whether no replay window covers the frame, so that anybody may repeat it.
         """
         allowances = self._allowances
-        if len(signature) != SIGNATURE_BYTES or not verifier.knows(header.sender):
+        if len(signature) != SIGNATURE_BYTES or not verifier.has_key(header.sender):
             return self._drop(FrameVerdict.FORGED)
         if allowances is not None and not allowances.may_verify(header.sender):
             return self._drop(FrameVerdict.OVERSIZE, 'too many forged frames have this name')
-        valid = verifier.signed(header, batch, signature)
+        valid = verifier.verify_frame(header, batch, signature)
         if allowances is not None and (replayable or not valid):
             allowances.charge_unproven(header.sender, len(batch))
         return None if valid else self._drop(FrameVerdict.FORGED)
 
-    def _decode_charged(
+    def _decode_and_charge(
         self, header: FrameHeader, batch: bytes, station: bool, work: int
     ) -> tuple[MessageT, ...]:
         """Decode an authentic batch, and charge that and `work` to its sender."""
         try:
-            batch = self._expand(header, batch)
+            batch = self._decompress(header, batch)
             messages = self._codec.decode_batch(batch, self._robot)
         except MalformedError:
             # Without keys the sender is unverified, so a malformed frame is not charged to it.
@@ -363,14 +363,14 @@ class Guard(Generic[MessageT]):
         if self._allowances is not None:
             self._allowances.charge(header, station, work)
 
-    def _expand(self, header: FrameHeader, batch: bytes) -> bytes:
+    def _decompress(self, header: FrameHeader, batch: bytes) -> bytes:
         if batch[:1] != _MARK:
             return batch
         if header.traffic_class == _AGREEMENT:
             raise MalformedError('batches of the class AGREEMENT are never compressed')
-        return self._expander.expand(batch)
+        return self._decompressor.decompress(batch)
 
-    def _follow_keys(self, keyring: Keyring) -> None:
+    def _reset_rekeyed_peers(self, keyring: Keyring) -> None:
         """Restart the replay state of each robot that has another key; its boots start anew."""
         self._keys_version = keyring.version
         for name, holder in keyring.holders.items():
@@ -387,14 +387,14 @@ class Guard(Generic[MessageT]):
         if not self._serves_stations or header.incarnation != STATION_INCARNATION:
             return False
         if self._verifier is not None:
-            return self._verifier.knows(header.sender)
+            return self._verifier.has_key(header.sender)
         return 0 < len(header.sender) <= NAME_CHARACTERS_MAX
 
     def _admits(self, sender: str) -> bool:
         """Return whether an unlisted robot may participate."""
         if not self._guests_max or not 0 < len(sender) <= NAME_CHARACTERS_MAX:
             return False
-        if self._verifier is not None and not self._verifier.knows(sender):
+        if self._verifier is not None and not self._verifier.has_key(sender):
             return False
         if sender in self._peers:
             return True
@@ -405,7 +405,7 @@ class Guard(Generic[MessageT]):
             return self._agreement_bytes_max
         return self._frame_bytes_max
 
-    def unreadable(self, size: int) -> None:
+    def count_unreadable(self, size: int) -> None:
         """Count a received payload without a readable header; `size` is in bytes."""
         self.counters.received += 1
         self.counters.received_bytes += size
@@ -422,7 +422,7 @@ class Guard(Generic[MessageT]):
         if peer is None or header.incarnation > peer.incarnation:
             contact = Contact.FIRST if peer is None else Contact.REBOOTED
             peer = self._peers[header.sender] = BootWindows(header.incarnation, header.nonce)
-        peer.windows[header.traffic_class].mark(header.sequence)
+        peer.windows[header.traffic_class].mark_used(header.sequence)
         self.counters.accepted += 1
         return Receipt(
             _ACCEPTED,
@@ -434,7 +434,9 @@ class Guard(Generic[MessageT]):
             direct=header.to[:1] == DIRECT_MARK,
         )
 
-    def _overheard(self, header: FrameHeader, batch: bytes, signature: bytes) -> Receipt[MessageT]:
+    def _on_overheard(
+        self, header: FrameHeader, batch: bytes, signature: bytes
+    ) -> Receipt[MessageT]:
         # Most traffic is addressed to other robots. Only name probes among it matter, so only their
         # signatures are checked.
         verifier = self._verifier
@@ -445,7 +447,9 @@ class Guard(Generic[MessageT]):
         self.counters.not_for_us += 1
         return Receipt(_NOT_FOR_US, vouched=vouched)
 
-    def _impostor(self, header: FrameHeader, batch: bytes, signature: bytes) -> Receipt[MessageT]:
+    def _on_impostor(
+        self, header: FrameHeader, batch: bytes, signature: bytes
+    ) -> Receipt[MessageT]:
         if self._verifier is not None:
             if len(batch) > self._bytes_max(header.traffic_class):
                 return self._drop(FrameVerdict.OVERSIZE)
@@ -459,7 +463,7 @@ class Guard(Generic[MessageT]):
         claims: tuple[MessageT, ...] = ()
         if len(batch) <= self._frame_bytes_max:
             try:
-                claims = self._codec.decode_batch(self._expand(header, batch), self._robot)
+                claims = self._codec.decode_batch(self._decompress(header, batch), self._robot)
             except MalformedError as error:
                 return Receipt(FrameVerdict.IMPOSTOR, reason=str(error))
         return Receipt(FrameVerdict.IMPOSTOR, claims=claims)

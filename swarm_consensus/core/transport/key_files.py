@@ -21,8 +21,8 @@ from types import MappingProxyType
 
 import yaml
 
-from swarm_consensus.core.base.owners import hand_over
-from swarm_consensus.core.base.typed_text import decoded, plain
+from swarm_consensus.core.base.owners import chown_to_directory_owner
+from swarm_consensus.core.base.typed_text import decode_text, normalize_text
 from swarm_consensus.core.storage.files import atomic_write
 from swarm_consensus.core.transport import curve
 from swarm_consensus.core.transport.errors import KeysError
@@ -285,12 +285,12 @@ def _read(path: Path, secret: bool = False) -> str:
     if len(data) > _FILE_BYTES_MAX:
         raise KeysError(path, f'is larger than {_FILE_BYTES_MAX} bytes; {_DEAL} has not written it')
     try:
-        text = decoded(data)
+        text = decode_text(data)
     except UnicodeDecodeError as error:
         line = data[: error.start].count(b'\n') + 1
         raise KeysError(path, f'is not UTF-8; {_again(path)}', line) from None
     # Normalize changes made by editors and word processors; the hash still protects the content.
-    return plain(text).translate(_STRAIGHT).expandtabs(2)
+    return normalize_text(text).translate(_STRAIGHT).expandtabs(2)
 
 
 def _root(path: Path, text: str) -> yaml.Node:
@@ -494,13 +494,13 @@ def _make_folder(folder: Path) -> None:
     missing = [each for each in (folder, *folder.parents) if not each.exists()]
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     for each in reversed(missing):
-        hand_over(each)
+        chown_to_directory_owner(each)
 
 
 def _write(path: Path, text: str, mode: int) -> None:
     with atomic_write(path, mode=mode) as file:
         file.write(text.encode())
-        hand_over(Path(file.name), like=path)
+        chown_to_directory_owner(Path(file.name), like=path)
 
 
 def _public_text(public: PublicKeys) -> str:

@@ -16,8 +16,8 @@ from swarm_consensus.core.transport.rights import (
     ROBOT,
     STOP_ROBOTS,
     covers,
+    format_right,
     misspelling,
-    written,
 )
 
 
@@ -96,7 +96,7 @@ class Keyring:
             return f'the key of "{name}" {state}'
         if right in ('', STOP_ROBOTS) or covers(self.roles.get(role, ()), right, scope):
             return ''
-        missing = written(right, scope)
+        missing = format_right(right, scope)
         rules = (each for each in self.roles.get(role, ()) if each.startswith(f'{right}:'))
         hint = next((f'; its right {each}' for each in map(misspelling, rules) if each), '')
         undefined = '' if role in self.roles else ", which this robot's swarm.yaml does not define,"

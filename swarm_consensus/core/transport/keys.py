@@ -65,14 +65,14 @@ class PublicKeys:
                 raise ValueError(f'commitment {number} is not a point of the group')
 
     @cached_property
-    def places(self) -> dict[str, int]:
+    def share_indexes(self) -> dict[str, int]:
         """Return each robot's evaluation point on the coin polynomial, starting at 1."""
         return {robot: place for place, robot in enumerate(sorted(self.robots), start=1)}
 
     @cached_property
     def share_points(self) -> dict[str, bytes]:
         """Return the base point times the share of each robot."""
-        return {robot: self._point(place) for robot, place in self.places.items()}
+        return {robot: self._point(place) for robot, place in self.share_indexes.items()}
 
     @cached_property
     def digest(self) -> bytes:

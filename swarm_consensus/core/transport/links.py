@@ -138,12 +138,12 @@ class Links:
         """Return the statistics of the link to a peer."""
         return self._link(robot).meter
 
-    def busy(self, robot: str, traffic_class: TrafficClass) -> bool:
+    def has_pieces_in_flight(self, robot: str, traffic_class: TrafficClass) -> bool:
         """Return whether pieces of a class are in flight to a peer."""
         return bool(self._active.get((robot, traffic_class)))
 
     def due_ns(self, held: Collection[TrafficClass]) -> int | None:
-        """Return when `take` is next due, or None if no timer is pending."""
+        """Return when `take_due` is next due, or None if no timer is pending."""
         if not self._active and not self._acks_due:
             return None
         times = [lane.due_ns for (_, kind), lane in self._active.items() if kind not in held]
@@ -180,7 +180,7 @@ class Links:
         now_ns: int,
         urgent: bool = False,
     ) -> list[Frame]:
-        """Return the frames of a batch to send immediately; `take` returns its pieces."""
+        """Return the frames of a batch to send immediately; `take_due` returns its pieces."""
         frames = []
         large = len(batch) > self.batch_bytes
         whole = b''
@@ -188,8 +188,12 @@ class Links:
         expires_ns = None if large or traffic_class in _ORDERED else now_ns + EXPIRY_NS
         for robot in receivers:
             acknowledged = robot in self.lossy and self._needs_ack(robot, traffic_class, urgent)
-            if large or acknowledged or (ordered and self.busy(robot, traffic_class)):
-                whole = whole or self._framer.whole(traffic_class, batch)
+            if (
+                large
+                or acknowledged
+                or (ordered and self.has_pieces_in_flight(robot, traffic_class))
+            ):
+                whole = whole or self._framer.sign_batch(traffic_class, batch)
                 self._enqueue(robot, traffic_class, whole, expires_ns)
             else:
                 frames.append(self._frame(robot, traffic_class, batch, now_ns))
@@ -201,9 +205,9 @@ class Links:
         if traffic_class is _LOG:
             return urgent or robot in self.voters
         lane = self._active.get((robot, traffic_class))
-        return urgent and (lane is None or lane.expiring)
+        return urgent and (lane is None or lane.all_batches_expire)
 
-    def take(self, now_ns: int, held: Collection[TrafficClass], acks: bool) -> list[Frame]:
+    def take_due(self, now_ns: int, held: Collection[TrafficClass], acks: bool) -> list[Frame]:
         """
         Return the pieces that are due.
 
@@ -229,12 +233,12 @@ class Links:
         """Return the batches with a lane's due pieces. Repeated ones share a packet."""
         link = self._links[robot]
         repeat_ns = 0
-        if self._repairs(robot, traffic_class, now_ns):
+        if self._uses_fast_repair(robot, traffic_class, now_ns):
             if traffic_class is _AGREEMENT and lane.defer(AGREEMENT_SPACING_NS, now_ns):
                 return []
             repeat_ns = min(link.round_trips_ns) * 5 // 4 + _ack_delay_ns(traffic_class)
         batches: list[bytes] = []
-        for piece in lane.take(now_ns, robot in self.lossy, self.probe_allowance, repeat_ns):
+        for piece in lane.take_due(now_ns, robot in self.lossy, self.probe_allowance, repeat_ns):
             data = self._codec.encode(piece)
             if repeat_ns and batches and self._fits(batches[-1], len(data)):
                 batches[-1] = _extended(batches[-1], data)
@@ -242,13 +246,13 @@ class Links:
                 batches.append(self._codec.join([data]))
         if repeat_ns:
             link.credit = max(0, link.credit - len(batches))
-            self.repair.sent(sum(self._header_bytes + len(each) for each in batches), now_ns)
+            self.repair.on_sent(sum(self._header_bytes + len(each) for each in batches), now_ns)
         return batches
 
-    def _repairs(self, robot: str, traffic_class: int, now_ns: int) -> bool:
+    def _uses_fast_repair(self, robot: str, traffic_class: int, now_ns: int) -> bool:
         if robot not in self.lossy or traffic_class == _BULK:
             return False
-        return self._links[robot].credit > 0 and self.repair.allowed(now_ns)
+        return self._links[robot].credit > 0 and self.repair.is_allowed(now_ns)
 
     def _enqueue(
         self, robot: str, traffic_class: TrafficClass, whole: bytes, expires_ns: int | None
@@ -299,7 +303,9 @@ class Links:
         wholes: list[bytes] = []
         for message in messages:
             if type(message) is LinkReport:
-                self._measured(robot, link.meter.receive(message, self._applied(), now_ns), now_ns)
+                self._on_measurement(
+                    robot, link.meter.receive(message, self._applied(), now_ns), now_ns
+                )
                 if link.meter.loss >= self._loss_limit(robot, now_ns):
                     self.lossy.add(robot)
                 else:
@@ -307,37 +313,37 @@ class Links:
             elif type(message) is PieceAck:
                 if message.traffic_class in link.outgoing:
                     lane = link.outgoing[message.traffic_class]
-                    self._measured(robot, lane.acknowledged(message, now_ns), now_ns)
+                    self._on_measurement(robot, lane.on_ack(message, now_ns), now_ns)
             elif type(message) is BatchPiece:
                 if traffic_class not in link.incoming:
                     size = batch_bytes_max(traffic_class, self._frame_bytes_max)
                     size += self._framer.signature_bytes
                     link.incoming[traffic_class] = IncomingLane(TrafficClass(traffic_class), size)
                 wholes += link.incoming[traffic_class].receive(message)
-                delayed = self._repairs(robot, traffic_class, now_ns)
+                delayed = self._uses_fast_repair(robot, traffic_class, now_ns)
                 at_ns = now_ns + _ack_delay_ns(traffic_class) if delayed else 0
                 link.ack_at_ns = min(at_ns, link.ack_at_ns) if robot in self._acks_due else at_ns
                 self._acks_due.setdefault(robot, {})[link.incoming[traffic_class]] = None
-        if self.repair.overloaded(now_ns):
+        if self.repair.is_overloaded(now_ns):
             # This also ends the log's acknowledgements and the extra heartbeats of learners.
             self.lossy.clear()
         if self.probes and robot in self.lossy and link.meter.round_trip_ns is not None:
             for lane in link.outgoing.values():
-                lane.heard(now_ns, link.meter.round_trip_ns)
+                lane.on_peer_heard(now_ns, link.meter.round_trip_ns)
         return wholes
 
     def _loss_limit(self, robot: str, now_ns: int) -> float:
         """Return the loss rate from which a link counts as lossy."""
-        repairing = self._repairs(robot, _LOG, now_ns)
+        repairing = self._uses_fast_repair(robot, _LOG, now_ns)
         between_voters = robot in self.voters and self._framer.robot in self.voters
-        if self.early_repair and between_voters and self.repair.allowed(now_ns):
+        if self.early_repair and between_voters and self.repair.is_allowed(now_ns):
             return VOTERS_CLEAN if repairing else VOTERS_LOSSY
         return CLEAN if repairing else LOSSY
 
-    def _measured(self, robot: str, round_trip_ns: int | None, now_ns: int) -> None:
+    def _on_measurement(self, robot: str, round_trip_ns: int | None, now_ns: int) -> None:
         if round_trip_ns is not None:
             link = self._links[robot]
-            self.repair.measured(robot, round_trip_ns, now_ns)
+            self.repair.on_round_trip(robot, round_trip_ns, now_ns)
             if round_trip_ns < CONGESTED_NS:
                 link.credit = min(link.credit + CREDIT_FRAMES, self.credit_max)
             link.round_trips_ns.append(round_trip_ns)

@@ -52,7 +52,7 @@ class Macs:
         pair = self._pair(header.to[1:])
         return None if pair is None else _mac(pair.send_key, header, batch)
 
-    def valid(self, header: FrameHeader, batch: bytes, mac: bytes) -> bool:
+    def is_valid(self, header: FrameHeader, batch: bytes, mac: bytes) -> bool:
         """Return whether a direct frame has the MAC of its sender; never raises on its content."""
         pair = self._pair(header.sender)
         try:
@@ -65,10 +65,10 @@ class Macs:
         if key is None:
             return None
         if key not in self._pairs:
-            self._pairs[key] = self._exchange(key)
+            self._pairs[key] = self._derive_keys(key)
         return self._pairs[key]
 
-    def _exchange(self, key: bytes) -> _Pair | None:
+    def _derive_keys(self, key: bytes) -> _Pair | None:
         """Derive the keys of a pair; return None if the public key is not a point of the group."""
         try:
             theirs = bindings.crypto_sign_ed25519_pk_to_curve25519(key)

@@ -314,18 +314,22 @@ class Outbox(Generic[MessageT]):
         if not self._waiting:
             return []
         if self.budget is not None:
-            return self._flush_within(self.budget, now_ns, held)
+            return self._flush_within_budget(self.budget, now_ns, held)
         frames: list[Frame] = []
         self.due_ns = None
         for traffic_class, queue in self._queues.items():
-            if queue and traffic_class not in held and not self._lingers(traffic_class, now_ns):
+            if (
+                queue
+                and traffic_class not in held
+                and not self._is_lingering(traffic_class, now_ns)
+            ):
                 room = self._together[traffic_class]
                 while queue:
                     pack = self._pack(traffic_class, room)
                     frames += self._send(traffic_class, pack, now_ns)
         return frames
 
-    def _flush_within(
+    def _flush_within_budget(
         self, budget: Budget, now_ns: int, held: Collection[TrafficClass]
     ) -> list[Frame]:
         """Return the frames that fit in the budget."""
@@ -334,25 +338,25 @@ class Outbox(Generic[MessageT]):
         costs = {
             traffic_class: self._next_cost(traffic_class)
             for traffic_class, queue in self._queues.items()
-            if queue and traffic_class not in held and not self._lingers(traffic_class, now_ns)
+            if queue and traffic_class not in held and not self._is_lingering(traffic_class, now_ns)
         }
-        while (chosen := budget.choose(costs, now_ns)) is not None:
+        while (chosen := budget.choose_class(costs, now_ns)) is not None:
             frames += self._send(chosen, self._ready.pop(chosen), now_ns)
             budget.spend(chosen, costs[chosen], now_ns)
             if self._queues[chosen]:
                 costs[chosen] = self._next_cost(chosen)
             else:
                 del costs[chosen]
-        budget.leave_waiting(costs, now_ns)
+        budget.set_waiting(costs, now_ns)
         if costs:
-            self._look_again(budget.due_ns(costs, now_ns))
+            self._schedule_flush(budget.due_ns(costs, now_ns))
         return frames
 
     def _next_cost(self, traffic_class: TrafficClass) -> int:
         """Prepare the next frame of a class and return its size on the network."""
         pack = self._ready.get(traffic_class)
         if pack is None:
-            pack = self._ready[traffic_class] = self._make_ready(traffic_class)
+            pack = self._ready[traffic_class] = self._prepare_pack(traffic_class)
         return wire_bytes(
             len(self.framer.robot.encode()),
             len(pack.to.encode()),
@@ -360,14 +364,14 @@ class Outbox(Generic[MessageT]):
             self.framer.signature_bytes,
         )
 
-    def _make_ready(self, traffic_class: TrafficClass) -> _Pack:
+    def _prepare_pack(self, traffic_class: TrafficClass) -> _Pack:
         """Return a pack that fills the budget's target frame size after compression."""
         wanted = self._together[traffic_class]
         bytes_max = self._bytes_max[traffic_class]
         while True:
             shrink = self._shrinks[traffic_class]
             pack = self._pack(traffic_class, min(bytes_max, wanted * shrink))
-            pack.batch = self._seal(traffic_class, pack)
+            pack.batch = self._encode_pack(traffic_class, pack)
             size = len(pack.batch)
             if shrink > 1 and size > wanted and len(pack.parts) > 1:
                 self._shrinks[traffic_class] = shrink // 2
@@ -377,14 +381,14 @@ class Outbox(Generic[MessageT]):
                 self._shrinks[traffic_class] = shrink * 2
             return pack
 
-    def _seal(self, traffic_class: TrafficClass, pack: _Pack) -> bytes:
+    def _encode_pack(self, traffic_class: TrafficClass, pack: _Pack) -> bytes:
         """Return the batch for a pack, compressed if that is worthwhile."""
         batch = self._codec.join(pack.parts)
         if len(batch) >= self._compress_min and self._compressor is not None:
             return self._compressor.compress(traffic_class, batch)
         return batch
 
-    def _lingers(self, traffic_class: TrafficClass, now_ns: int) -> bool:
+    def _is_lingering(self, traffic_class: TrafficClass, now_ns: int) -> bool:
         """Return whether a class is waiting for more messages to batch."""
         linger_ns = self._linger_ns.get(traffic_class)
         if linger_ns is None or traffic_class not in self._left_ns:
@@ -394,10 +398,10 @@ class Outbox(Generic[MessageT]):
             return False
         if self._waiting_bytes[traffic_class] + HEADER_BYTES >= self._together[traffic_class]:
             return False
-        self._look_again(until_ns)
+        self._schedule_flush(until_ns)
         return True
 
-    def _look_again(self, at_ns: int) -> None:
+    def _schedule_flush(self, at_ns: int) -> None:
         self.due_ns = at_ns if self.due_ns is None else min(self.due_ns, at_ns)
 
     def _pack(self, traffic_class: TrafficClass, room: int) -> _Pack:
@@ -451,7 +455,7 @@ class Outbox(Generic[MessageT]):
         self._waiting_bytes[traffic_class] -= pack.size
         if traffic_class in self._linger_ns:
             self._left_ns[traffic_class] = now_ns
-        batch = pack.batch or self._seal(traffic_class, pack)
+        batch = pack.batch or self._encode_pack(traffic_class, pack)
         count = self.classes[traffic_class]
         count.plain_bytes += pack.size + len(array_header(sent))
         count.sent += sent

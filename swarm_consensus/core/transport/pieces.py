@@ -122,7 +122,7 @@ class OutgoingLane:
     :param run_max: maximum number of pieces per datagram.
     :param queue_bytes_max: maximum queue size; further batches are dropped.
     :param timeouts_max: consecutive timeouts after which the lane discards its batches.
-    :ivar due_ns: when `take` is next due, unless the lane is empty.
+    :ivar due_ns: when `take_due` is next due, unless the lane is empty.
     """
 
     def __init__(
@@ -160,7 +160,7 @@ class OutgoingLane:
         return len(self._transfers)
 
     @property
-    def expiring(self) -> bool:
+    def all_batches_expire(self) -> bool:
         """Return whether all batches expire, so that none can hold up a later one for long."""
         return all(each.expires_ns is not None for each in self._transfers)
 
@@ -190,13 +190,13 @@ class OutgoingLane:
         self._timeout_at_ns = 0
         self.due_ns = 0
 
-    def heard(self, now_ns: int, round_trip_ns: int) -> None:
+    def on_peer_heard(self, now_ns: int, round_trip_ns: int) -> None:
         """Record a frame from the peer of a lossy link, which enables extra probes."""
         self._heard_until_ns = now_ns + SILENCE_NS
         self._link_round_trip_ns = round_trip_ns
         self.due_ns = min(self.due_ns, self._probe_at_ns())
 
-    def take(
+    def take_due(
         self, now_ns: int, lossy: bool, allowance: TokenBucket | None = None, repeat_ns: int = 0
     ) -> list[BatchPiece]:
         """
@@ -223,22 +223,24 @@ class OutgoingLane:
             self._mark_lost(self._arrived_us + 1, now_ns)
         pieces = self._fill_window(transfers, now_ns)
         if timed_out and not pieces:
-            pieces = [self._datagram(0, _lowest(transfers[0].unacked), 1, now_ns)]
+            pieces = [self._datagram(0, _lowest_set_bit(transfers[0].unacked), 1, now_ns)]
         if timed_out or not waiting:
             self._start_timer(now_ns)
         elif now_ns >= self._probe_at_ns():
             self._probed_ns = now_ns
             if not pieces and (allowance is None or allowance.level(now_ns) > 0):
-                pieces = [self._datagram(0, _lowest(transfers[0].unacked), 1, now_ns)]
+                pieces = [self._datagram(0, _lowest_set_bit(transfers[0].unacked), 1, now_ns)]
                 if allowance is not None:
-                    allowance.owe(wire_bytes(0, 0, PIECE_OVERHEAD_BYTES + len(pieces[0].data), 0))
+                    allowance.borrow(
+                        wire_bytes(0, 0, PIECE_OVERHEAD_BYTES + len(pieces[0].data), 0)
+                    )
         self.due_ns = self._probe_at_ns()
         if repeat_ns and not self._gave_up:
             self._repeat(transfers, pieces, repeat_ns, now_ns)
         return pieces
 
     def defer(self, spacing_ns: int, now_ns: int) -> bool:
-        """Postpone `take` if unacknowledged batches were just sent; return whether it was."""
+        """Postpone `take_due` if unacknowledged batches were just sent; return whether it was."""
         if len(self._transfers) < 2 or now_ns >= self._sent_ns + spacing_ns:
             return False
         self.due_ns = self._sent_ns + spacing_ns
@@ -277,7 +279,7 @@ class OutgoingLane:
         backoff_ns = max(0, self._sent_ns - self._waits_since_ns) // 8
         return self._sent_ns + repeat_ns + min(backoff_ns, REPEAT_BACKOFF_NS_MAX)
 
-    def acknowledged(self, ack: PieceAck, now_ns: int) -> int | None:
+    def on_ack(self, ack: PieceAck, now_ns: int) -> int | None:
         """
         Process an acknowledgement; ignores one that is outdated or for another boot.
 
@@ -350,8 +352,8 @@ class OutgoingLane:
         pieces = []
         for place, transfer in enumerate(transfers):
             while transfer.unsent and room > 0:
-                index = _lowest(transfer.unsent)
-                count = min(self._run, room, _lowest(~(transfer.unsent >> index)))
+                index = _lowest_set_bit(transfer.unsent)
+                count = min(self._run, room, _lowest_set_bit(~(transfer.unsent >> index)))
                 pieces.append(self._datagram(place, index, count, now_ns))
                 room -= count
         return pieces
@@ -436,6 +438,6 @@ class IncomingLane:
         return PieceAck(self._traffic_class, self._next, packed, self._stamp_us)
 
 
-def _lowest(mask: int) -> int:
+def _lowest_set_bit(mask: int) -> int:
     """Return the position of the lowest bit that is set."""
     return (mask & -mask).bit_length() - 1

@@ -37,14 +37,16 @@ class Radio:
     def release(self, frames: list[Frame], now_ns: int) -> list[Frame]:
         """Count and return the new and queued frames that may be sent now."""
         if self.budget is not None:
-            frames = self._within(self.budget, frames, now_ns)
+            frames = self._release_within_budget(self.budget, frames, now_ns)
         for frame in frames:
             packets, size = self._cost(frame)
             self.sent_packets += packets
             self.sent_bytes += size
         return frames
 
-    def _within(self, budget: Budget, frames: list[Frame], now_ns: int) -> list[Frame]:
+    def _release_within_budget(
+        self, budget: Budget, frames: list[Frame], now_ns: int
+    ) -> list[Frame]:
         queues = self._queues
         for frame in frames:
             queues[frame.header.traffic_class].append(frame)
@@ -56,13 +58,13 @@ class Radio:
                 for each in TrafficClass
                 if queues[each]
             }
-            chosen = budget.choose(costs, now_ns)
+            chosen = budget.choose_class(costs, now_ns)
             if chosen is None:
                 break
             released.append(queues[chosen].popleft())
             budget.spend(chosen, costs[chosen], now_ns)
-            budget.owe(self._cost(released[-1])[1] - costs[chosen])
-        budget.leave_waiting(costs, now_ns)
+            budget.borrow(self._cost(released[-1])[1] - costs[chosen])
+        budget.set_waiting(costs, now_ns)
         self.held = tuple(costs)
         self.due_ns = budget.due_ns(costs, now_ns) if costs else None
         return released

@@ -60,28 +60,28 @@ class RepairGate:
         self._off_until_ns = -HOLD_NS_MAX
         self._bucket = TokenBucket(BYTES_PER_SECOND, BYTES_PER_SECOND, 0)
 
-    def allowed(self, now_ns: int) -> bool:
+    def is_allowed(self, now_ns: int) -> bool:
         """Return whether fast repair is on."""
-        return self.enabled and not self._off(now_ns)
+        return self.enabled and not self._is_suspended(now_ns)
 
-    def overloaded(self, now_ns: int) -> bool:
+    def is_overloaded(self, now_ns: int) -> bool:
         """Return whether a long queue has built up, unlike on a path that is always slow."""
         return now_ns < self._overloaded_until_ns
 
     def suspended_ns(self, now_ns: int) -> int:
         """Return for how long congestion has kept fast repair off; 0 if it does not."""
-        return now_ns - self._off_since_ns if self.enabled and self._off(now_ns) else 0
+        return now_ns - self._off_since_ns if self.enabled and self._is_suspended(now_ns) else 0
 
-    def _off(self, now_ns: int) -> bool:
+    def _is_suspended(self, now_ns: int) -> bool:
         return self._full or now_ns < self._off_until_ns
 
-    def sent(self, size: int, now_ns: int) -> None:
+    def on_sent(self, size: int, now_ns: int) -> None:
         """Record bytes that were sent with fast repair."""
         if self._bucket.level(now_ns) < size:
-            self.congested(now_ns)
-        self._bucket.owe(size)
+            self.on_congestion(now_ns)
+        self._bucket.borrow(size)
 
-    def measured(self, peer: str, round_trip_ns: int, now_ns: int) -> None:
+    def on_round_trip(self, peer: str, round_trip_ns: int, now_ns: int) -> None:
         """Record a round-trip time to a peer."""
         if peer != self._peer:
             self._peer = peer
@@ -100,17 +100,19 @@ class RepairGate:
         self._slow.append(round_trip_ns >= CONGESTED_NS)
         slow = sum(self._slow)
         if self._full or slow >= SLOW_SAMPLES:
-            self.congested(now_ns)
+            self.on_congestion(now_ns)
             self._full = slow > 1
         self._shortest_ns = min(self._shortest_ns, round_trip_ns)
-        queued = self.overloaded(now_ns) or round_trip_ns > 2 * self._shortest_ns + self._queued_ns
+        queued = (
+            self.is_overloaded(now_ns) or round_trip_ns > 2 * self._shortest_ns + self._queued_ns
+        )
         drained = round_trip_ns < self._shortest_ns + self._drained_ns
         overloaded = self.enabled and self._full and queued and not drained
         self._overloaded_until_ns = now_ns + HOLD_NS_MIN if overloaded else 0
 
-    def congested(self, now_ns: int) -> None:
+    def on_congestion(self, now_ns: int) -> None:
         """Switch fast repair off, or keep it off."""
-        if not self._off(now_ns):
+        if not self._is_suspended(now_ns):
             again = now_ns < self._off_until_ns + HOLD_NS_MAX
             self._hold_ns = min(2 * self._hold_ns, HOLD_NS_MAX) if again else HOLD_NS_MIN
             self._off_since_ns = now_ns

@@ -26,14 +26,14 @@ class ReplayWindow:
         self.top = 0  # largest number marked; 0 if none
         self._bits = 0  # bit i: top - i was marked
 
-    def fresh(self, sequence: int) -> bool:
+    def is_fresh(self, sequence: int) -> bool:
         """Return whether a number, starting at 1, is still unused, without marking it."""
         if sequence > self.top:
             return True
         behind = self.top - sequence
         return behind < WINDOW and sequence > 0 and not self._bits >> behind & 1
 
-    def mark(self, sequence: int) -> None:
+    def mark_used(self, sequence: int) -> None:
         """Mark a fresh number as used; call only after all checks, as it moves the window."""
         ahead = sequence - self.top
         if ahead >= WINDOW:
@@ -58,14 +58,14 @@ class BootWindows:
         # fall out of a shared window.
         self.windows = tuple(ReplayWindow() for _ in TrafficClass)
 
-    def used(self, header: FrameHeader) -> bool:
+    def is_replay(self, header: FrameHeader) -> bool:
         """Return whether a frame was seen before, or belongs to an earlier boot."""
         if header.incarnation != self.incarnation:
             return header.incarnation < self.incarnation
         # A boot has one nonce, so this is another robot with the same name, or a forgery.
         if header.nonce != self.nonce:
             return True
-        return not self.windows[header.traffic_class].fresh(header.sequence)
+        return not self.windows[header.traffic_class].is_fresh(header.sequence)
 
 
 class StationWindows:
@@ -85,7 +85,7 @@ class StationWindows:
         """Return the windows of a frame's process, or None if it is new."""
         return self._names.get(header.sender, {}).get(header.nonce)
 
-    def heard(self, header: FrameHeader) -> BootWindows:
+    def get_or_create(self, header: FrameHeader) -> BootWindows:
         """Return the windows for an accepted frame, and mark them as the most recently used."""
         processes = self._names[header.sender] = self._names.pop(header.sender, {})
         found = processes.pop(header.nonce, None) or BootWindows(header.incarnation, header.nonce)

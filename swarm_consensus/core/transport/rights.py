@@ -55,7 +55,7 @@ def covers(rights: Iterable[str], right: str, scope: str = '') -> bool:
     return False
 
 
-def written(right: str, scope: str) -> str:
+def format_right(right: str, scope: str) -> str:
     """Return a right as a role lists it."""
     return f'{right}:{scope}' if scope else right
 
@@ -76,25 +76,27 @@ def missing_right(
         if each.right and each.space is DECLARED_RIGHTS[right].changes:
             scope = each.scope_of(name)
             if scope is not None and not covers(rights, each.right.name, scope):
-                return written(each.right.name, scope)
+                return format_right(each.right.name, scope)
     return ''
 
 
-def incomplete(rule: str, rights: Collection[str], reserved: Iterable[ReservedName]) -> str:
+def missing_right_warning(
+    rule: str, rights: Collection[str], reserved: Iterable[ReservedName]
+) -> str:
     """Return a warning if a rule is for a reserved name and `rights` lack its right, or ''."""
     right, _, name = rule.partition(':')
     missing = missing_right(rights, right, name, reserved)
     return f'"{rule}" is for a reserved name, and needs "{missing}" too' if missing else ''
 
 
-def meant_by(rule: str) -> list[str]:
+def suggest_rules(rule: str) -> list[str]:
     """Return the rules that a rule with `*`, commas or a final slash is probably meant to be."""
     right, _, scope = rule.partition(':')
     if not re.search(r'[*,]|/$', scope):
         return [rule]
     names = (each.strip().removeprefix(f'{right}:') for each in scope.split(','))
     # A rule covers the names below it, so the part before a wildcard is the nearest one.
-    meant = [written(right, name.partition('*')[0].rstrip('/ ')) for name in names if name]
+    meant = [format_right(right, name.partition('*')[0].rstrip('/ ')) for name in names if name]
     return list(dict.fromkeys(meant)) or [right]
 
 
@@ -104,7 +106,7 @@ def misspelling(rule: str) -> str:
 
     Such a rule stays literal. Otherwise an update would widen the rights in existing files.
     """
-    meant = meant_by(rule)
+    meant = suggest_rules(rule)
     if meant == [rule]:
         return ''
     spelling = ', '.join(f'"{each}"' for each in meant)

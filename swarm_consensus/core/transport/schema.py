@@ -234,21 +234,21 @@ class SchemaBuilder:
             many = bounded(
                 subscript(tuple, (one.wire, ...)), _length(bounds, self._limits.items_max)
             )
-            return _Column(many, _each(one.flatten), _each(one.restore))
+            return _Column(many, _convert_items(one.flatten), _convert_items(one.restore))
         columns = [self._field(arm, path) for arm in arms]
         return _Column(
             subscript(tuple, tuple(column.wire for column in columns)),
-            _in_turn([column.flatten for column in columns]),
-            _in_turn([column.restore for column in columns]),
+            _convert_by_position([column.flatten for column in columns]),
+            _convert_by_position([column.restore for column in columns]),
         )
 
 
-def _each(change: Change) -> Change:
+def _convert_items(change: Change) -> Change:
     """Return a conversion that applies `change` to every item of a tuple."""
     return None if change is None else lambda values: tuple(map(change, values))
 
 
-def _in_turn(changes: list[Change]) -> Change:
+def _convert_by_position(changes: list[Change]) -> Change:
     """Return a conversion that applies a separate change to each item of a tuple."""
     if not any(changes):
         return None
@@ -286,7 +286,7 @@ def _flatten_fields(names: list[str], changes: list[Change]) -> Callable[[Any], 
     """Return the converter from an instance to its wire values; in C if no field is nested."""
     if len(names) > 1 and not any(changes):
         return attrgetter(*names)
-    return _written_out('({})', names, changes, {})
+    return _generate_converter('({})', names, changes, {})
 
 
 def _without_last_zero(flatten: Callable[[Any], Any]) -> Callable[[Any], Any]:
@@ -295,10 +295,10 @@ def _without_last_zero(flatten: Callable[[Any], Any]) -> Callable[[Any], Any]:
 
 def _restore_fields(cls: type, names: list[str], changes: list[Change]) -> Callable[[Any], Any]:
     """Return the converter from the struct to an instance."""
-    return _written_out('cls({})', names, changes, {'cls': cls})
+    return _generate_converter('cls({})', names, changes, {'cls': cls})
 
 
-def _written_out(
+def _generate_converter(
     form: str, names: list[str], changes: list[Change], known: dict[str, Any]
 ) -> Callable[[Any], Any]:
     """

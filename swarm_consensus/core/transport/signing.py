@@ -182,11 +182,11 @@ class Verifier:
         self.keyring = keyring
         self._parsed: dict[bytes, Ed25519PublicKey] = {}
 
-    def knows(self, name: str) -> bool:
+    def has_key(self, name: str) -> bool:
         """Return whether a robot or station has a valid key."""
         return name in self.keyring.holders
 
-    def signed(self, header: FrameHeader, batch: bytes, signature: bytes) -> bool:
+    def verify_frame(self, header: FrameHeader, batch: bytes, signature: bytes) -> bool:
         """
         Return whether a frame has a valid signature from its named sender.
 
@@ -197,7 +197,7 @@ class Verifier:
         except ValueError:
             return False
 
-    def signed_item(self, swarm: int, item: RelayItem) -> bool:
+    def verify_item(self, swarm: int, item: RelayItem) -> bool:
         """Return whether an item is signed by the robot that it names; never raises."""
         if not self.keyring.is_robot(item.origin):
             return False
@@ -218,6 +218,6 @@ class Verifier:
             return False
         return True
 
-    def holds(self, proof: SignedFrame) -> bool:
+    def verify_proof(self, proof: SignedFrame) -> bool:
         """Return whether a frame presented as proof was signed by the robot that it names."""
-        return self.keyring.is_robot(proof.sender) and self.signed(*proof.frame)
+        return self.keyring.is_robot(proof.sender) and self.verify_frame(*proof.frame)

@@ -41,7 +41,7 @@ class ThresholdCoin:
         self.threshold = keys.public.faults_max + 1
         self._robot = keys.robot
         self._secret = keys.coin_share
-        self._places = keys.public.places
+        self._places = keys.public.share_indexes
         self._share_points = keys.public.share_points
         self._points: dict[bytes, bytes] = {}
 

@@ -16,7 +16,7 @@ from swarm_consensus.core.transport.rights import (
     MANAGE_KEYS,
     RIGHTS,
     ROBOT,
-    incomplete,
+    missing_right_warning,
     misspelling,
     reserved_in_use,
 )
@@ -146,7 +146,7 @@ def _warnings(swarm: Swarm) -> Iterator[str]:
     in_use = reserved_in_use([robot.consensus for robot in swarm.robots])
     for role, given in swarm.roles.items():
         rights = RoleSettings.from_values(given).rights
-        problems = (incomplete(rule, rights, in_use) for rule in rights)
+        problems = (missing_right_warning(rule, rights, in_use) for rule in rights)
         yield from (f'roles.{role}: {each}' for each in problems if each)
     if swarm.roles and not swarm.keys_folder:
         yield 'roles: without `keys`, they limit only the tokens of the HTTP API'

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from swarm_consensus.core.runtime_types.events import FrameArrived
 from swarm_consensus.core.transport.codec import Codec
-from swarm_consensus.core.transport.compression import MARK, Expander
+from swarm_consensus.core.transport.compression import MARK, Decompressor
 from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.core.transport.frame import FORMAT_MARK
 from swarm_consensus.core.transport.keyring import Keyring
@@ -24,7 +24,7 @@ class NewsReader:
     """Decoder of small, unauthenticated batches."""
 
     def __init__(self) -> None:
-        self._expander = Expander(2 * PACKET_BYTES)
+        self._expander = Decompressor(2 * PACKET_BYTES)
 
     def read(self, frame: FrameArrived) -> Iterator[KeyNews]:
         """Yield the KeyNews of a frame; a malformed frame has none."""
@@ -33,7 +33,7 @@ class NewsReader:
             return
         try:
             if batch[:1] == bytes((MARK,)):
-                batch = self._expander.expand(batch)
+                batch = self._expander.decompress(batch)
             messages = _NEWS.decode_batch(batch)
         except MalformedError:
             return
@@ -43,6 +43,6 @@ class NewsReader:
 def sent_by_robot(frame: FrameArrived, keyring: Keyring) -> bool:
     """Return whether a robot of a keyring has signed a frame."""
     header = frame.header
-    return keyring.is_robot(header.sender) and Verifier(keyring).signed(
+    return keyring.is_robot(header.sender) and Verifier(keyring).verify_frame(
         header, frame.batch, frame.signature
     )

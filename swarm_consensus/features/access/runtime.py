@@ -188,7 +188,7 @@ class AccessFeature(Feature):
             robots=(KeyStanding(robot, history.count), *others),
             absent=tuple(sorted(self._robots.keys() - {robot, *alive})),
             voters=tuple(core.raft.membership.voters),
-            format=0 if core.log_members.guest else core.state.format,
+            format=0 if core.log_members.is_guest else core.state.format,
             problems=self._problems,
         )
 

@@ -13,7 +13,7 @@ from swarm_consensus.core.transport.rights import (
     DECLARED_RIGHTS,
     RESERVED_NAMES,
     RIGHTS,
-    incomplete,
+    missing_right_warning,
     misspelling,
 )
 from swarm_consensus.features.agents.judge.checks import JUDGE, JUDGE_CHECKS
@@ -61,7 +61,7 @@ def _warnings(swarm: Swarm) -> Iterator[str]:
         for rule in swarm.agents.get(key, ()):
             if misspelling(rule):
                 continue
-            if lack := incomplete(rule, swarm.agents.get('grants', ()), RESERVED_NAMES):
+            if lack := missing_right_warning(rule, swarm.agents.get('grants', ()), RESERVED_NAMES):
                 yield f'agents.{key}: {lack} under `grants`'
             elif doubt := _doubt(swarm, rule):
                 yield f'agents.{key}: "{rule}" {doubt}'

@@ -102,7 +102,7 @@ class RecallFeature(Feature):
     def _there(self, now_ns: int) -> tuple[str, ...]:
         # Robots of an older release would not understand the question.
         asked = self._state.format >= KINDS[RecallQuestion].format
-        return self._members.named_alive(now_ns) if asked else ()
+        return self._members.configured_alive(now_ns) if asked else ()
 
     def receive(
         self, receipt: Receipt[object], message: Message, now_ns: int, outputs: list[Output]

@@ -12,7 +12,7 @@ import zlib
 
 import numpy as np
 
-from swarm_consensus.core.base.typed_text import decoded
+from swarm_consensus.core.base.typed_text import decode_text
 from swarm_consensus.core.settings.swarm_paths import missing
 from swarm_consensus.features.site.graph.cache import default_cache, load_roadmap
 from swarm_consensus.features.site.graph.grid import FloorGrid, read_floor
@@ -94,7 +94,7 @@ def _build_site(
         roadmaps[''],
         source.margin_m,
         source.locations,
-        route_graph=decoded(graph.read_bytes()) if graph else '',
+        route_graph=decode_text(graph.read_bytes()) if graph else '',
         no_parking=source.no_parking,
         roadmaps=roadmaps if len(by_shape) > 1 else {},
         warnings=warnings,

@@ -13,7 +13,7 @@ from queue import Empty, Full, Queue
 import threading
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.storage.turns import started
+from swarm_consensus.core.storage.turns import start_thread
 from swarm_consensus.inference.adoption import Adoption, AdoptionAttempt
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.loading import Network
@@ -95,7 +95,7 @@ class ModelAdoption:
         except Full:
             return False
         if self._thread is None:
-            self._thread = started('adoption', self._run, self._failed)
+            self._thread = start_thread('adoption', self._run, self._failed)
         return True
 
     def stop(self) -> None:

@@ -15,7 +15,7 @@ from typing import Any
 from rclpy.serialization import serialize_message
 
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.storage.turns import started
+from swarm_consensus.core.storage.turns import start_thread
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.loading import Network, load
 from swarm_consensus.inference.node.trial_process import TrialRequest, TrialResult, run_trial
@@ -60,7 +60,7 @@ class ModelSwitch:
         self._is_starting = bool(assignment.current.path)
         self._changed = threading.Event()
         self._stopping = threading.Event()
-        self._thread = started('model switch', self._run, failed)
+        self._thread = start_thread('model switch', self._run, failed)
 
     def assign(self, assignment: ModelAssignment) -> None:
         """Set the files to run and to try, and wake the thread if they have changed."""

@@ -376,7 +376,7 @@ class ObjectLocator:
         """Return the transform from the measurement to the robot frame at the image time."""
         lookup = self.transforms.lookup
         level = context.level
-        for still in self.transforms.above(level):
+        for still in self.transforms.path_to_root(level):
             if is_named(still, 'odom'):
                 moved = lookup(still, measured.frame, measured.stamp_ns)
                 return lookup(still, level, context.stamp_ns).inverse().after(moved)
@@ -400,7 +400,7 @@ class ObjectLocator:
     def _level_frame(self, sensor: str) -> str:
         if self._settings.frame:
             return self._settings.frame.lstrip('/')
-        above = self.transforms.above(sensor)
+        above = self.transforms.path_to_root(sensor)
         for name in BASE_FRAMES:
             for frame in above:
                 if is_named(frame, name):
@@ -424,7 +424,7 @@ class ObjectLocator:
         # Many robots have base_footprint as a child of base_link, so it is not an ancestor of the
         # camera.
         footprint = base.removesuffix('base_link') + 'base_footprint'
-        if base in self.transforms.above(footprint):
+        if base in self.transforms.path_to_root(footprint):
             return footprint
         self.warning = (
             f'there is no {footprint}, so the floor is assumed at the height of {base}, and places '

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 import re
 import unicodedata
 
-from swarm_consensus.core.base.typed_text import plain
+from swarm_consensus.core.base.typed_text import normalize_text
 from swarm_consensus.core.settings.problems import did_you_mean
 from swarm_consensus.inference.labels import abridged
 from swarm_consensus.operations.calibration.examples import UNKNOWN, CalibrationError, Note
@@ -19,7 +19,7 @@ _NAMED_MAX = 20
 
 def loose(name: str) -> str:
     """Return a name without differences in case, Unicode form and word separators."""
-    folded = unicodedata.normalize('NFKC', plain(name)).casefold()
+    folded = unicodedata.normalize('NFKC', normalize_text(name)).casefold()
     return ' '.join(re.sub(r'_|(?<=\w)-', ' ', folded).split())
 
 

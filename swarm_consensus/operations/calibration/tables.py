@@ -8,7 +8,7 @@ import io
 import math
 from pathlib import Path
 
-from swarm_consensus.core.base.typed_text import decoded, plain
+from swarm_consensus.core.base.typed_text import decode_text, normalize_text
 from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.labels import abridged
 from swarm_consensus.operations.calibration.examples import CalibrationError, Note
@@ -111,10 +111,10 @@ def _text(path: Path) -> str:
     if data.startswith(_WORKBOOK_MAGICS):
         raise CalibrationError(f'{path} is a workbook or an archive; save the table as CSV')
     try:
-        return plain(decoded(data))
+        return normalize_text(decode_text(data))
     except UnicodeDecodeError:
         # Excel's default in western locales. A misread name matches nothing, and is reported.
-        return plain(data.decode('cp1252', errors='replace'))
+        return normalize_text(data.decode('cp1252', errors='replace'))
 
 
 def _columns(headings: Sequence[str]) -> dict[str, int]:

@@ -14,7 +14,7 @@ from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.runtime_types.events import FrameArrived
 from swarm_consensus.core.storage.folder import is_valid_name
 from swarm_consensus.core.storage.port import Recovered
-from swarm_consensus.core.transport.compression import Expander
+from swarm_consensus.core.transport.compression import Decompressor
 from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.core.transport.frame import STATION_INCARNATION, TrafficClass, direct_receiver
 from swarm_consensus.core.transport.hashes import FENCED_MARK, swarm_hash
@@ -58,7 +58,7 @@ def stored_survivor(robot: str, stored: Recovered) -> Survivor:
     """Return a stopped robot as its storage shows it."""
     log = RaftLog(stored.restored)
     mark = stored_generation(stored.records).mark
-    return Survivor(robot, mark, (log.last_term, log.last_index), log.sealed)
+    return Survivor(robot, mark, (log.last_term, log.last_index), log.highest_commit)
 
 
 def stored_membership(stored: Recovered) -> Membership:
@@ -82,7 +82,7 @@ class HeardSurvivors:
     def __init__(self, swarm: str, robots: Collection[str]) -> None:
         self._receivers = {'', *robots}
         self._swarm = swarm_hash(swarm)
-        self._expander = Expander(_BATCH_BYTES_MAX)
+        self._expander = Decompressor(_BATCH_BYTES_MAX)
         self.found: dict[tuple[str, int], Survivor] = {}
 
     def hear(self, frame: FrameArrived) -> None:
@@ -97,7 +97,7 @@ class HeardSurvivors:
         if header.traffic_class > TrafficClass.LOG or not is_valid_name(robot):
             return
         try:
-            messages = MESSAGES.decode_batch(self._expander.expand(frame.batch))
+            messages = MESSAGES.decode_batch(self._expander.decompress(frame.batch))
         except MalformedError:
             # It may come from a newer release; its sender runs all the same.
             messages = ()

@@ -79,19 +79,19 @@ class Rots(Trouble):
         if world.up(robot):
             world.crash(robot)
         disk = world.disk(robot)
-        first, last = disk.stored
+        first, last = disk.stored_range
         records = [key for key in disk.record_keys if key != RECORDS_LOST_KEY]
         if records and self.random.random() < 0.5:
             key = self.random.choice(records)
             self.note(f'record {key!r} on the disk of {robot} rots')
-            disk.rot_record(key)
+            disk.corrupt_record(key)
         elif last >= first and self.random.random() < 0.7:
             index = self.random.randint(first, last)
             self.note(f'entry {index} on the disk of {robot} rots')
-            disk.rot_entry(index)
+            disk.corrupt_entry(index)
         else:
             self.note(f'term and vote on the disk of {robot} rot')
-            disk.rot_state()
+            disk.corrupt_state()
         self._damaged.add(robot)
         self.later(self.milliseconds(1, 500), lambda: self._start(robot))
 

@@ -18,8 +18,8 @@ from swarm_consensus.core.transport.rights import (
     OBSERVER,
     STOP_ROBOTS,
     covers,
+    format_right,
     missing_right,
-    written,
 )
 from swarm_consensus.views.console.panel import WRONG_TOKEN_S, PanelContext
 from swarm_consensus.views.console.web_requests import refusal_reason
@@ -172,7 +172,11 @@ def _authorize(
     for rule in operation.rights:
         right, _, scope = rule.format(**arguments).partition(':')
         has_right = covers(rights, right, scope)
-        if missing := missing_right(rights, right, scope) if has_right else written(right, scope):
+        if (
+            missing := missing_right(rights, right, scope)
+            if has_right
+            else format_right(right, scope)
+        ):
             raise ProblemError(ProblemCode.FORBIDDEN, f'the token lacks the right `{missing}`')
 
 

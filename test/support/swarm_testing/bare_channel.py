@@ -39,7 +39,7 @@ class BareChannel:
         for number, (endpoint, payload) in enumerate(calls):
             self.units.put(number, UnitKind.OPEN, OPENING.pack(endpoint, 0) + payload)
         while self.units:
-            self.socket.send(self.units.chunk(PACKET_BYTES_MAX))
+            self.socket.send(self.units.take_chunk(PACKET_BYTES_MAX))
 
     def responses(self) -> Iterator[tuple[CallStatus, bytes | str]]:
         """Yield each response or reason with its status, until the connection ends."""

@@ -12,14 +12,14 @@ from swarm_consensus.core.transport.radio import Radio
 
 def main() -> None:
     """Run the node."""
-    random, release, acknowledged = Random(1), Radio.release, OutgoingLane.acknowledged
+    random, release, acknowledged = Random(1), Radio.release, OutgoingLane.on_ack
 
     def announce(lane, ack, now_ns):
         print(f'acknowledged: {ack.traffic_class.name}', flush=True)
         return acknowledged(lane, ack, now_ns)
 
     Radio.release = lambda *given: [each for each in release(*given) if random.random() >= 0.2]
-    OutgoingLane.acknowledged = announce
+    OutgoingLane.on_ack = announce
     # Busy cores must not count as a full channel.
     links.CONGESTED_NS = repair.CONGESTED_NS = 10**10
     runpy.run_module('swarm_consensus.nodes.consensus_node', run_name='__main__')

@@ -41,7 +41,7 @@ def test_echo_reassembles_fragments_and_shows_their_messages(signature: bytes) -
     lane.put(whole)
     *early, for_a, for_b = (
         describe(header(to=to), MESSAGES.encode_batch([piece]), signature, lanes)[1:]
-        for piece in reversed(lane.take(0, lossy=False))
+        for piece in reversed(lane.take_due(0, lossy=False))
         for to in ('>a', '>b')
     )
     assert {len(lines) for lines in early} == {1}

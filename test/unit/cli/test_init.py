@@ -15,7 +15,7 @@ import pytest
 
 from swarm_consensus.cli import init
 from swarm_consensus.cli.main import main
-from swarm_consensus.core.base.typed_text import plain
+from swarm_consensus.core.base.typed_text import normalize_text
 from swarm_consensus.core.settings.swarm_file import load_swarm
 
 MODELS = Path(__file__).resolve().parents[3] / 'models'
@@ -137,5 +137,5 @@ def test_labels_are_written_as_given_or_refused(labels: list[str]) -> None:
         if main(['init', folder, '--model=objects.onnx', f'--labels={",".join(labels)}']):
             assert not file.exists()
         else:
-            expected = [plain(label).strip() for label in labels]
+            expected = [normalize_text(label).strip() for label in labels]
             assert load_swarm(file).subjects['thing']['labels'] == expected

@@ -43,7 +43,7 @@ def _chunk(endpoint: int, payloads: list[bytes]) -> bytes:
     units = UnitQueue(in_order=True)
     for call, payload in enumerate(payloads):
         units.put(call, UnitKind.OPEN, OPENING.pack(endpoint, 0) + payload)
-    return units.chunk(PACKET_BYTES_MAX)
+    return units.take_chunk(PACKET_BYTES_MAX)
 
 
 def run(data: bytes) -> None:

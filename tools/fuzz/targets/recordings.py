@@ -44,7 +44,7 @@ def _new_file() -> Path:
 
 def _record(frames: int) -> list[Any]:
     disk = MemoryDisk()
-    disk.put_back(robot.scene().disk)
+    disk.restore(robot.scene().disk)
     opened = open_recovering(disk, robot=robot.ROBOT, now_ms=0)
     settings = settings_of(robot.settings(robot.ROBOT))
     begun = RecordingHeader(

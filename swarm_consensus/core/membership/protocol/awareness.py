@@ -20,10 +20,10 @@ class Awareness:
         self._score_max = multiplier_max - 1
         self.score = 0
 
-    def note(self, change: int) -> None:
+    def apply_delta(self, change: int) -> None:
         """Adjust the score: negative for a success, positive for a failure."""
         self.score = min(max(self.score + change, 0), self._score_max)
 
-    def stretch(self, ticks: int) -> int:
+    def scale_timeout(self, ticks: int) -> int:
         """Return a timeout scaled by the local health multiplier."""
         return ticks * (self.score + 1)

@@ -34,7 +34,7 @@ def digest_of(claims: Iterable[Claim]) -> int:
     return int.from_bytes(hashed.digest(), 'big')
 
 
-class Comparing:
+class PushPull:
     """
     One robot's state comparisons.
 
@@ -47,7 +47,7 @@ class Comparing:
         self._table = table
         self._random = random
         # A new robot knows no members, so it retries until a peer has sent its state.
-        self._told = False
+        self._has_synced = False
         self.due = table.now + 1
         self.send: list[SwimSend] = []
 
@@ -60,17 +60,17 @@ class Comparing:
         there = [member.robot for member in table if member.state is MemberState.ALIVE]
         there = [robot for robot in there if robot in table.watched] or there
         others = there or [robot for robot in config.named if robot != config.robot]
-        self._wait()
+        self._schedule_next()
         if others:
             robot = others[self._random.randrange(len(others))]
             self.send.append(SwimSend((robot,), Digest(digest_of(self._claims(own)))))
 
-    def _wait(self) -> None:
-        ticks = self._config.sync_ticks if self._told else self._config.probe_ticks
+    def _schedule_next(self) -> None:
+        ticks = self._config.sync_ticks if self._has_synced else self._config.probe_ticks
         # Add jitter, so that robots that start together do not stay synchronized.
         self.due = self._table.now + ticks // 2 + 1 + self._random.randrange(ticks)
 
-    def returned(self, robot: str, own: Claim) -> None:
+    def on_partition_healed(self, robot: str, own: Claim) -> None:
         """
         Handle a dead robot returning with the same boot, which means a partition healed.
 
@@ -79,7 +79,7 @@ class Comparing:
         if self._random.random() * self._table.size < RECONCILERS:
             self.send.append(SwimSend((robot,), Digest(digest_of(self._claims(own)))))
 
-    def compared(self, sender: str, digest: Digest, own: Claim) -> None:
+    def on_digest(self, sender: str, digest: Digest, own: Claim) -> None:
         """Respond with all local claims unless the digests match."""
         claims = self._claims(own)
         if digest_of(claims) == digest.digest:
@@ -93,11 +93,11 @@ class Comparing:
             self.send.append(SwimSend((sender,), Roll(after, until, page, True)))
             after = until
 
-    def told(self, sender: str, roll: Roll, own: Claim) -> None:
+    def on_remote_state(self, sender: str, roll: Roll, own: Claim) -> None:
         """Handle a page whose claims are already applied, and send the claims it lacks."""
-        if not self._told:
-            self._told = True
-            self._wait()
+        if not self._has_synced:
+            self._has_synced = True
+            self._schedule_next()
         if not roll.reply:
             return
         theirs = {claim.robot: claim for claim in roll.claims}
@@ -106,11 +106,11 @@ class Comparing:
             for claim in self._claims(own)
             if roll.after < claim.robot
             and (not roll.until or claim.robot <= roll.until)
-            and (claim.robot not in theirs or claim.order > theirs[claim.robot].order)
+            and (claim.robot not in theirs or claim.precedence > theirs[claim.robot].precedence)
         ]
         for start in range(0, len(better), PAGE):
             page = tuple(better[start : start + PAGE])
             self.send.append(SwimSend((sender,), Roll('', '', page, False)))
 
     def _claims(self, own: Claim) -> list[Claim]:
-        return [own, *(self._table.claim(member) for member in self._table)]
+        return [own, *(self._table.claim_about(member) for member in self._table)]

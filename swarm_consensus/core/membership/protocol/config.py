@@ -115,11 +115,11 @@ class SwimConfig:
         if self.admitted is not None and any(each not in self.admitted for each in self.named):
             raise SwimConfigError('a configured robot is not admitted')
 
-    def copies(self, members: int) -> int:
+    def retransmit_limit(self, members: int) -> int:
         """Return how often an update is sent for a swarm size (SWIM, 4.1: lambda log n)."""
         return self.retransmit_multiplier * math.ceil(math.log10(members + 1))
 
-    def suspicion(self, members: int) -> tuple[int, int, int]:
+    def suspicion_bounds(self, members: int) -> tuple[int, int, int]:
         """
         Return a suspicion's required confirmations and minimum and maximum ticks.
 

@@ -99,7 +99,7 @@ class MemberRecord:
         return self.incarnation, self.refutations
 
     @property
-    def order(self) -> tuple[int, int, int]:
+    def precedence(self) -> tuple[int, int, int]:
         """Precedence key; a claim with a greater one replaces this state."""
         return self.incarnation, self.refutations, self.state
 
@@ -121,7 +121,7 @@ class MemberTable:
         self._named = frozenset(config.named)
         self._members: dict[str, MemberRecord] = {}
         self._suspects: dict[str, Suspicion] = {}
-        self._there = 0
+        self._present = 0
         self.now = 0
         self.watched: tuple[str, ...] = ()
         self.events: list[MemberEvent] = []
@@ -141,21 +141,21 @@ class MemberTable:
     @property
     def size(self) -> int:
         """Return the number of present robots, including this one and suspects."""
-        return self._there + 1
+        return self._present + 1
 
     @property
-    def copies(self) -> int:
+    def retransmit_limit(self) -> int:
         """Return how many times an update must be sent."""
-        return self._config.copies(self.size)
+        return self._config.retransmit_limit(self.size)
 
-    def fresh(self, member: MemberRecord) -> bool:
+    def is_recently_heard(self, member: MemberRecord) -> bool:
         """Return whether a robot was heard recently."""
         return self.now - member.heard_at < (self._config.fresh_ticks or self._config.probe_ticks)
 
-    def claim(self, member: MemberRecord) -> Claim:
+    def claim_about(self, member: MemberRecord) -> Claim:
         """Return this robot's claim about a member."""
         age_s = 0
-        if not member.state.there:
+        if not member.state.is_member:
             # Round up, or two robots could keep refreshing each other's entry forever.
             age_s = min(-((member.since - self.now) // self._config.ticks_per_second), AGE_S_MAX)
         return Claim(
@@ -191,8 +191,8 @@ class MemberTable:
         """
         member = self._members.get(claim.robot)
         if member is not None and (
-            claim.order < member.order
-            or (claim.order == member.order and claim.state is not MemberState.SUSPECT)
+            claim.precedence < member.precedence
+            or (claim.precedence == member.precedence and claim.state is not MemberState.SUSPECT)
         ):
             # Fast path: most received claims are already known.
             return False
@@ -202,15 +202,15 @@ class MemberTable:
         if not self.admits(claim.robot):
             return False
         if member is None:
-            return self._meet(claim)
+            return self._add_member(claim)
         if claim.version > member.version:
-            self.renew(member, claim)
+            self.mark_alive(member, claim)
             if claim.state is MemberState.ALIVE:
                 self.news.append(claim)
                 return True
-        return self._accuse(member, claim, compared)
+        return self._apply_accusation(member, claim, compared)
 
-    def heard(self, robot: str, incarnation: int, at: int) -> MemberRecord | None:
+    def record_contact(self, robot: str, incarnation: int, at: int) -> MemberRecord | None:
         """
         Record that a robot was heard directly.
 
@@ -229,20 +229,20 @@ class MemberTable:
     def suspect(self, robot: str) -> None:
         """Suspect a robot that did not answer this robot's probe."""
         member = self._members.get(robot)
-        if member is not None and member.state.there:
+        if member is not None and member.state.is_member:
             version = member.version
             own = self._config.robot
-            self._accuse(member, Claim(robot, *version, MemberState.SUSPECT, own), False)
+            self._apply_accusation(member, Claim(robot, *version, MemberState.SUSPECT, own), False)
 
-    def pass_judgement(self) -> None:
+    def expire_suspicions(self) -> None:
         """Declare suspects dead once their suspicion has timed out."""
         for robot, suspicion in tuple(self._suspects.items()):
             if self.now >= suspicion.due:
                 member = self._members[robot]
-                self._end(member, MemberState.DEAD, self._config.robot, self.now)
-                self.news.append(self.claim(member))
+                self._mark_departed(member, MemberState.DEAD, self._config.robot, self.now)
+                self.news.append(self.claim_about(member))
 
-    def forget_old(self) -> None:
+    def reap_departed(self) -> None:
         """Remove robots that died or left long ago, unless they are in `named`."""
         for member in tuple(self._members.values()):
             if self._is_old(member):
@@ -250,10 +250,10 @@ class MemberTable:
 
     # -- state transitions -------------------------------------------------------------------------
 
-    def _meet(self, claim: Claim) -> bool:
+    def _add_member(self, claim: Claim) -> bool:
         since = self.now - claim.age_s * self._config.ticks_per_second
         member = MemberRecord(claim.robot, claim.incarnation, claim.refutations, claim.state, since)
-        if not claim.state.there:
+        if not claim.state.is_member:
             # Emit no event, since this robot never saw it alive. Store the entry so that late ALIVE
             # claims are recognized as stale.
             member.accuser = claim.accuser
@@ -267,10 +267,10 @@ class MemberTable:
             return False
         member.state = MemberState.ALIVE
         self._members[claim.robot] = member
-        self._there += 1
-        self._tell(News.JOINED, member)
+        self._present += 1
+        self._emit_event(News.JOINED, member)
         if claim.state is MemberState.SUSPECT:
-            return self._accuse(member, claim, False)
+            return self._apply_accusation(member, claim, False)
         self.news.append(claim)
         return True
 
@@ -282,24 +282,24 @@ class MemberTable:
         own = len(self._named | {self._config.robot})
         if len(others) < self._config.members_max - own:
             return True
-        gone = [each for each in others if not each.state.there]
-        if not member.state.there or not gone:
+        gone = [each for each in others if not each.state.is_member]
+        if not member.state.is_member or not gone:
             return False
         self._forget(min(gone, key=lambda each: each.since))
         return True
 
     def _is_old(self, member: MemberRecord) -> bool:
         return (
-            not member.state.there
+            not member.state.is_member
             and member.robot not in self._named
             and self.now - member.since >= self._config.keep_ticks
         )
 
     def _forget(self, member: MemberRecord) -> None:
         del self._members[member.robot]
-        self._tell(News.FORGOTTEN, member)
+        self._emit_event(News.FORGOTTEN, member)
 
-    def renew(self, member: MemberRecord, claim: Claim) -> None:
+    def mark_alive(self, member: MemberRecord, claim: Claim) -> None:
         """Mark a robot alive, with the version of a claim."""
         before = member.state
         rebooted = claim.incarnation > member.incarnation
@@ -311,20 +311,20 @@ class MemberTable:
             member.state = MemberState.ALIVE
             member.since = self.now
         self.changes += 1
-        if not before.there:
-            self._there += 1
-            self._tell(News.RETURNED, member)
+        if not before.is_member:
+            self._present += 1
+            self._emit_event(News.RETURNED, member)
         elif rebooted:
-            self._tell(News.REBOOTED, member)
+            self._emit_event(News.REBOOTED, member)
         elif before is MemberState.SUSPECT:
-            self._tell(News.REFUTED, member)
+            self._emit_event(News.REFUTED, member)
 
-    def _accuse(self, member: MemberRecord, claim: Claim, compared: bool) -> bool:
+    def _apply_accusation(self, member: MemberRecord, claim: Claim, compared: bool) -> bool:
         """Apply an accusation for the known version that is at least the known state."""
         if (
             claim.state is MemberState.DEAD
-            and member.state.there
-            and (compared or self._spared(member))
+            and member.state.is_member
+            and (compared or self._should_only_suspect(member))
         ):
             claim = Claim(claim.robot, *claim.version, MemberState.SUSPECT, claim.accuser)
         if claim.state is MemberState.SUSPECT:
@@ -334,13 +334,13 @@ class MemberTable:
                 return False
         else:
             since = self.now - claim.age_s * self._config.ticks_per_second
-            self._end(member, claim.state, claim.accuser, since)
+            self._mark_departed(member, claim.state, claim.accuser, since)
         self.news.append(claim)
         return True
 
-    def _spared(self, member: MemberRecord) -> bool:
+    def _should_only_suspect(self, member: MemberRecord) -> bool:
         """Return whether a DEAD claim about this member counts only as a suspicion."""
-        if self.fresh(member):
+        if self.is_recently_heard(member):
             return True
         # Most robots are never fresh here, so give them the same time to refute as a neighbour.
         recent = (
@@ -349,26 +349,28 @@ class MemberTable:
         return bool(self.watched) and recent
 
     def _begin_suspicion(self, member: MemberRecord, accuser: str) -> None:
-        suspicion = Suspicion(accuser, self.now, *self._config.suspicion(self.size))
+        suspicion = Suspicion(accuser, self.now, *self._config.suspicion_bounds(self.size))
         self._suspects[member.robot] = suspicion
         member.suspicion = suspicion
         member.state = MemberState.SUSPECT
         member.since = self.now
         member.accuser = accuser
-        self._tell(News.SUSPECTED, member)
+        self._emit_event(News.SUSPECTED, member)
 
-    def _end(self, member: MemberRecord, state: MemberState, accuser: str, since: int) -> None:
+    def _mark_departed(
+        self, member: MemberRecord, state: MemberState, accuser: str, since: int
+    ) -> None:
         """Mark a robot as DEAD or LEFT."""
         self._suspects.pop(member.robot, None)
         member.suspicion = None
-        if member.state.there:
-            self._there -= 1
+        if member.state.is_member:
+            self._present -= 1
         member.state = state
         member.since = since
         member.accuser = accuser
-        self._tell(News.LEFT if state is MemberState.LEFT else News.DIED, member)
+        self._emit_event(News.LEFT if state is MemberState.LEFT else News.DIED, member)
 
-    def _tell(self, news: News, member: MemberRecord) -> None:
+    def _emit_event(self, news: News, member: MemberRecord) -> None:
         self.changes += 1
         self.events.append(MemberEvent(news, member.robot, member.incarnation, member.accuser))
 

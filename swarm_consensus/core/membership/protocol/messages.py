@@ -36,7 +36,7 @@ class MemberState(IntEnum):
     LEFT = 4
 
     @property
-    def there(self) -> bool:
+    def is_member(self) -> bool:
         """Whether the robot is a member: a suspect is one until it is declared dead."""
         return self <= MemberState.SUSPECT
 
@@ -66,7 +66,7 @@ class Claim:
         return self.incarnation, self.refutations
 
     @property
-    def order(self) -> tuple[int, int, int]:
+    def precedence(self) -> tuple[int, int, int]:
         """Precedence key; the greatest claim about a robot wins."""
         return self.incarnation, self.refutations, self.state
 

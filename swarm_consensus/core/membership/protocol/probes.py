@@ -37,7 +37,7 @@ class _Round:
     A probe round in progress.
 
     :ivar missing: robots that have not answered.
-    :ivar asked: robots probed in this round.
+    :ivar on_ping_request: robots probed in this round.
     :ivar helpers: robots asked for indirect probes, each with whether it responded.
     :ivar refusals: helpers that could not reach the missing robots either.
     """
@@ -106,7 +106,7 @@ class Probes:
             due = min(due, current.ends_at if current.called else current.timeout_at)
         return min([due, *(relay.nack_at for relay in self._relays.values())])
 
-    def met(self, robot: str) -> None:
+    def add_target(self, robot: str) -> None:
         """Insert a new robot at a random position in the probe order (SWIM, 4.3)."""
         place = self._random.randrange(len(self._order) + 1)
         self._order.insert(place, robot)
@@ -121,10 +121,10 @@ class Probes:
         for number, relay in tuple(self._relays.items()):
             if now >= relay.nack_at:
                 del self._relays[number]
-                self._post((relay.origin,), Nack(relay.number, tuple(relay.missing)))
+                self._queue_message((relay.origin,), Nack(relay.number, tuple(relay.missing)))
         current = self._round
         if current is not None and not current.called and now >= current.timeout_at:
-            self._call_for_help(current)
+            self._probe_indirectly(current)
         if current is not None and now >= current.ends_at:
             self._end_round(current)
         if now >= self._round_at:
@@ -138,22 +138,22 @@ class Probes:
         config = self._config
         if self._round is not None:
             self._end_round(self._round)
-        table.forget_old()
-        ticks = self._awareness.stretch(config.probe_ticks)
+        table.reap_departed()
+        ticks = self._awareness.scale_timeout(config.probe_ticks)
         self._round_at = now + ticks
         targets = self._targets()
         if not targets:
             self._failed.clear()
             if table.size > 1:
                 # All members were heard recently.
-                self._awareness.note(-1)
+                self._awareness.apply_delta(-1)
             return
         self._number += 1
         names = tuple(member.robot for member in targets)
-        timeout_at = now + self._awareness.stretch(config.probe_timeout_ticks)
+        timeout_at = now + self._awareness.scale_timeout(config.probe_timeout_ticks)
         missing = dict.fromkeys(names)
         self._round = _Round(self._number, names, missing, timeout_at, now + ticks)
-        self._post(names, Ping(self._number))
+        self._queue_message(names, Ping(self._number))
         self.accused += [member for member in targets if member.state is not MemberState.ALIVE]
 
     def _targets(self) -> list[MemberRecord]:
@@ -163,7 +163,7 @@ class Probes:
         wanted = {
             member.robot: member
             for member in table
-            if member.state.there and not (fresh_ticks and table.fresh(member))
+            if member.state.is_member and not (fresh_ticks and table.is_recently_heard(member))
         }
         if table.watched:
             self.doubted.intersection_update(wanted)
@@ -175,7 +175,7 @@ class Probes:
         targets: dict[str, MemberRecord] = {}
         while len(targets) < min(self._config.targets_max, len(wanted)):
             if self._place >= len(self._order):
-                self._order = [member.robot for member in table if member.state.there]
+                self._order = [member.robot for member in table if member.state.is_member]
                 self._random.shuffle(self._order)
                 self._place = 0
             robot = self._order[self._place]
@@ -184,7 +184,7 @@ class Probes:
                 targets[robot] = wanted[robot]
         return list(targets.values())
 
-    def _call_for_help(self, current: _Round) -> None:
+    def _probe_indirectly(self, current: _Round) -> None:
         current.called = True
         if not current.missing:
             return
@@ -199,7 +199,7 @@ class Probes:
         helpers = self._random.sample(able, min(self._config.helpers, len(able)))
         if helpers:
             current.helpers = dict.fromkeys(helpers, False)
-            self._post(tuple(helpers), PingRequest(current.number, tuple(current.missing)))
+            self._queue_message(tuple(helpers), PingRequest(current.number, tuple(current.missing)))
 
     def _end_round(self, current: _Round) -> None:
         """Suspect unresponsive robots; silent helpers also degrade the local health."""
@@ -208,7 +208,7 @@ class Probes:
             self._failed.clear()
             return
         silent = sum(not spoke for spoke in current.helpers.values())
-        self._awareness.note(silent if current.helpers else 1)
+        self._awareness.apply_delta(silent if current.helpers else 1)
         for robot in current.missing:
             self._table.suspect(robot)
         failed = current.missing.keys() & self._table.watched
@@ -231,16 +231,16 @@ class Probes:
         if dead and self._random.random() * table.size < len(dead):
             member = dead[self._random.randrange(len(dead))]
             self._number += 1
-            self._post((member.robot,), Ping(self._number))
+            self._queue_message((member.robot,), Ping(self._number))
             self.accused.append(member)
 
     # -- messages -------------------------------------------------------------------------------
 
-    def pinged(self, sender: str, ping: Ping) -> None:
+    def on_ping(self, sender: str, ping: Ping) -> None:
         """Answer a ping with an Ack."""
-        self._post((sender,), Ack(ping.number, self._config.robot))
+        self._queue_message((sender,), Ack(ping.number, self._config.robot))
 
-    def asked(self, sender: str, request: PingRequest) -> None:
+    def on_ping_request(self, sender: str, request: PingRequest) -> None:
         """Ping on behalf of another robot."""
         robots = dict.fromkeys(robot for robot in request.robots if robot != self._config.robot)
         if not robots or len(robots) < len(request.robots) or '' in robots or sender in robots:
@@ -252,9 +252,9 @@ class Probes:
         self._number += 1
         nack_at = self._table.now + self._config.probe_timeout_ticks
         self._relays[self._number] = _Relay(sender, request.number, robots, nack_at)
-        self._post(tuple(robots), Ping(self._number))
+        self._queue_message(tuple(robots), Ping(self._number))
 
-    def acked(self, sender: str, ack: Ack) -> None:
+    def on_ack(self, sender: str, ack: Ack) -> None:
         """Process an Ack for a pending direct or indirect probe."""
         current = self._round
         if current is not None and ack.number == current.number and ack.robot in current.asked:
@@ -269,7 +269,7 @@ class Probes:
             if ack.robot in current.missing:
                 del current.missing[ack.robot]
                 if not current.missing:
-                    self._awareness.note(-1)
+                    self._awareness.apply_delta(-1)
             return
         relay = self._relays.get(ack.number)
         if relay is None or ack.robot != sender or sender not in relay.missing:
@@ -279,9 +279,9 @@ class Probes:
         del relay.missing[sender]
         if not relay.missing:
             del self._relays[ack.number]
-        self._post((relay.origin,), Ack(relay.number, sender))
+        self._queue_message((relay.origin,), Ack(relay.number, sender))
 
-    def nacked(self, sender: str, nack: Nack) -> None:
+    def on_nack(self, sender: str, nack: Nack) -> None:
         """Record that a helper responded but could not reach the target."""
         current = self._round
         if current is None or nack.number != current.number or sender not in current.helpers:
@@ -293,5 +293,5 @@ class Probes:
             # All helpers have failed, so end the round early.
             self._end_round(current)
 
-    def _post(self, to: Sequence[str], message: Ping | Ack | PingRequest | Nack) -> None:
+    def _queue_message(self, to: Sequence[str], message: Ping | Ack | PingRequest | Nack) -> None:
         self.send.append(SwimSend(tuple(to), message))

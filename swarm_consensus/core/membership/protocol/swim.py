@@ -9,7 +9,7 @@ from random import Random
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.membership.protocol.awareness import Awareness
-from swarm_consensus.core.membership.protocol.comparing import Comparing
+from swarm_consensus.core.membership.protocol.comparing import PushPull
 from swarm_consensus.core.membership.protocol.config import PAGE, SwimConfig
 from swarm_consensus.core.membership.protocol.effects import News, SwimEffects, SwimSend
 from swarm_consensus.core.membership.protocol.member_table import (
@@ -51,14 +51,14 @@ class Dissemination:
     Trickle, RFC 6206). Each robot still sends an update at least once, because some peers may hear
     only this robot.
 
-    :ivar waiting: number of queued updates.
+    :ivar queued_updates: number of queued updates.
     """
 
     def __init__(self) -> None:
         self._items: dict[str, _Item] = {}
 
     @property
-    def waiting(self) -> int:
+    def queued_updates(self) -> int:
         """Return the number of queued updates."""
         return len(self._items)
 
@@ -72,14 +72,18 @@ class Dissemination:
         """Remove the queued update about a robot."""
         self._items.pop(robot, None)
 
-    def heard(self, claim: Claim, copies: int) -> None:
+    def count_peer_copy(self, claim: Claim, copies: int) -> None:
         """
         Count a copy of the claim that another robot sent.
 
         :param copies: number of copies after which the claim is dequeued.
         """
         item = self._items.get(claim.robot)
-        if item is None or item.claim.order != claim.order or item.claim.accuser != claim.accuser:
+        if (
+            item is None
+            or item.claim.precedence != claim.precedence
+            or item.claim.accuser != claim.accuser
+        ):
             return
         item.copies += 1
         if item.said and item.copies >= copies:
@@ -89,7 +93,7 @@ class Dissemination:
         """
         Return the claims to send now, least often sent first.
 
-        :param copies: as in `heard`.
+        :param copies: as in `record_contact`.
         """
         items = sorted(self._items.values(), key=lambda item: item.copies)[:count_max]
         for item in items:
@@ -129,7 +133,7 @@ class Swim:
         self._table = MemberTable(config)
         self._awareness = Awareness(config.awareness_max)
         self._probes = Probes(config, self._table, self._awareness, random)
-        self._comparing = Comparing(config, self._table, random)
+        self._push_pull = PushPull(config, self._table, random)
         self._news = Dissemination()
         self.throttled = False
         self._direct = False
@@ -147,7 +151,7 @@ class Swim:
         self._sends: list[SwimSend] = []
         self._events_seen = 0
         self._dropped: Counter[str] = Counter()
-        self._news.add(self._own(MemberState.ALIVE))
+        self._news.add(self._own_claim(MemberState.ALIVE))
 
     # -- queries -----------------------------------------------------------------------------------
 
@@ -193,9 +197,9 @@ class Swim:
         return self._awareness.score
 
     @property
-    def waiting(self) -> int:
+    def queued_updates(self) -> int:
         """Return the number of updates waiting to be gossiped."""
-        return self._news.waiting
+        return self._news.queued_updates
 
     @property
     def dropped(self) -> Counter[str]:
@@ -210,24 +214,24 @@ class Swim:
             return
         self._table.now += ticks
         self._probes.step()
-        self._table.pass_judgement()
-        self._comparing.step(self._own(MemberState.ALIVE))
-        self._settle()
+        self._table.expire_suspicions()
+        self._push_pull.step(self._own_claim(MemberState.ALIVE))
+        self._collect_effects()
 
-    def stalled(self) -> None:
+    def on_stall(self) -> None:
         """
         Report that this robot stalled because it got no processor time.
 
         Responses may have been missed meanwhile, so do not pass the stalled time to `pass_time`.
         """
-        self._awareness.note(1)
+        self._awareness.apply_delta(1)
 
     def idle_ticks(self) -> int:
         """Return the number of ticks (at least 1) until a timer could fire."""
         if self._left:
             return self._config.probe_ticks
-        due = min(self._probes.due, self._comparing.due)
-        if self._news.waiting:
+        due = min(self._probes.due, self._push_pull.due)
+        if self._news.queued_updates:
             due = min(due, self._gossip_at)
         if self._table.due is not None:
             due = min(due, self._table.due)
@@ -257,23 +261,23 @@ class Swim:
         self._table.watched = watched
         self._audience = audience
 
-    def heard(self, robot: str, incarnation: int, ago_ticks: int = 0) -> None:
+    def record_contact(self, robot: str, incarnation: int, ago_ticks: int = 0) -> None:
         """
         Record that any message was received from a robot.
 
         :param incarnation: incarnation of the sender's boot.
         :param ago_ticks: ticks since the message arrived.
         """
-        self.heard_all([(robot, incarnation, ago_ticks)])
+        self.record_contacts([(robot, incarnation, ago_ticks)])
 
-    def heard_all(self, heard: Iterable[tuple[str, int, int]]) -> None:
-        """Call `heard` for each (robot, incarnation, ago_ticks)."""
+    def record_contacts(self, heard: Iterable[tuple[str, int, int]]) -> None:
+        """Call `record_contact` for each (robot, incarnation, ago_ticks)."""
         if self._left:
             return
         for robot, incarnation, ago_ticks in heard:
             if robot != self._config.robot:
-                self._hear(robot, incarnation, self._table.now - ago_ticks)
-        self._settle()
+                self._on_contact(robot, incarnation, self._table.now - ago_ticks)
+        self._collect_effects()
 
     def receive(self, sender: str, incarnation: int, message: Message) -> None:
         """
@@ -284,26 +288,26 @@ class Swim:
         """
         if self._left or sender == self._config.robot or not self._table.admits(sender):
             return
-        self._hear(sender, incarnation, self._table.now)
+        self._on_contact(sender, incarnation, self._table.now)
         if isinstance(message, Ping):
-            self._probes.pinged(sender, message)
+            self._probes.on_ping(sender, message)
         elif isinstance(message, Ack):
-            self._probes.acked(sender, message)
+            self._probes.on_ack(sender, message)
         elif isinstance(message, PingRequest):
-            self._probes.asked(sender, message)
+            self._probes.on_ping_request(sender, message)
             self._repeat_refutations(sender, message.robots)
         elif isinstance(message, Nack):
-            self._probes.nacked(sender, message)
+            self._probes.on_nack(sender, message)
         elif isinstance(message, MemberGossip):
             for claim in message.claims:
-                self._take(sender, claim, compared=False)
+                self._apply_claim(sender, claim, compared=False)
         elif isinstance(message, Digest):
-            self._comparing.compared(sender, message, self._own(MemberState.ALIVE))
+            self._push_pull.on_digest(sender, message, self._own_claim(MemberState.ALIVE))
         else:
             for claim in message.claims:
-                self._take(sender, claim, compared=True)
-            self._comparing.told(sender, message, self._own(MemberState.ALIVE))
-        self._settle()
+                self._apply_claim(sender, claim, compared=True)
+            self._push_pull.on_remote_state(sender, message, self._own_claim(MemberState.ALIVE))
+        self._collect_effects()
 
     def leave(self) -> None:
         """
@@ -313,7 +317,7 @@ class Swim:
         """
         if not self._left:
             self._left = True
-            self._sends = [SwimSend((), MemberGossip((self._own(MemberState.LEFT),)))]
+            self._sends = [SwimSend((), MemberGossip((self._own_claim(MemberState.LEFT),)))]
 
     def take_effects(self) -> SwimEffects | None:
         """Return the effects queued since the last call, or None."""
@@ -326,24 +330,26 @@ class Swim:
         self._events_seen = 0
         return SwimEffects(tuple(sends), tuple(events))
 
-    def _hear(self, robot: str, incarnation: int, at: int) -> None:
-        member = self._table.heard(robot, incarnation, at)
+    def _on_contact(self, robot: str, incarnation: int, at: int) -> None:
+        member = self._table.record_contact(robot, incarnation, at)
         if self._unconfirmed and self._table.now >= self._recheck_at:
-            self._recheck(robot)
+            self._recheck_accusations(robot)
         # Do not warn a robot that has left; late frames from it are expected.
         if member is not None and member.state in (MemberState.SUSPECT, MemberState.DEAD):
             if self._config.buddy or member.state is MemberState.DEAD:
-                self._warn(member)
+                self._notify_accused(member)
 
     def _repeat_refutations(self, peer: str, robots: Iterable[str]) -> None:
         """Tell a peer that cannot hear these robots; a small swarm may have no other relay."""
         if not self._config.repeat_refutations or self._audience or self.throttled:
             return
-        claims = (self._table.claim(member) for member in map(self._table.get, robots) if member)
+        claims = (
+            self._table.claim_about(member) for member in map(self._table.get, robots) if member
+        )
         if refuted := tuple(x for x in claims if x.state is MemberState.ALIVE and x.refutations):
             self._sends.append(SwimSend((peer,), MemberGossip(refuted)))
 
-    def _recheck(self, peer: str) -> None:
+    def _recheck_accusations(self, peer: str) -> None:
         """Ask a peer about the robots that this one accused while it was partitioned."""
         self._recheck_at = self._table.now + self._config.probe_ticks
         self._unconfirmed = {robot: left - 1 for robot, left in self._unconfirmed.items() if left}
@@ -352,64 +358,64 @@ class Swim:
 
     # -- claims ---------------------------------------------------------------------------------
 
-    def _own(self, state: MemberState) -> Claim:
+    def _own_claim(self, state: MemberState) -> Claim:
         config = self._config
         return Claim(config.robot, config.incarnation, self._refutations, state)
 
-    def _take(self, sender: str, claim: Claim, compared: bool) -> None:
+    def _apply_claim(self, sender: str, claim: Claim, compared: bool) -> None:
         member = self._table.get(claim.robot)
         alive = member is not None and member.state is MemberState.ALIVE
         if claim.robot == self._config.robot:
-            self._answer(claim)
+            self._refute(claim)
             if self._audience and claim.accuser:
                 to = sorted(robot for robot in {sender, claim.accuser} if self._table.get(robot))
                 self._sends.append(
-                    SwimSend(tuple(to), MemberGossip((self._own(MemberState.ALIVE),)))
+                    SwimSend(tuple(to), MemberGossip((self._own_claim(MemberState.ALIVE),)))
                 )
         elif compared and member and self._is_withdrawn(member, claim):
             del self._unconfirmed[claim.robot]
-            self._table.renew(member, claim)
+            self._table.mark_alive(member, claim)
         elif compared and self._audience and claim.accuser and member and alive:
             # A partitioned robot accuses all its peers, so verify the claim and let the accused
             # refute it.
-            if claim.order > member.order:
+            if claim.precedence > member.precedence:
                 self._probes.doubted.add(claim.robot)
                 if not self.throttled:
                     self._sends.append(SwimSend((claim.robot,), MemberGossip((claim,))))
         elif not self._table.apply(claim, compared=compared):
-            self._news.heard(claim, self._table.copies)
+            self._news.count_peer_copy(claim, self._table.retransmit_limit)
 
     def _is_withdrawn(self, member: MemberRecord, claim: Claim) -> bool:
         """Return whether a peer's claim overrides an accusation that no peer has received."""
         accused = member.robot in self._unconfirmed and member.accuser == self._config.robot
         return accused and claim.state is MemberState.ALIVE and claim.version == member.version
 
-    def _answer(self, claim: Claim) -> None:
+    def _refute(self, claim: Claim) -> None:
         """Refute a claim about this robot (SWIM, 4.2), unless it is for an earlier boot."""
-        own = self._own(MemberState.ALIVE)
+        own = self._own_claim(MemberState.ALIVE)
         if claim.incarnation > own.incarnation or claim.refutations == REFUTATIONS_MAX:
             # Only this robot increases these values, so the claim is forged.
             self._dropped['FALSE'] += 1
             return
-        if claim.order <= own.order:
-            if claim.order == own.order:
-                self._news.heard(claim, self._table.copies)
+        if claim.precedence <= own.precedence:
+            if claim.precedence == own.precedence:
+                self._news.count_peer_copy(claim, self._table.retransmit_limit)
             elif claim.state is not MemberState.ALIVE:
                 # The earlier refutation has not reached the accuser.
                 self._announce(own)
             return
         if claim.state is not MemberState.ALIVE:
             # Being suspected suggests that this robot responded too slowly (Lifeguard, IV.A).
-            self._awareness.note(1)
+            self._awareness.apply_delta(1)
         self._refutations = claim.refutations + 1
-        self._announce(self._own(MemberState.ALIVE))
+        self._announce(self._own_claim(MemberState.ALIVE))
 
     def _announce(self, claim: Claim) -> None:
         """Gossip a claim immediately, and then as often as any other update."""
         self._news.add(claim)
         self._gossip_at = self._table.now
 
-    def _warn(self, member: MemberRecord) -> None:
+    def _notify_accused(self, member: MemberRecord) -> None:
         """
         Notify a robot of its accusation, so that it can refute promptly (Lifeguard, IV.C).
 
@@ -422,25 +428,27 @@ class Swim:
         if now - member.warned_at >= self._config.gossip_ticks:
             member.warned_at = now
             self._sends.append(
-                SwimSend((member.robot,), MemberGossip((self._table.claim(member),)))
+                SwimSend((member.robot,), MemberGossip((self._table.claim_about(member),)))
             )
 
     # -- output ------------------------------------------------------------------------------------
 
-    def _settle(self) -> None:
+    def _collect_effects(self) -> None:
         """Collect the components' output, and send gossip with it or when it is due."""
         table = self._table
         now = self._table.now
         if len(table.events) > self._events_seen:
             for event in table.events[self._events_seen :]:
                 if event.news is News.JOINED:
-                    self._probes.met(event.robot)
+                    self._probes.add_target(event.robot)
                 elif event.news is News.FORGOTTEN:
                     self._news.forget(event.robot)
                     self._accused.discard(event.robot)
                     self._unconfirmed.pop(event.robot, None)
                 elif event.news is News.RETURNED:
-                    self._comparing.returned(event.robot, self._own(MemberState.ALIVE))
+                    self._push_pull.on_partition_healed(
+                        event.robot, self._own_claim(MemberState.ALIVE)
+                    )
             self._events_seen = len(table.events)
         for claim in table.news:
             if self._direct and self._is_unconfirmed(claim):
@@ -461,19 +469,19 @@ class Swim:
             if claim.robot in self._accused and not claim.accuser:
                 self._accused.remove(claim.robot)
                 self._for_all[claim.robot] = claim
-            if not self._news.waiting:
+            if not self._news.queued_updates:
                 # Delay the gossip: peers received this too, and some will have sent it by then.
                 self._gossip_at = now + 1 + self._random.randrange(self._config.gossip_ticks)
             self._news.add(claim)
         table.news.clear()
         for member in self._probes.accused:
             if self._config.buddy or member.state is MemberState.DEAD:
-                self._warn(member)
+                self._notify_accused(member)
         self._probes.accused.clear()
-        self._sends += self._probes.send + self._comparing.send
+        self._sends += self._probes.send + self._push_pull.send
         self._probes.send.clear()
-        self._comparing.send.clear()
-        if not self._news.waiting:
+        self._push_pull.send.clear()
+        if not self._news.queued_updates:
             return
         rested = now - self._gossiped_at >= self._config.gossip_ticks
         if self.throttled:
@@ -482,7 +490,9 @@ class Swim:
             self._gossiped_at = now
             self._gossip_at = now + self._config.gossip_ticks
             self._sends.append(
-                SwimSend(self._audience, MemberGossip(self._news.take(PAGE, table.copies)))
+                SwimSend(
+                    self._audience, MemberGossip(self._news.take(PAGE, table.retransmit_limit))
+                )
             )
             claims = tuple(self._for_all.values())
             self._for_all = {}
@@ -493,6 +503,6 @@ class Swim:
         """Return whether an accusation may only mean that this robot is partitioned."""
         if claim.accuser != self._config.robot:
             self._unconfirmed.pop(claim.robot, None)
-        elif not any(map(self._table.fresh, self._table)):
+        elif not any(map(self._table.is_recently_heard, self._table)):
             self._unconfirmed[claim.robot] = RECHECKS
         return claim.robot in self._unconfirmed

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from swarm_consensus.core.base.names import folded
-from swarm_consensus.core.transport.rights import covers, meant_by, missing_right, written
+from swarm_consensus.core.transport.rights import covers, format_right, missing_right, suggest_rules
 from swarm_consensus.features.agents.texts import quoted
 
 
@@ -23,7 +23,7 @@ class Grants:
         rules = tuple(confirmed)
         self._granted = (*granted, *rules)
         # A misspelt rule must not let a change pass without approval.
-        self._confirmed = (*rules, *(each for rule in rules for each in meant_by(rule)))
+        self._confirmed = (*rules, *(each for rule in rules for each in suggest_rules(rule)))
 
     def refusal(self, tool: str, name: str = '') -> str:
         """
@@ -32,7 +32,7 @@ class Grants:
         :param name: name of the object to change.
         """
         if not covers(self._granted, tool, name):
-            missing, why = written(tool, name), ''
+            missing, why = format_right(tool, name), ''
         elif missing := missing_right(self._granted, tool, name):
             why = f' The swarm uses the name {quoted(name)} internally; choose another one.'
         else:

@@ -161,7 +161,7 @@ class Accusations:
         for frame in frames:
             if (frame.sender, frame.swarm) != (robot, self._swarm):
                 return None
-            if not self._verifier.holds(frame):
+            if not self._verifier.verify_proof(frame):
                 return None
         try:
             first_batch, second_batch = [
@@ -194,4 +194,4 @@ class Accusations:
         learners = tuple(robot for robot in membership.learners if robot not in self._proofs)
         if (voters, learners) != (membership.voters, membership.learners) and voters:
             self._next_change = now_ticks + CHANGE_TICKS
-            raft.change(request_ids.new_read(), voters, learners, CHANGE_TICKS)
+            raft.change_membership(request_ids.new_read(), voters, learners, CHANGE_TICKS)

@@ -349,7 +349,7 @@ class AgreedFeature(AgreedLevel):
         ]
         if not looked_at and not waited_for:
             return
-        alive = self._members.named_alive(now_ns)
+        alive = self._members.configured_alive(now_ns)
         while looked_at:
             room = self._sender.available_bytes(TrafficClass.AGREEMENT)
             before = len(outputs)
@@ -366,7 +366,7 @@ class AgreedFeature(AgreedLevel):
 
     def expire(self, now_ns: int, outputs: list[Output]) -> None:
         """Expire the requests whose deadline has passed."""
-        self.subjects.expire_requests(now_ns, self._members.named_alive(now_ns), outputs)
+        self.subjects.expire_requests(now_ns, self._members.configured_alive(now_ns), outputs)
 
     def _execute_effects(self, now_ns: int, outputs: list[Output]) -> None:
         """Execute the agreement's effects in the required order."""

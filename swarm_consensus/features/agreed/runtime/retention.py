@@ -225,5 +225,5 @@ class Retention:
         return census not in self._ran_ns or now_ns - self._ran_ns[census] >= pause_ns
 
     def _has_quorum(self, now_ns: int) -> bool:
-        alive = self._core.members.named_alive(now_ns)
+        alive = self._core.members.configured_alive(now_ns)
         return self._agreement.count_unmuted(alive) >= self._agreement.config.thresholds.responsive

@@ -86,7 +86,7 @@ class RobotLocator:
     def find(self) -> RobotLocation | str:
         """Return the robot's pose, or the reason why it is unknown."""
         self.by_odometry = False
-        chains = [self._buffer.above(base) for base in self._bases]
+        chains = [self._buffer.path_to_root(base) for base in self._bases]
         chain = next((chain for chain in chains if self._map in chain), None)
         if chain is None:
             return '; '.join([self._missing(chains), *self._problems.reasons.values()])
@@ -167,7 +167,7 @@ class RobotLocator:
         """
         frame = frame.lstrip('/')
         # The transforms above the common ancestor of the two frames do not matter.
-        frames = set(self._buffer.above(frame)) ^ set(self._buffer.above(self._map))
+        frames = set(self._buffer.path_to_root(frame)) ^ set(self._buffer.path_to_root(self._map))
         newest_ns = self._buffer.newest_ns(frames) or 0
         return self._buffer.lookup(self._map, frame, min(stamp_ns or newest_ns, newest_ns))
 

@@ -12,7 +12,7 @@ from rclpy.node import Node
 
 from swarm_consensus.core.ros.definitions import message_type
 from swarm_consensus.core.ros.offered_qos import playback_qos
-from swarm_consensus.core.storage.turns import started
+from swarm_consensus.core.storage.turns import start_thread
 from swarm_consensus.features.event_log.protocol.records import (
     Channel,
     Reason,
@@ -54,7 +54,7 @@ class Player:
         self._warned: set[str] = set()
         self._closed = threading.Event()
         self._answers: SimpleQueue[StreamPage | StreamRefusal | None] = SimpleQueue()
-        self._thread = started(f'play {stream}', self._run, failed)
+        self._thread = start_thread(f'play {stream}', self._run, failed)
 
     def close(self) -> None:
         """Stop playback."""

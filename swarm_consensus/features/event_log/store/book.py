@@ -19,7 +19,7 @@ from swarm_consensus.core.storage.folder import (
     FolderLock,
     make_folder,
     sync_folder,
-    unused,
+    unused_path,
     validate_name,
 )
 from swarm_consensus.features.event_log.settings import StreamSettings
@@ -152,7 +152,7 @@ class Folders:
     def set_aside(self, key: Key) -> str:
         """Move a stream's files aside so that it restarts empty; return their new path."""
         path = self._path(key)
-        aside = unused(path, ASIDE)
+        aside = unused_path(path, ASIDE)
         try:
             path.rename(aside)
             sync_folder(path.parent)

@@ -18,7 +18,7 @@ import time
 from typing import Any
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.storage.turns import Turns, emptied, started
+from swarm_consensus.core.storage.turns import Turns, drain_queue, start_thread
 from swarm_consensus.features.event_log.protocol.messages import Letter
 from swarm_consensus.features.event_log.protocol.records import (
     Appended,
@@ -191,7 +191,7 @@ class StreamWorker:
         # Callbacks of the retries of each large append in progress.
         self._retries: dict[tuple[str, str, int, int], list[Done]] = {}
         self._retries_lock = threading.Lock()
-        self._thread = started('event log', self._run, failed)
+        self._thread = start_thread('event log', self._run, failed)
 
     # -- thread-safe methods -----------------------------------------------------------------------
 
@@ -331,9 +331,9 @@ class StreamWorker:
         if self._copying is not None:
             self._copies = self._copying(self._book, self._complain, time.monotonic_ns())
         while not closing:
-            with self._turns.next(retain_s) as closing:
-                requests = deque([*emptied(self._early), *emptied(self._requests)])
-                news = emptied(self._news)
+            with self._turns.wait_for_turn(retain_s) as closing:
+                requests = deque([*drain_queue(self._early), *drain_queue(self._requests)])
+                news = drain_queue(self._news)
             waiting += self._serve(requests)
             copies_due_s = self._copy(news, closing)
             now_s = time.monotonic()
@@ -342,7 +342,7 @@ class StreamWorker:
                 retain_s = now_s + RETAIN_S
                 self._book.retain(time.time_ns(), self._complain)
             due_s = [self._due_s(each) for each in waiting]
-            self._turns.not_after(min([retain_s, copies_due_s, *due_s]))
+            self._turns.wake_by(min([retain_s, copies_due_s, *due_s]))
         self._journal.close()
         self._book.close(self._complain)
 

@@ -390,7 +390,10 @@ class MissionFeature(Feature):
 
     def _turn(self, mission: str, now_ns: int) -> int:
         """Return this robot's delay before claiming free work, staggered to avoid conflicts."""
-        there = {self._robot, *self._core.log_members.among(self._core.members.alive(now_ns))}
+        there = {
+            self._robot,
+            *self._core.log_members.filter_members(self._core.members.alive(now_ns)),
+        }
         ranks = sorted(there, key=lambda robot: _rank(mission, robot))
         return min(ranks.index(self._robot) * TURN_NS, TURNS_MAX_NS)
 

@@ -17,7 +17,7 @@ from swarm_consensus.core.base.problems import ParametersError
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.runtime_types.events import Input
 from swarm_consensus.core.storage.files import atomic_write
-from swarm_consensus.core.storage.turns import started
+from swarm_consensus.core.storage.turns import start_thread
 from swarm_consensus.features.models.chunks import FolderChunks
 from swarm_consensus.features.models.messages import (
     ModelContributed,
@@ -176,7 +176,7 @@ class ModelWorker:
     def begin(self, put: Callable[[Input], object]) -> None:
         """Start the thread; `put` passes an input to the runtime."""
         self._put = put
-        self._thread = started('models', self._run, self._failed)
+        self._thread = start_thread('models', self._run, self._failed)
 
     def end(self) -> None:
         """Stop after the work in progress."""

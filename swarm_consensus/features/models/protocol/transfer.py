@@ -235,7 +235,7 @@ class BlobTransfer:
                 return
             blob, fetch = waiting[0]
             fetch.active = True
-            self._walk(blob, fetch, blob.whole)
+            self._walk(blob, fetch, blob.root_part)
 
     def _walk(self, blob: Blob, fetch: _Fetch, top: BlobPart) -> None:
         """Find the missing chunks below a part, and finish the blob if it is complete."""
@@ -246,7 +246,7 @@ class BlobTransfer:
                 self._add(blob, fetch, part)
             elif part.height:
                 data = self._fresh.get(part.hash) or self._read(part.hash)
-                if data is None or len(data) != part.chunk_bytes or not part.fits(data):
+                if data is None or len(data) != part.chunk_bytes or not part.matches_hash(data):
                     self._give_up(blob)
                     return
                 # Push in reverse order, because the stack pops the last part first.
@@ -298,7 +298,7 @@ class BlobTransfer:
         if want is None or sender not in want.asked:
             self.counters.unasked += 1
             return
-        if not any(part.fits(message.data) for part in want.users.values()):
+        if not any(part.matches_hash(message.data) for part in want.users.values()):
             self.counters.wrong_hash += 1
             count = self.counters.by_robot
             count[sender] = count.get(sender, 0) + 1
@@ -314,7 +314,7 @@ class BlobTransfer:
         for blob, part in want.users.items():
             fetch = self._fetches[blob]
             fetch.missing -= 1
-            if part.fits(message.data) and len(message.data) == part.chunk_bytes:
+            if part.matches_hash(message.data) and len(message.data) == part.chunk_bytes:
                 self._walk(blob, fetch, part)
             else:
                 # The chunk matches its hash but is invalid at this position in the blob.

@@ -53,7 +53,7 @@ class ChunkCourier:
         core = self._core
         if ticks and not self.transfer.idle:
             others = [
-                name for name in core.members.named_alive(now_ns) if name != core.config.robot
+                name for name in core.members.configured_alive(now_ns) if name != core.config.robot
             ]
             self.transfer.tick(
                 ticks,
@@ -68,7 +68,7 @@ class ChunkCourier:
         batch = self.transfer.take()
         for keep in batch.keep:
             if self._pace is not None:
-                self._pace.owe(len(keep.data))
+                self._pace.borrow(len(keep.data))
             if not self._chunks.keep(keep.hash, keep.data):
                 self.no_room += 1
         for send in batch.send:

@@ -203,7 +203,7 @@ class ModelFeature(Feature):
 
     def _here(self, blob: Blob) -> bool:
         """Return whether a blob is stored completely; reads only its inner nodes."""
-        parts = [blob.whole]
+        parts = [blob.root_part]
         while parts:
             part = parts.pop()
             if not self._chunks.held(part.hash):

@@ -364,7 +364,7 @@ class Tracking:
         best = names[0]
         if self._settings.frame:
             return self.frame
-        above = self.transforms.above(sensor)
+        above = self.transforms.path_to_root(sensor)
         if is_named(self.frame, best):
             # The robot may have moved to another map, such as that of the next floor.
             maps = [frame for frame in above if is_named(frame, best)]
@@ -391,7 +391,7 @@ class Tracking:
         return (self._base_pose(frame, sensor, stamp_ns) or pose).translation
 
     def _base_pose(self, frame: str, sensor: str, stamp_ns: int) -> Transform | None:
-        for above in self.transforms.above(sensor):
+        for above in self.transforms.path_to_root(sensor):
             if any(is_named(above, name) for name in BASE_FRAMES):
                 return self.transforms.lookup(frame, above, stamp_ns)
         return None

@@ -171,7 +171,7 @@ class ObjectMapper:
         """Queue detections for the localization, together with the robot's odometry pose."""
         assert self._localizer is not None
         transforms, odom = self._tracking.transforms, self._tracking.frame
-        above = transforms.above(sensor)
+        above = transforms.path_to_root(sensor)
         bases = [each for name in BASE_FRAMES for each in above if is_named(each, name)]
         if not bases and sensor == odom:
             text = (
@@ -236,7 +236,7 @@ class ObjectMapper:
     def _conflict(self, now_ns: int) -> str:
         """Return a warning if another node publishes the one parent of `odom` (REP 105), or ''."""
         transforms, odom = self._tracking.transforms, self._tracking.frame
-        above, newest_ns = transforms.above(odom), transforms.newest_ns([odom])
+        above, newest_ns = transforms.path_to_root(odom), transforms.newest_ns([odom])
         if len(above) < 2 or (newest_ns is not None and now_ns - newest_ns > SILENT_NS):
             return ''
         return (

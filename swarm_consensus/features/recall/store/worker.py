@@ -13,8 +13,8 @@ import time
 from typing import TYPE_CHECKING, TypeVar
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.storage.folder import unused
-from swarm_consensus.core.storage.turns import Turns, emptied, started
+from swarm_consensus.core.storage.folder import unused_path
+from swarm_consensus.core.storage.turns import Turns, drain_queue, start_thread
 from swarm_consensus.features.recall.protocol.messages import Memory
 from swarm_consensus.features.recall.settings import KindRules
 from swarm_consensus.features.recall.store import journal
@@ -92,7 +92,7 @@ class MemoryWorker:
         self._turns = Turns(time.monotonic())
         self._added: deque[tuple[Memory, Callable[[int | str], object] | None]] = deque()
         self._jobs: deque[Callable[[MemoryStore | None], None]] = deque()
-        self._thread = started('memories', self._run, failed)
+        self._thread = start_thread('memories', self._run, failed)
 
     # -- thread-safe methods -----------------------------------------------------------------------
 
@@ -149,8 +149,8 @@ class MemoryWorker:
         forget_s = time.monotonic() + FORGET_S
         closing = False
         while not closing:
-            with self._turns.next(time.monotonic() + SKETCH_S) as closing:
-                added, jobs = emptied(self._added), emptied(self._jobs)
+            with self._turns.wait_for_turn(time.monotonic() + SKETCH_S) as closing:
+                added, jobs = drain_queue(self._added), drain_queue(self._jobs)
             # Write before reading, so that a caller sees its own writes.
             if added:
                 self._write(added)
@@ -239,7 +239,7 @@ class MemoryWorker:
 
 def _set_aside(path: Path) -> Path:
     """Rename a damaged database and its companion files, and return the new path."""
-    aside = unused(path, '.damaged-')
+    aside = unused_path(path, '.damaged-')
     for ending in ('', '-wal', '-shm', journal.SUFFIX):
         part = path.with_name(path.name + ending)
         if part.exists():

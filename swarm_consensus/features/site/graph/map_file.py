@@ -15,7 +15,7 @@ from numpy.typing import NDArray
 from PIL import Image
 import yaml
 
-from swarm_consensus.core.base.typed_text import decoded
+from swarm_consensus.core.base.typed_text import decode_text
 from swarm_consensus.core.geometry.occupancy import FREE, OCCUPIED, UNKNOWN
 from swarm_consensus.core.geometry.types import Pose
 
@@ -100,7 +100,7 @@ def _image_path(path: Path, described: _Description) -> Path:
 
 def _text_of(data: bytes) -> str:
     try:
-        text = decoded(data)
+        text = decode_text(data)
     except UnicodeDecodeError:
         text = data.decode('cp1252', 'replace')
     # Nav2's parser accepts tabs, and PyYAML does not.

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 import msgspec
 import numpy as np
 
-from swarm_consensus.core.base.typed_text import decoded
+from swarm_consensus.core.base.typed_text import decode_text
 from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.features.site.graph.build import classify
 from swarm_consensus.features.site.graph.clearance import ClearanceField
@@ -74,7 +74,7 @@ def read_route_graph(data: bytes, floor: FloorGrid) -> RouteGraphFile:
     edges = []
     ignored = defaultdict(list)
     try:
-        for feature in msgspec.json.decode(decoded(data), type=_Collection).features:
+        for feature in msgspec.json.decode(decode_text(data), type=_Collection).features:
             if feature.geometry is None or feature.geometry.type not in (_NODE_TYPE, *_EDGE_TYPES):
                 continue
             properties = msgspec.convert(feature.properties or {}, _Properties, strict=False)

@@ -142,7 +142,7 @@ class Caller:
         del robot.calls[urgent, number]
         assert robot.session is not None
         lane = robot.session.lanes[urgent]
-        unsent = lane.queue.unsent(number)
+        unsent = lane.queue.is_unsent(number)
         lane.queue.drop(number)
         lane.assembler.drop(number)
         if not unsent:

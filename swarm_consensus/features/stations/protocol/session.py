@@ -75,7 +75,7 @@ class CallLane:
         :raises MalformedError: a piece or chunk is invalid.
         """
         if message.ack is not None:
-            self._out.acknowledged(message.ack, now_ns)
+            self._out.on_ack(message.ack, now_ns)
         if message.piece is None:
             return []
         self._ack_due = True
@@ -88,13 +88,13 @@ class CallLane:
     def take(self, now_ns: int) -> tuple[PieceAck | None, list[BatchPiece]]:
         """Return the acknowledgement and the pieces to send now."""
         while self._fillable and self._bucket.level(now_ns) > 0:
-            chunk = self.queue.chunk(CHUNK_BYTES)
-            self._bucket.owe(len(chunk))
+            chunk = self.queue.take_chunk(CHUNK_BYTES)
+            self._bucket.borrow(len(chunk))
             self._out.put(chunk)
             self.served_ns = now_ns
         pieces = []
         if self._out and now_ns >= self._out.due_ns:
-            pieces = self._out.take(now_ns, lossy=False)
+            pieces = self._out.take_due(now_ns, lossy=False)
             self.stalled |= not self._out
         ack = self._in.ack() if self._ack_due else None
         self._ack_due = False

@@ -119,7 +119,7 @@ class StationRuntime:
             elif type(item) is AbandonCall:
                 caller.cancel(item.call)
             elif type(item) is FrameUnreadable:
-                self._guard.unreadable(item.size)
+                self._guard.count_unreadable(item.size)
         self._send(caller.take(now_ns))
         for guest in [each for each in self._guests if not caller.knows(each)]:
             self._guests.remove(guest)

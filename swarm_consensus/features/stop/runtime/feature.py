@@ -244,7 +244,7 @@ class StopFeature(Feature):
             return ()
         heard = {robot for robot, _, _ in self._peers.heard_since(-1)} - self._peers.left
         if self._peers.direct:
-            heard |= self._peers.certain | self._peers.suspects
+            heard |= self._peers.confirmed_alive | self._peers.suspects
         return (heard | {self._config.robot}) - set(self._members)
 
     @property

@@ -122,7 +122,7 @@ class TaskBidding:
     def _update_absent(self, now_ns: int) -> None:
         """Count only the bids of robots that are alive and on duty."""
         core = self._core
-        alive = set(core.log_members.among(core.members.alive(now_ns)))
+        alive = set(core.log_members.filter_members(core.members.alive(now_ns)))
         known = frozenset([statement.robot for statement in self.bidder.board.statements])
         absent = known - alive.intersection(with_tasks(core.state).tasks.robots_on_duty)
         if absent != self.bidder.absent:

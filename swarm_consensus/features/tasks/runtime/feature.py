@@ -134,7 +134,7 @@ class TaskFeature(Feature):
         if isinstance(request, DrainRequest):
             self._local.drain(request, now_ns, outputs)
             return
-        if self._core.log_members.guest and isinstance(request, WorkerInput):
+        if self._core.log_members.is_guest and isinstance(request, WorkerInput):
             # Duties are recorded in the log, in which a guest does not take part.
             self._local.warn_guest(outputs)
             return

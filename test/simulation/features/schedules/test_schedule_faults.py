@@ -24,7 +24,7 @@ def test_each_occurrence_begins_exactly_once(seed):
         # Strike while an occurrence is on its way into the log.
         leader = driver.simulation.run_until_led()
         for _ in range(400):
-            if driver.swarm.world.runtime(leader)._core.raft.under_way:
+            if driver.swarm.world.runtime(leader)._core.raft.pending_proposals:
                 break
             driver.swarm.run(0.004)
         driver.swarm.run(random.uniform(0.0, 0.03))

@@ -94,7 +94,7 @@ def test_an_invalid_unit_ends_the_connection_at_its_first_chunk(
 ) -> None:
     client = served.connect()
     client.units.put(1, kind, bytes(size))
-    client.socket.send(client.units.chunk(PACKET_BYTES_MAX))
+    client.socket.send(client.units.take_chunk(PACKET_BYTES_MAX))
     assert list(client.responses()) == []
     wait_until(lambda: served.warnings)
     assert warning in served.warnings[0]
@@ -197,7 +197,7 @@ def test_calls_arrive_in_order_for_any_chunk_size(seed: int) -> None:
         units.put(*call)
     found = reader.feed(b'secret')
     while units:
-        found += reader.feed(units.chunk(random.choice((24, 40, 500))))
+        found += reader.feed(units.take_chunk(random.choice((24, 40, 500))))
     assert found == calls
 
 
@@ -206,9 +206,9 @@ def test_interleaved_units_are_refused() -> None:
     units, reader = UnitQueue(), UnitReader(b'secret', 100)
     for call in (1, 2):
         units.put(call, UnitKind.OPEN, bytes(100))
-    assert reader.feed(b'secret') == reader.feed(units.chunk(50)) == []
+    assert reader.feed(b'secret') == reader.feed(units.take_chunk(50)) == []
     with pytest.raises(MalformedError, match='before the previous one is complete'):
-        reader.feed(units.chunk(50))
+        reader.feed(units.take_chunk(50))
 
 
 @pytest.mark.parametrize('address', ['other', '', f'swarm_consensus/{"0" * 32}\n'])

@@ -139,7 +139,7 @@ def test_dynamic_frame_uses_parent_at_lookup_time():
         parent, x = ('shelf', 1) if tenth < 10 else ('fork', 2)
         buffer.add(parent, 'pallet', tenth * S // 10, ahead(x), STILL)
         assert buffer.lookup(parent, 'pallet', tenth * S // 10).translation[0] == x
-    assert buffer.above('pallet') == ['pallet', 'fork']
+    assert buffer.path_to_root('pallet') == ['pallet', 'fork']
     # Between the two parents, tf2 takes the earlier sample.
     assert buffer.lookup('shelf', 'pallet', 95 * S // 100).translation[0] == 1
     with pytest.raises(NoTransformError, match='two trees, below shelf and fork'):

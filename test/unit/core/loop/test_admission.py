@@ -92,7 +92,7 @@ def test_robot_serves_requests_immediately_after_admission() -> None:
     swarm = with_another_file(*names(4))
     swarm.change_members(swarm.leader, ['r1', 'r2', 'r3'], ['r4'])
     runtime = swarm.world.runtime('r4')
-    assert runtime is not None and runtime._parts.subjects._admission.outside
+    assert runtime is not None and runtime._parts.subjects._admission.exclusion_reason
     while not runtime.state.index:
         swarm.run(0.001)
     key = swarm.change('r4', Put('a', b'2'))

@@ -26,18 +26,18 @@ def test_cached_alive_set_matches_recomputed_set(seed: int) -> None:
         robot = random.choice(NAMES[1:])
         what = random.random()
         if what < 0.5:
-            members.heard(robot, 1, now_ns)
+            members.record_frame(robot, 1, now_ns)
             heard[robot] = now_ns
         elif what < 0.55:
             members.forget(robot)
             heard.pop(robot, None)
         elif what < 0.6:
-            members.certain = frozenset(random.sample(NAMES, 2))
+            members.confirmed_alive = frozenset(random.sample(NAMES, 2))
         elif what < 0.65:
             members.left = frozenset(random.sample(NAMES[1:], 2))
         limit = CONFIG.peer_timeout_ns
         there = {name for name, at_ns in heard.items() if now_ns - at_ns <= limit}
-        expected = tuple(sorted((there - members.left) | members.certain | {'r0'}))
+        expected = tuple(sorted((there - members.left) | members.confirmed_alive | {'r0'}))
         assert members.alive(now_ns) == expected, f'seed {seed} at {now_ns} ns'
         seen.add(expected)
     assert len(seen) > 20

@@ -82,7 +82,7 @@ def test_diverged_logs_are_kept_and_reported(snapshot_entries: int) -> None:
         world.start(robot)
     swarm.run(8.0)
     assert decided(swarm, 'r1', 'three') and decided(swarm, 'r3', 'four')
-    logs = {robot: world.disk(robot).stored for robot in swarm.robots}
+    logs = {robot: world.disk(robot).stored_range for robot in swarm.robots}
     world.start('r2')
     swarm.run(8.0)
     for robot in swarm.robots:
@@ -91,7 +91,7 @@ def test_diverged_logs_are_kept_and_reported(snapshot_entries: int) -> None:
     swarm.run(10.0)
     assert swarm.status('r3').status.term == term, 'leadership does not move for it'
     assert decided(swarm, 'r3', 'five') and not decided(swarm, 'r2', 'six')
-    assert world.disk('r2').stored == logs['r2']
+    assert world.disk('r2').stored_range == logs['r2']
     # r2 meets the conflict again with the next leader, and still has one finding.
     swarm.transfer(swarm.status('r3').status.leader)
     swarm.run(8.0)
@@ -118,13 +118,13 @@ def test_later_snapshot_does_not_overwrite_diverged_log() -> None:
         world.start(robot)
     swarm.run(8.0)
     assert all(decided(swarm, 'r1', f'three {n}') for n in range(20))
-    kept = world.disk('r2').stored
+    kept = world.disk('r2').stored_range
     world.start('r2')
     swarm.run(8.0)
     assert any('its snapshot of the state at entry' in text for text in errors(swarm, 'r2'))
     swarm.run(10.0)
     assert decided(swarm, 'r3', 'four') and not decided(swarm, 'r2', 'five')
-    assert world.disk('r2').stored == kept
+    assert world.disk('r2').stored_range == kept
 
 
 @pytest.mark.slow

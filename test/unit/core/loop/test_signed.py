@@ -70,7 +70,7 @@ def test_signed_swarm_decides_and_all_frames_are_authenticated() -> None:
     assert len({frame.header.traffic_class for frame in recorder.frames}) >= 2
     macs = {f'>{robot}': keys.authentication(keys.keyring())[2] for robot, keys in KEYS.items()}
     for frame in recorder.frames:
-        assert verifier.signed(*frame) or macs[frame.header.to].valid(*frame)
+        assert verifier.verify_frame(*frame) or macs[frame.header.to].is_valid(*frame)
     for robot in ROBOTS:
         counters = swarm.status(robot).status.frames
         assert counters.accepted > 0 and counters.forged == counters.impostor == 0

@@ -51,12 +51,12 @@ class Lone:
         self.sends: list[SwimSend] = []
         self.events: list[MemberEvent] = []
         for peer in peers:
-            self.swim.heard(peer, 1)
+            self.swim.record_contact(peer, 1)
         # Run until the robot has announced itself and its peers.
         self.pass_time(1)
         for _ in range(60):
             self._gather()
-            if not self.swim.waiting:
+            if not self.swim.queued_updates:
                 break
             self.pass_time(1)
         self.taken()

@@ -14,7 +14,7 @@ from swarm_consensus.core.membership.protocol.messages import Claim, MemberGossi
 
 def test_unknown_robot_joins_on_first_message():
     me = Lone()
-    me.swim.heard('new', 7)
+    me.swim.record_contact('new', 7)
     me.pass_time(30)
     assert me.told(News.JOINED) == ['new']
     assert alive('new', 7) in me.claims()
@@ -90,13 +90,13 @@ def test_left_state_overrides_dead_state_in_any_order():
 
 def test_newer_boot_is_detected_and_older_boot_is_ignored():
     me = Lone('a', 'b')
-    me.swim.heard('b', 2)
+    me.swim.record_contact('b', 2)
     me.pass_time(1)
     assert me.told(News.REBOOTED) == ['b']
     me.gossip('a', left('b', 1), dead('b', 'a', 1), alive('b', 1, 9))
     assert me.swim.state('b') is MemberState.ALIVE
     me.gossip('a', left('b', 2))
-    me.swim.heard('b', 3)
+    me.swim.record_contact('b', 3)
     me.pass_time(1)
     assert me.told(News.RETURNED) == ['b'] and me.swim.state('b') is MemberState.ALIVE
 
@@ -134,7 +134,7 @@ def test_departed_member_is_forgotten_after_timeout_since_departure():
     # The ten seconds have expired for 'old', while 'gone' has three left.
     assert me.swim.state('old') is None
     for _ in range(4):
-        me.swim.heard('a', 1)
+        me.swim.record_contact('a', 1)
         me.pass_time(100)
     assert me.swim.state('gone') is None and me.told(News.FORGOTTEN) == ['gone']
 

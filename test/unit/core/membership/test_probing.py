@@ -156,7 +156,7 @@ def test_suspect_is_notified_when_probed_or_heard():
     me.gossip('a', suspect('b', 'a'))
     warning = SwimSend(('b',), MemberGossip((suspect('b', 'a'),)))
     me.taken()
-    me.swim.heard('b', 1)
+    me.swim.record_contact('b', 1)
     me.pass_time(1)
     assert warning in me.sends
     me.taken()
@@ -189,13 +189,13 @@ def test_recently_heard_robots_are_not_probed():
     me = Lone('a', 'b', 'c', fresh_ticks=PROBE, targets_max=8)
     for _ in range(10 * PROBE // 20):
         for robot in ('a', 'b', 'c'):
-            me.swim.heard(robot, 1)
+            me.swim.record_contact(robot, 1)
         me.pass_time(20)
     assert not me.sent(Ping) and me.swim.health == 0
     # Two robots go silent, and a single ping addresses both.
     me.taken()
     for _ in range(2 * PROBE // 20):
-        me.swim.heard('a', 1)
+        me.swim.record_contact('a', 1)
         me.pass_time(20)
     assert {send.to for send in me.sent(Ping)} <= {('b', 'c'), ('c', 'b')}
     assert me.sent(Ping)
@@ -208,7 +208,7 @@ def test_dead_members_are_probed_and_notified_periodically():
     me.taken()
     me.hear('a', Ping(1))
     for _ in range(20):
-        me.swim.heard('a', 1)
+        me.swim.record_contact('a', 1)
         me.pass_time(PROBE)
     assert [s for s in me.sent(Ping) if s.to == ('b',)]
     assert [s for s in me.sent(MemberGossip) if s.to == ('b',) and s.message.claims[0].robot == 'b']
@@ -219,8 +219,8 @@ def test_dead_member_that_sends_is_notified_so_it_can_refute():
     me.pass_time(1_000)
     me.gossip('a', dead('b', 'a'))
     me.taken()
-    me.swim.heard('b', 1)
-    me.swim.heard('b', 1)
+    me.swim.record_contact('b', 1)
+    me.swim.record_contact('b', 1)
     me.pass_time(1)
     # The warning is rate limited, however often the robot is heard.
     warnings = [s for s in me.sent(MemberGossip) if s.to == ('b',)]
@@ -231,7 +231,7 @@ def test_dead_member_that_sends_is_notified_so_it_can_refute():
 
 def test_gossip_retransmissions_are_bounded_and_suppressed_by_duplicates():
     me = Lone('a', 'b', 'c')
-    copies = me.config.copies(4)
+    copies = me.config.retransmit_limit(4)
     me.gossip('a', alive('new'))
     me.pass_time(100 * GOSSIP)
     assert me.claims().count(alive('new')) == copies
@@ -242,7 +242,7 @@ def test_gossip_retransmissions_are_bounded_and_suppressed_by_duplicates():
     me.pass_time(100 * GOSSIP)
     # The claim is sent at least once, since some peers may hear only this robot.
     assert me.claims().count(alive('newer')) == 1
-    assert me.swim.waiting == 0
+    assert me.swim.queued_updates == 0
 
 
 def test_leaving_member_sends_only_left_claim():
@@ -303,7 +303,7 @@ def test_death_learned_by_sync_starts_as_suspicion():
 
 def test_local_stall_degrades_local_health():
     me = Lone('a')
-    me.swim.stalled()
+    me.swim.on_stall()
     assert me.swim.health == 1
 
 

@@ -41,7 +41,7 @@ def test_suspicion_timeout_stays_within_bounds(confirmations):
 
 def test_suspicion_timeout_and_confirmations_scale_with_swarm_size():
     config = SwimConfig('r', 1, probe_ticks=100, suspicion_multiplier=4, suspicion_stretch=6)
-    assert config.suspicion(2) == (0, 400, 2400)
-    assert config.suspicion(3) == (1, 400, 2400)
-    assert config.suspicion(10) == (2, 400, 2400)
-    assert config.suspicion(100) == (2, 800, 4800)
+    assert config.suspicion_bounds(2) == (0, 400, 2400)
+    assert config.suspicion_bounds(3) == (1, 400, 2400)
+    assert config.suspicion_bounds(10) == (2, 400, 2400)
+    assert config.suspicion_bounds(100) == (2, 800, 4800)

@@ -31,27 +31,27 @@ def test_same_seed_gives_same_run():
 
 
 def _no_refutation(monkeypatch):
-    monkeypatch.setattr(swim.Swim, '_answer', lambda self, claim: None)
+    monkeypatch.setattr(swim.Swim, '_refute', lambda self, claim: None)
 
 
 def _the_dead_are_never_asked(monkeypatch):
     monkeypatch.setattr(probes.Probes, '_reconnect', lambda self: setattr(
         self, '_reconnect_at', self._table.now + 100))  # fmt: skip
-    monkeypatch.setattr(comparing.Comparing, 'step', lambda self, own: setattr(
+    monkeypatch.setattr(comparing.PushPull, 'step', lambda self, own: setattr(
         self, 'due', self._table.now + 100))  # fmt: skip
 
 
 def _a_death_counts_for_more_than_a_leave(monkeypatch):
-    real = member_table.MemberTable._end
+    real = member_table.MemberTable._mark_departed
 
     def end(self, member, state, accuser, since):
         real(self, member, member_table.MemberState.DEAD, accuser or 'somebody', since)
 
-    monkeypatch.setattr(member_table.MemberTable, '_end', end)
+    monkeypatch.setattr(member_table.MemberTable, '_mark_departed', end)
 
 
 def _old_boots_are_believed(monkeypatch):
-    real = member_table.MemberTable.heard
+    real = member_table.MemberTable.record_contact
 
     def heard(self, robot, incarnation, at):
         member = self.get(robot)
@@ -59,7 +59,7 @@ def _old_boots_are_believed(monkeypatch):
             member.incarnation = incarnation
         return real(self, robot, incarnation, at)
 
-    monkeypatch.setattr(member_table.MemberTable, 'heard', heard)
+    monkeypatch.setattr(member_table.MemberTable, 'record_contact', heard)
 
 
 # Each mutation has a seed that catches it; the following seeds are tried as a fallback.

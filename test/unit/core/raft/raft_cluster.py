@@ -277,7 +277,7 @@ class Cluster:
     def transfer(self, name: str, target: str = '') -> None:
         """Ask a robot to transfer its leadership."""
         self.invariants.transfer_begun(name)
-        self[name].transfer(target)
+        self[name].transfer_leadership(target)
         self.carry_out(name)
 
     def change(
@@ -291,7 +291,7 @@ class Cluster:
         self._requests += 1
         request_id = f'{name}/{self._requests}'
         self.invariants.change_begun(request_id)
-        self[name].change(request_id, tuple(voters), tuple(learners), deadline_ticks)
+        self[name].change_membership(request_id, tuple(voters), tuple(learners), deadline_ticks)
         self.carry_out(name)
         return request_id
 
@@ -443,7 +443,7 @@ class Cluster:
                 robot.disk.write(persist)
                 self.invariants.durable(robot.name, persist, robot.disk.log)
                 if persist.end is not None:
-                    raft.persisted(*persist.end)
+                    raft.on_persisted(*persist.end)
             self._send(robot, effects.send_after)
             if effects.install is not None:
                 assert persist is not None and persist.snapshot is effects.install

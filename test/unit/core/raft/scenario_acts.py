@@ -221,7 +221,7 @@ def transfer(stage: Stage, args: Args) -> None:
     name = stage.runner(args)
     target = stage.name(args) if args.peek() else ''
     args.done()
-    stage.swarm.do(name, lambda raft: raft.transfer(target))
+    stage.swarm.do(name, lambda raft: raft.transfer_leadership(target))
 
 
 @verb('snapshot NAME [INDEX] [bytes=N]')
@@ -245,7 +245,7 @@ def change(stage: Stage, args: Args) -> None:
     voters, learners = args.list_option('voters'), args.list_option('learners')
     deadline = args.number_option('deadline')
     args.done()
-    stage.swarm.do(name, lambda raft: raft.change(id_, voters, learners, deadline))
+    stage.swarm.do(name, lambda raft: raft.change_membership(id_, voters, learners, deadline))
 
 
 # -- messages in flight ----------------------------------------------------------------------------

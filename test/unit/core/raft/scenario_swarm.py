@@ -289,7 +289,7 @@ class Swarm:
         if persist is not None:
             robot.disk.write(persist)
             if persist.end is not None:
-                raft.persisted(*persist.end)
+                raft.on_persisted(*persist.end)
         self._send(robot, effects.send_after)
         if effects.install is not None:
             robot.state.install(effects.install)

@@ -10,14 +10,14 @@ import pytest
 
 from swarm_consensus.core.raft.changes import (
     NAME_BYTES_MAX,
-    begin,
+    begin_change,
+    change_error,
     decode_membership,
     encode_membership,
-    fault,
-    finish,
-    is_sound,
-    robot_of,
-    same,
+    has_members,
+    is_valid_membership,
+    leave_joint,
+    robot_of_token,
 )
 from swarm_consensus.core.raft.entry import Membership
 from swarm_consensus.core.raft.quorum import has_quorum
@@ -72,8 +72,8 @@ def test_membership_encoding_round_trips() -> None:
     random = Random(1)
     for _ in range(3000):
         old, new = draw(random), draw(random)
-        joint = begin(old, new.voters, new.learners, ('z:17', 'ü:3'))
-        for membership in (old, joint, finish(joint)):
+        joint = begin_change(old, new.voters, new.learners, ('z:17', 'ü:3'))
+        for membership in (old, joint, leave_joint(joint)):
             data = encode_membership(membership)
             assert decode_membership(data) == membership
             assert encode_membership(Membership(*map(tuple, _lists(membership)))) == data
@@ -90,7 +90,7 @@ def test_decode_accepts_only_valid_memberships() -> None:
         membership = draw_any(random)
         sound = is_sound_slow(membership)
         found[sound] += 1
-        assert is_sound(membership) is sound, membership
+        assert is_valid_membership(membership) is sound, membership
         decoded = decode_membership(encode_membership(membership))
         assert decoded == (membership if sound else None)
     assert min(found.values()) > 100, found
@@ -107,7 +107,9 @@ def test_corrupt_bytes_decode_to_valid_membership_or_none() -> None:
         for _ in range(random.randint(1, 3)):
             bent[random.randrange(len(bent))] = random.randrange(256)
         decoded = decode_membership(bytes(bent))
-        assert decoded is None or (is_sound(decoded) and encode_membership(decoded) == bent)
+        assert decoded is None or (
+            is_valid_membership(decoded) and encode_membership(decoded) == bent
+        )
         decode_membership(random.randbytes(random.randrange(40)))
 
 
@@ -125,7 +127,7 @@ def test_change_validation_matches_naive_rules() -> None:
             and all(name in old.voters or name in old.learners for name in voters)
         )
         found[legal] += 1
-        assert (fault(old, voters, learners) == '') is legal, (old, voters, learners)
+        assert (change_error(old, voters, learners) == '') is legal, (old, voters, learners)
     assert min(found.values()) > 300, found
 
 
@@ -145,8 +147,8 @@ def test_change_validation_matches_naive_rules() -> None:
 def test_illegal_change_reports_reason(
     voters: tuple[str, ...], learners: tuple[str, ...], reason: str
 ) -> None:
-    assert reason in fault(Membership(('a', 'b'), ('c',)), voters, learners)
-    assert 'under way' in fault(Membership(('a',), outgoing=('b',)), ('a',), ())
+    assert reason in change_error(Membership(('a', 'b'), ('c',)), voters, learners)
+    assert 'under way' in change_error(Membership(('a',), outgoing=('b',)), ('a',), ())
 
 
 @pytest.mark.slow
@@ -155,8 +157,8 @@ def test_quorums_of_consecutive_change_steps_intersect() -> None:
     apart = 0
     for _ in range(150):
         old, new = draw(random), draw(random)
-        joint = begin(old, new.voters, new.learners)
-        final = finish(joint) if joint.joint else joint
+        joint = begin_change(old, new.voters, new.learners)
+        final = leave_joint(joint) if joint.joint else joint
         steps = [old, joint, final]
         for before, after in zip(steps, steps[1:], strict=False):
             assert all(x & y for x in quorums(before) for y in quorums(after)), (before, after)
@@ -168,23 +170,25 @@ def test_change_ends_in_requested_membership() -> None:
     random = Random(6)
     for _ in range(3000):
         old, new = draw(random), draw(random)
-        joint = begin(old, new.voters, new.learners)
-        assert is_sound(joint)
+        joint = begin_change(old, new.voters, new.learners)
+        assert is_valid_membership(joint)
         assert joint.joint is (set(old.voters) != set(new.voters))
-        final = finish(joint) if joint.joint else joint
-        assert same(final, new.voters, new.learners) and is_sound(final)
+        final = leave_joint(joint) if joint.joint else joint
+        assert has_members(final, new.voters, new.learners) and is_valid_membership(final)
         assert final == Membership(tuple(sorted(new.voters)), tuple(sorted(new.learners)))
         if joint.joint:
             assert set(joint.robots) == set(old.voters) | set(new.voters) | set(new.learners)
-            assert not same(joint, new.voters, new.learners)
+            assert not has_members(joint, new.voters, new.learners)
 
 
 def test_readmission_mark_is_kept_until_robot_is_promoted() -> None:
     old = Membership(('a', 'b', 'c'))
-    demoted = finish(begin(old, 'ab', 'c', ['c:5']))
+    demoted = leave_joint(begin_change(old, 'ab', 'c', ['c:5']))
     assert demoted == Membership(('a', 'b'), ('c',), readmitted=('c:5',))
-    assert begin(demoted, 'ab', 'cd').readmitted == ('c:5',)
-    assert begin(demoted, 'ab', '').readmitted == ('c:5',), 'it may come back'
-    assert begin(demoted, 'ab', 'c', ['c:9']).readmitted == ('c:9',), 'the newest of each robot'
-    assert begin(demoted, 'abc', '').readmitted == ()
-    assert robot_of('robot:1:17') == 'robot:1'
+    assert begin_change(demoted, 'ab', 'cd').readmitted == ('c:5',)
+    assert begin_change(demoted, 'ab', '').readmitted == ('c:5',), 'it may come back'
+    assert begin_change(demoted, 'ab', 'c', ['c:9']).readmitted == ('c:9',), (
+        'the newest of each robot'
+    )
+    assert begin_change(demoted, 'abc', '').readmitted == ()
+    assert robot_of_token('robot:1:17') == 'robot:1'

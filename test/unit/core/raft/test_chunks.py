@@ -39,10 +39,10 @@ def test_chunks_in_any_order_reassemble_snapshot() -> None:
         ahead_max = random.choice([1, 3, 50])
         incoming = IncomingSnapshot(chunk(data), ahead_max)
         twin: set[int] = set()
-        while not incoming.complete:
+        while not incoming.is_complete:
             offset = random.randint(0, len(data) - 1)
             piece = data[offset : offset + random.randint(1, 9)]
-            incoming.take(offset, piece)
+            incoming.add_chunk(offset, piece)
             twin.update(range(offset, offset + len(piece)))
             gap = next((i for i in range(len(data)) if i not in twin), len(data))
             assert incoming.received <= gap
@@ -55,13 +55,13 @@ def test_chunks_in_any_order_reassemble_snapshot() -> None:
 
 def test_snapshot_with_wrong_digest_is_discarded() -> None:
     incoming = IncomingSnapshot(chunk(b'abcd'), 3)
-    incoming.take(0, b'abXd')
-    assert incoming.complete and incoming.snapshot() is None
+    incoming.add_chunk(0, b'abXd')
+    assert incoming.is_complete and incoming.snapshot() is None
 
 
 def test_chunks_of_different_snapshot_are_detected() -> None:
     incoming = IncomingSnapshot(chunk(b'abcd'), 3)
-    assert incoming.same(chunk(b'abcd', term=9, leader='c', offset=2, piece=b'cd'))
+    assert incoming.matches_chunk(chunk(b'abcd', term=9, leader='c', offset=2, piece=b'cd'))
     for changes in (
         {'index': 8},
         {'index_term': 2},
@@ -69,7 +69,7 @@ def test_chunks_of_different_snapshot_are_detected() -> None:
         {'digest': b'x' * 16},
         {'membership': Membership(('a',))},
     ):
-        assert not incoming.same(chunk(b'abcd', **changes))
+        assert not incoming.matches_chunk(chunk(b'abcd', **changes))
 
 
 def test_transfer_completes_despite_loss_duplicates_and_reordering() -> None:
@@ -83,16 +83,16 @@ def test_transfer_completes_despite_loss_duplicates_and_reordering() -> None:
         pieces: list[int] = []
         answers: list[int] = []
         for _ in range(20_000):
-            while outgoing.wants(size):
+            while outgoing.can_send(size):
                 pieces.append(outgoing.sent)
-                outgoing.piece_sent(len(data[outgoing.sent : outgoing.sent + size]))
+                outgoing.on_chunk_sent(len(data[outgoing.sent : outgoing.sent + size]))
             assert outgoing.sent - outgoing.received < (window + 1) * size
-            outgoing.mark()
+            outgoing.mark_progress()
             random.shuffle(pieces)
             while pieces and random.random() < 0.8:
                 offset = pieces.pop()
                 if random.random() >= loss:
-                    incoming.take(offset, data[offset : offset + size])
+                    incoming.add_chunk(offset, data[offset : offset + size])
                     answers.append(incoming.received)
             if reboots and random.random() < 0.05:
                 reboots -= 1
@@ -100,11 +100,11 @@ def test_transfer_completes_despite_loss_duplicates_and_reordering() -> None:
             while answers and random.random() < 0.8:
                 answer = answers.pop(random.randrange(len(answers)))
                 if random.random() >= loss:
-                    outgoing.answered(answer, window)
-            if incoming.complete:
+                    outgoing.on_reply(answer, window)
+            if incoming.is_complete:
                 break
             if random.random() >= loss:
-                outgoing.heartbeat_answered()
+                outgoing.rewind_if_stalled()
         assert incoming.snapshot() == Snapshot(MARK, data)
 
 
@@ -116,20 +116,20 @@ def test_only_lost_chunk_is_retransmitted() -> None:
     )
     sent = []
     for _ in range(20):
-        while outgoing.wants(10):
+        while outgoing.can_send(10):
             offset = outgoing.sent
-            outgoing.piece_sent(10)
+            outgoing.on_chunk_sent(10)
             sent.append(offset)
             if (offset, sent.count(offset)) != (30, 1):
-                incoming.take(offset, data[offset : offset + 10])
-        if incoming.complete:
+                incoming.add_chunk(offset, data[offset : offset + 10])
+        if incoming.is_complete:
             break
         before = outgoing.received
-        outgoing.mark()
-        outgoing.answered(incoming.received, 8)
+        outgoing.mark_progress()
+        outgoing.on_reply(incoming.received, 8)
         if outgoing.received == before:
-            outgoing.heartbeat_answered()
-    assert incoming.complete
+            outgoing.rewind_if_stalled()
+    assert incoming.is_complete
     assert sorted(sent) == sorted([*range(0, 80, 10), 30])
 
 
@@ -137,10 +137,10 @@ def test_unacknowledged_chunks_are_retransmitted_with_backoff() -> None:
     outgoing = OutgoingSnapshot(SnapshotSource(Snapshot(MARK, bytes(100))))
     again = []
     for beat in range(64):
-        while outgoing.wants(10):
-            outgoing.piece_sent(10)
-        outgoing.mark()
-        if outgoing.heartbeat_answered():
+        while outgoing.can_send(10):
+            outgoing.on_chunk_sent(10)
+        outgoing.mark_progress()
+        if outgoing.rewind_if_stalled():
             again.append(beat)
             assert (outgoing.sent, outgoing.window) == (0, 1)
     gaps = [later - earlier for earlier, later in zip(again, again[1:], strict=False)]
@@ -149,8 +149,8 @@ def test_unacknowledged_chunks_are_retransmitted_with_backoff() -> None:
 
 def test_complete_but_uninstalled_snapshot_is_retransmitted() -> None:
     outgoing = OutgoingSnapshot(SnapshotSource(Snapshot(MARK, bytes(20))))
-    outgoing.piece_sent(10)
-    outgoing.answered(20, 8)
-    assert outgoing.whole and not outgoing.wants(10)
-    outgoing.mark()
-    assert outgoing.heartbeat_answered() and outgoing.wants(10) and outgoing.sent == 0
+    outgoing.on_chunk_sent(10)
+    outgoing.on_reply(20, 8)
+    assert outgoing.all_sent and not outgoing.can_send(10)
+    outgoing.mark_progress()
+    assert outgoing.rewind_if_stalled() and outgoing.can_send(10) and outgoing.sent == 0

@@ -16,7 +16,7 @@ from swarm_consensus.core.raft.raft import Raft
 
 SOURCES = sorted(Path(package.__file__).parent.glob('*.py'))
 # The fields of the shared state that any component may assign.
-WRITABLE = {'dirty', 'timer'}
+WRITABLE = {'dirty', 'timer_reset_at'}
 
 
 def parts() -> dict[str, object]:

@@ -53,7 +53,7 @@ def test_single_voter_commits_only_persisted_entries() -> None:
     raft.propose('1', b'x')
     effects = raft.take_effects()
     assert effects.persist.entries[-1].data == b'x' and effects.committed == ()
-    raft.persisted(2, 1)
+    raft.on_persisted(2, 1)
     assert [entry.index for entry in raft.take_effects().committed] == [1, 2]
 
 

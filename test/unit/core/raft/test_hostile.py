@@ -111,12 +111,12 @@ def test_invalid_messages_never_raise_in_any_role(role: Role, steps: list) -> No
         elif step == 'read':
             raft.read(str(number))
         elif step == 'transfer':
-            raft.transfer('abcx'[number % 4])
+            raft.transfer_leadership('abcx'[number % 4])
         else:
             raft.receive(step)
         effects = raft.take_effects()
         if effects is not None and effects.persist is not None and effects.persist.end:
-            raft.persisted(*effects.persist.end)
+            raft.on_persisted(*effects.persist.end)
         assert raft.term >= term and raft.commit_index >= committed
         assert raft.commit_index <= raft.status().last_index
         term, committed = raft.term, raft.commit_index

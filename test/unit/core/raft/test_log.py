@@ -70,18 +70,18 @@ def test_persisted_writes_rebuild_log() -> None:
         for term in range(1, 9):
             first = random.randint(log.commit + 1, log.last_index + 1)
             log.merge(entries(str(term) * random.randint(1, 3), first))
-            if random.random() < 0.7 and (persist := log.save(None)):
+            if random.random() < 0.7 and (persist := log.take_unsaved(None)):
                 del disk[persist.entries[0].index - 1 :]
                 disk.extend(persist.entries)
                 writes.append(persist.entries[-1])
                 assert disk == log.slice(1, log.last_index)
             if random.random() < 0.5 and writes:
                 last = writes.pop(0)
-                log.saved(last.index, last.term)
+                log.on_persisted(last.index, last.term)
             assert log.persisted <= log.last_index
-        log.save(None)
+        log.take_unsaved(None)
         while log._writes:
-            log.saved(log._writes[0].index, log._writes[0].term)
+            log.on_persisted(log._writes[0].index, log._writes[0].term)
         assert log.persisted == log.last_index
 
 
@@ -130,8 +130,8 @@ def test_log_with_snapshots_and_truncation_matches_naive_model() -> None:
                 twin[first:] = [entry.term for entry in new]
             elif step == 'commit' and log.commit < log.last_index:
                 log.commit_to(random.randint(log.commit + 1, log.last_index))
-            elif step == 'compact' and log.snapshot_index < log.handed:
-                index = random.randint(log.snapshot_index + 1, log.handed)
+            elif step == 'compact' and log.snapshot_index < log.delivered:
+                index = random.randint(log.snapshot_index + 1, log.delivered)
                 log.compact(snapshot_at(index, twin[index]), index + 1 - random.choice([0, 1, 3]))
             elif step == 'install':
                 index = log.commit + random.randint(1, 4)
@@ -141,27 +141,27 @@ def test_log_with_snapshots_and_truncation_matches_naive_model() -> None:
                 log.install(snapshot_at(index, term))
                 installed += 1
             if random.random() < 0.6:
-                persist = log.save(None)
-                log.hand_out()
+                persist = log.take_unsaved(None)
+                log.take_committed()
                 if persist is not None:
                     written.append((persist, twin[:]))
             if step == 'sync' and written:
                 persist, then = written.popleft()
                 disk.write(persist)
-                log.saved(*persist.end)
+                log.on_persisted(*persist.end)
                 # Entries marked as durable are on disk and match the current log.
                 for index in range(disk.mark[0], log.persisted + 1):
                     assert disk.term(index) == twin[index]
                 assert max(disk.terms, default=disk.mark[0]) == len(then) - 1
             here = range(log.base_index, log.last_index + 1)
             assert [log.term(index) for index in here] == twin[log.base_index :]
-            assert log.base_index <= log.snapshot_index <= log.handed <= log.commit
+            assert log.base_index <= log.snapshot_index <= log.delivered <= log.commit
             assert log.persisted <= log.last_index == len(twin) - 1
-        if (persist := log.save(None)) is not None:
+        if (persist := log.take_unsaved(None)) is not None:
             written.append((persist, twin[:]))
         for persist, _ in written:
             disk.write(persist)
-            log.saved(*persist.end)
+            log.on_persisted(*persist.end)
         assert log.persisted == log.last_index
         assert disk.mark[0] == log.snapshot_index
         assert list(disk.terms.values()) == twin[disk.mark[0] + 1 :]
@@ -172,13 +172,13 @@ def test_snapshot_install_invalidates_pending_disk_ack() -> None:
     log = RaftLog(Restored(HardState(9)))
     log.merge(entries('1112'))
     log.commit_to(2)
-    first = log.save(None)
-    log.hand_out()
+    first = log.take_unsaved(None)
+    log.take_committed()
     log.install(snapshot_at(6, 3))
-    second = log.save(None)
+    second = log.take_unsaved(None)
     assert (second.entries, second.snapshot, second.end) == ((), snapshot_at(6, 3), (6, 3))
-    assert log.saved(*first.end) and log.persisted == 2
-    assert log.saved(*second.end) and log.persisted == 6
+    assert log.on_persisted(*first.end) and log.persisted == 2
+    assert log.on_persisted(*second.end) and log.persisted == 6
 
 
 def test_compaction_keeps_requested_trailing_entries() -> None:
@@ -186,8 +186,8 @@ def test_compaction_keeps_requested_trailing_entries() -> None:
     log.compact(snapshot_at(4, 2), first=3)
     assert (log.first_index, log.snapshot_index, log.last_index) == (3, 4, 6)
     assert [log.term(index) for index in range(1, 7)] == [UNAVAILABLE, 1, 2, 2, 3, 3]
-    assert log.save(None) == Persist(snapshot=snapshot_at(4, 2))
-    assert not log.saved(4, 2) and log.persisted == 6
+    assert log.take_unsaved(None) == Persist(snapshot=snapshot_at(4, 2))
+    assert not log.on_persisted(4, 2) and log.persisted == 6
     for index, term in [(4, 2), (6, 3), (5, 2)]:
         with pytest.raises(InvariantError):
             log.compact(snapshot_at(index, term), first=1)
@@ -219,7 +219,7 @@ def test_last_index_of_term_matches_naive_model() -> None:
 def test_log_after_snapshot_reports_indexes_and_terms() -> None:
     log = RaftLog(restored('45', (7, 3)))
     assert [log.term(index) for index in (6, 7, 8, 9, 10)] == [UNAVAILABLE, 3, 4, 5, UNAVAILABLE]
-    assert (log.first_index, log.last_index, log.commit, log.handed) == (8, 9, 7, 7)
+    assert (log.first_index, log.last_index, log.commit, log.delivered) == (8, 9, 7, 7)
     assert log.entry(7) is None and log.entry(8).term == 4
 
 

@@ -159,7 +159,7 @@ def test_no_handover_to_a_learner() -> None:
         raft.tick()
         while (effects := raft.take_effects()) is not None:
             if effects.persist is not None and effects.persist.entries:
-                raft.persisted(1, 1)
+                raft.on_persisted(1, 1)
             for send in effects.send_now:
                 if isinstance(send.message, Heartbeat):
                     for name, rank in (('b', 0), ('d', 9)):

@@ -160,8 +160,8 @@ def test_proposal_completes_when_state_machine_has_applied_request() -> None:
     request = swarm.propose('b', b'x')
     swarm.settle()
     assert swarm.result(request) is None
-    swarm['b'].settle(request, 2, 1)
-    swarm['b'].settle('unknown', 2, 1)
+    swarm['b'].on_proposal_applied(request, 2, 1)
+    swarm['b'].on_proposal_applied('unknown', 2, 1)
     swarm.carry_out('b')
     assert swarm.result(request) == ProposalResult(request, ProposalOutcome.COMMITTED, 2, 1)
 
@@ -256,7 +256,7 @@ def test_proposing_twice_under_one_id_gives_one_entry_and_one_result() -> None:
     raft.propose('1', b'x')
     raft.propose('1', b'x')
     last = raft.take_effects().persist.entries[-1]
-    raft.persisted(last.index, last.term)
+    raft.on_persisted(last.index, last.term)
     assert [result.index for result in raft.take_effects().proposals] == [2]
 
 
@@ -286,9 +286,11 @@ def test_expired_requests_leak_no_state() -> None:
         swarm.run(1)
     swarm.run(12)
     proposals, reads = swarm['b']._proposals, swarm['b']._reads
-    assert not (proposals.pending or proposals._due or proposals._placed or proposals._forwarded)
-    assert not (reads.pending or reads._due or reads._asked or reads._ready)
-    assert proposals._bytes == swarm['a']._replicator.uncommitted == 0
+    assert not (
+        proposals.pending or proposals._deadlines or proposals._by_index or proposals._forwarded
+    )
+    assert not (reads.pending or reads._deadlines or reads._requested or reads._ready)
+    assert proposals._bytes == swarm['a']._replicator.uncommitted_bytes == 0
 
 
 def test_single_voter_reports_index_only_after_term_is_persisted() -> None:
@@ -300,7 +302,7 @@ def test_single_voter_reports_index_only_after_term_is_persisted() -> None:
     # After a crash, it may lead the same term again and assign the index to another proposal.
     assert all(type(send.message) is not ProposalReply for send in effects.send_now)
     assert ProposalReply(1, 'a', ('x/1',), (2,)) in [s.message for s in effects.send_after]
-    raft.persisted(*effects.persist.end)
+    raft.on_persisted(*effects.persist.end)
     raft.receive(ProposalForward('x', ('x/2',), (b'x',)))
     assert ProposalReply(1, 'a', ('x/2',), (3,)) in [
         send.message for send in raft.take_effects().send_now

@@ -11,12 +11,12 @@ import pytest
 from swarm_consensus.core.raft.entry import Membership
 from swarm_consensus.core.raft.quorum import (
     Tally,
-    halves,
     has_quorum,
     majority,
+    majority_value,
     quorum_size,
-    reached,
     tally,
+    voter_groups,
 )
 
 ROBOTS = 'abcdefgh'
@@ -54,7 +54,7 @@ def test_quorum_index_matches_brute_force() -> None:
     for _ in range(3000):
         values = [random.randint(0, 9) for _ in range(random.randint(1, 7))]
         quorums = combinations(values, majority(len(values)))
-        assert reached(values) == max(min(quorum) for quorum in quorums), values
+        assert majority_value(values) == max(min(quorum) for quorum in quorums), values
 
 
 def test_joint_quorum_index_matches_brute_force() -> None:
@@ -67,7 +67,9 @@ def test_joint_quorum_index_matches_brute_force() -> None:
             for value in range(10)
             if is_quorum_slow(membership, {r for r in ROBOTS if values[r] >= value})
         )
-        of_halves = [reached([values[voter] for voter in half]) for half in halves(membership)]
+        of_halves = [
+            majority_value([values[voter] for voter in half]) for half in voter_groups(membership)
+        ]
         assert min(of_halves) == best, (membership, values)
 
 
@@ -76,12 +78,12 @@ def test_joint_halves_are_new_and_outgoing_voters() -> None:
     for _ in range(3000):
         membership = draw(random)
         groups = (membership.voters, membership.outgoing)
-        assert halves(membership) == groups[: 1 + membership.joint]
+        assert voter_groups(membership) == groups[: 1 + membership.joint]
         # Learners replicate the log but never count towards a quorum.
         learners = tuple(robot for robot in ROBOTS if robot not in membership.robots)
         with_learners = replace(membership, learners=learners)
         robots = set(random.sample(ROBOTS, random.randint(0, 8)))
-        assert halves(with_learners) == halves(membership)
+        assert voter_groups(with_learners) == voter_groups(membership)
         assert has_quorum(with_learners, robots) == has_quorum(with_learners, robots - {*learners})
 
 

@@ -83,7 +83,7 @@ def truncation_without_conflict(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def no_log_check_on_vote(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(RaftLog, 'up_to_date', lambda log, index, term: True)
+    monkeypatch.setattr(RaftLog, 'is_up_to_date', lambda log, index, term: True)
 
 
 def no_match_check_on_append(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -143,14 +143,14 @@ def heartbeat_commits_what_may_not_match(monkeypatch: pytest.MonkeyPatch) -> Non
         if index > follower._log.commit:
             follower._state.commit_to(index)
 
-    monkeypatch.setattr(LogFollower, '_follow_commit', follow_commit)
+    monkeypatch.setattr(LogFollower, '_advance_commit', follow_commit)
 
 
 def committed_while_the_place_went_to_another(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(
         ProposalTracker,
-        '_judge',
-        lambda proposals, p, entry: proposals._end(p, ProposalOutcome.COMMITTED),
+        '_finish_or_retry',
+        lambda proposals, p, entry: proposals._finish(p, ProposalOutcome.COMMITTED),
     )
 
 
@@ -159,7 +159,7 @@ def learners_count_for_commits(monkeypatch: pytest.MonkeyPatch) -> None:
 
     def follow_all(replicator: LogReplicator) -> None:
         original(replicator)
-        replicator._groups = ((None, *replicator.followers),)
+        replicator._voter_groups = ((None, *replicator.followers),)
 
     monkeypatch.setattr(LogReplicator, 'track_members', follow_all)
 
@@ -169,7 +169,9 @@ def a_transfer_never_aborts(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def what_a_voter_asks_never_falls(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Elector, '_rank', property(lambda elector: elector._config.priority))
+    monkeypatch.setattr(
+        Elector, '_required_priority', property(lambda elector: elector._config.priority)
+    )
 
 
 def an_install_leaves_what_conflicts_behind_it(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -186,13 +188,13 @@ def an_install_leaves_what_conflicts_behind_it(monkeypatch: pytest.MonkeyPatch) 
 
 
 def an_install_is_not_handed_out(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = RaftState.install
+    original = RaftState.install_snapshot
 
     def install(state: RaftState, snapshot: Snapshot) -> None:
         original(state, snapshot)
         state.installed = None
 
-    monkeypatch.setattr(RaftState, 'install', install)
+    monkeypatch.setattr(RaftState, 'install_snapshot', install)
 
 
 def an_install_is_not_stored(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -224,26 +226,26 @@ def an_empty_log_over_a_snapshot_seems_new(monkeypatch: pytest.MonkeyPatch) -> N
 
 
 def pieces_are_never_sent_again(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(OutgoingSnapshot, 'heartbeat_answered', lambda outgoing: False)
+    monkeypatch.setattr(OutgoingSnapshot, 'rewind_if_stalled', lambda outgoing: False)
 
 
 def a_follower_that_lost_its_pieces_is_not_believed(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = OutgoingSnapshot.answered
+    original = OutgoingSnapshot.on_reply
 
     def answered(outgoing: OutgoingSnapshot, received: int, window_max: int) -> None:
         original(outgoing, max(received, outgoing.received), window_max)
 
-    monkeypatch.setattr(OutgoingSnapshot, 'answered', answered)
+    monkeypatch.setattr(OutgoingSnapshot, 'on_reply', answered)
 
 
 def each_follower_is_sent_a_snapshot_of_its_own(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = SnapshotSender._point_at_source
+    original = SnapshotSender._assign_snapshot
 
     def point_at_source(sender: SnapshotSender, group: list[FollowerProgress]) -> SnapshotSource:
         fresh = [p for p in group if p.flow is not Flow.SNAPSHOT]
         return original(sender, fresh)
 
-    monkeypatch.setattr(SnapshotSender, '_point_at_source', point_at_source)
+    monkeypatch.setattr(SnapshotSender, '_assign_snapshot', point_at_source)
 
 
 def the_mark_has_the_membership_of_the_settings(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -260,7 +262,7 @@ def what_a_lost_robot_acknowledges_counts(monkeypatch: pytest.MonkeyPatch) -> No
     def counted(replicator: LogReplicator, voter: str) -> object:
         return None if voter == replicator._state.robot else replicator.progress[voter]
 
-    monkeypatch.setattr(LogReplicator, '_counted', counted)
+    monkeypatch.setattr(LogReplicator, '_voter_progress', counted)
 
 
 def a_cut_off_membership_stays_in_force(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -83,7 +83,7 @@ def test_a_read_waits_for_a_commit_of_the_current_term() -> None:
     raft.receive(ReadRequest('c', 1))
     sends = raft.take_effects().send_now
     assert not any(isinstance(send.message, Heartbeat) for send in sends)
-    raft.persisted(1, 5)
+    raft.on_persisted(1, 5)
     raft.receive(AppendReply(5, 'b', False, 1))
     heartbeat = [send.message for send in raft.take_effects().send_now][-1]
     assert isinstance(heartbeat, Heartbeat) and heartbeat.round == 1

@@ -243,7 +243,7 @@ def test_commit_index_is_piggybacked_on_appends() -> None:
     raft = swarm['a']
     raft.propose('a/1', b'x')
     effects = raft.take_effects()
-    raft.persisted(effects.persist.entries[-1].index, 1)
+    raft.on_persisted(effects.persist.entries[-1].index, 1)
     raft.receive(AppendReply(1, 'b', False, 2))
     raft.propose('a/2', b'y')
     effects = raft.take_effects()
@@ -353,7 +353,7 @@ def test_leader_counts_own_entry_only_after_persist() -> None:
     raft = leader()
     raft.receive(AppendReply(9, 'b', False, 1))
     assert raft.commit_index == 0
-    raft.persisted(1, 9)
+    raft.on_persisted(1, 9)
     assert raft.commit_index == 1
 
 
@@ -370,9 +370,9 @@ def test_disk_ack_for_overwritten_entry_is_ignored() -> None:
     raft.take_effects()
     raft.receive(AppendEntries(2, 'c', 1, 1, entries('2', first=2), 0))
     raft.take_effects()
-    raft.persisted(3, 1)
+    raft.on_persisted(3, 1)
     assert raft.status().persisted_index == 1
-    raft.persisted(2, 2)
+    raft.on_persisted(2, 2)
     assert raft.status().persisted_index == 2
 
 
@@ -385,18 +385,18 @@ def test_reappended_entry_waits_for_its_own_disk_ack() -> None:
     raft.take_effects()
     raft.receive(AppendEntries(4, 'b', 0, 0, first, 0))
     raft.take_effects()
-    raft.persisted(1, 1)
+    raft.on_persisted(1, 1)
     assert raft.status().persisted_index == 0, 'the disk still has to write the other one'
-    raft.persisted(1, 2)
+    raft.on_persisted(1, 2)
     assert raft.status().persisted_index == 0
-    raft.persisted(1, 1)
+    raft.on_persisted(1, 1)
     assert raft.status().persisted_index == 1
 
 
 def test_unknown_disk_ack_is_ignored() -> None:
     raft = follower('11')
-    raft.persisted(7, 7)
-    raft.persisted(1, 1)
+    raft.on_persisted(7, 7)
+    raft.on_persisted(1, 1)
     assert raft.status().persisted_index == 2
 
 

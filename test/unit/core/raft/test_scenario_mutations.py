@@ -30,35 +30,37 @@ Mutation = Callable[[pytest.MonkeyPatch], None]
 
 
 def no_check_of_the_quorum(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(LogReplicator, 'quorum_heard', lambda *_: True)
+    monkeypatch.setattr(LogReplicator, 'is_quorum_active', lambda *_: True)
 
 
 def a_heard_leader_does_not_matter(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(RaftState, 'hears_leader', property(lambda state: False))
+    monkeypatch.setattr(RaftState, 'has_leader_contact', property(lambda state: False))
 
 
 def an_old_leader_gets_no_answer(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = LogFollower.follow
+    original = LogFollower.accept_leader
 
     def follow(follower: LogFollower, term: int, leader: str, index: int) -> bool:
         return term >= follower._state.term and original(follower, term, leader, index)
 
-    monkeypatch.setattr(LogFollower, 'follow', follow)
+    monkeypatch.setattr(LogFollower, 'accept_leader', follow)
 
 
 def a_late_reject_is_believed(monkeypatch: pytest.MonkeyPatch) -> None:
     def rejected(p: FollowerProgress, index: int, next_guess: int, gap: bool) -> bool:
         p.match = min(p.match, next_guess - 1)
-        p.probe(next_guess)
+        p.become_probe(next_guess)
         return True
 
-    monkeypatch.setattr(FollowerProgress, 'rejected', rejected)
+    monkeypatch.setattr(FollowerProgress, 'on_rejected', rejected)
 
 
 def a_hint_is_ignored(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = FollowerProgress.rejected
+    original = FollowerProgress.on_rejected
     monkeypatch.setattr(
-        FollowerProgress, 'rejected', lambda p, index, guess, gap: original(p, index, index, False)
+        FollowerProgress,
+        'on_rejected',
+        lambda p, index, guess, gap: original(p, index, index, False),
     )
 
 
@@ -99,27 +101,27 @@ def each_follower_gets_a_copy(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def forwards_are_not_remembered(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = ProposalIntake._take_in
+    original = ProposalIntake._append_forwarded
 
     def take_in(intake: ProposalIntake, origin: str, request_id: str, data: bytes) -> object:
-        intake._remembered.clear()
+        intake._appended.clear()
         return original(intake, origin, request_id, data)
 
-    monkeypatch.setattr(ProposalIntake, '_take_in', take_in)
+    monkeypatch.setattr(ProposalIntake, '_append_forwarded', take_in)
 
 
 def uncommitted_bytes_are_not_counted(monkeypatch: pytest.MonkeyPatch) -> None:
     original = ProposalTracker.start
 
     def propose(proposals: ProposalTracker, *args: object) -> None:
-        proposals._replicator.uncommitted = 0
+        proposals._replicator.uncommitted_bytes = 0
         original(proposals, *args)
 
     monkeypatch.setattr(ProposalTracker, 'start', propose)
 
 
 def rank_does_not_matter(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(LeaderTransfer, 'hand_over_by_rank', lambda transfer: None)
+    monkeypatch.setattr(LeaderTransfer, 'transfer_by_priority', lambda transfer: None)
 
 
 def a_follower_in_need_of_a_snapshot_is_forgotten(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -127,17 +129,17 @@ def a_follower_in_need_of_a_snapshot_is_forgotten(monkeypatch: pytest.MonkeyPatc
 
 
 def a_pending_snapshot_is_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = FollowerProgress.accepted
+    original = FollowerProgress.on_accepted
 
     def accepted(p: FollowerProgress, index: int) -> None:
         if p.outgoing is None or p.flow is not Flow.SNAPSHOT or index >= p.outgoing.source.index:
             original(p, index)
 
-    monkeypatch.setattr(FollowerProgress, 'accepted', accepted)
+    monkeypatch.setattr(FollowerProgress, 'on_accepted', accepted)
 
 
 def a_write_that_a_snapshot_replaced_counts(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(RaftLog, '_stands_to', lambda log, index: None)
+    monkeypatch.setattr(RaftLog, '_invalidate_writes_after', lambda log, index: None)
 
 
 def a_log_under_a_snapshot_has_no_term(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -147,35 +149,35 @@ def a_log_under_a_snapshot_has_no_term(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def pieces_that_come_early_are_dropped(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = IncomingSnapshot.take
+    original = IncomingSnapshot.add_chunk
 
     def take(incoming: IncomingSnapshot, offset: int, data: bytes) -> None:
         if offset <= incoming.received:
             original(incoming, offset, data)
 
-    monkeypatch.setattr(IncomingSnapshot, 'take', take)
+    monkeypatch.setattr(IncomingSnapshot, 'add_chunk', take)
 
 
 def the_new_half_is_enough(monkeypatch: pytest.MonkeyPatch) -> None:
     for module in (quorum, replication, election):
-        monkeypatch.setattr(module, 'halves', lambda membership: (membership.voters,))
+        monkeypatch.setattr(module, 'voter_groups', lambda membership: (membership.voters,))
 
 
 def the_old_half_is_enough(monkeypatch: pytest.MonkeyPatch) -> None:
     for module in (quorum, replication, election):
         monkeypatch.setattr(
-            module, 'halves', lambda membership: (membership.outgoing or membership.voters,)
+            module, 'voter_groups', lambda membership: (membership.outgoing or membership.voters,)
         )
 
 
 def a_joint_phase_is_left_to_who_began_it(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = Reconfigurer._settle_membership
+    original = Reconfigurer._on_membership_committed
 
     def settle(changes: Reconfigurer) -> None:
         if changes._change is not None:
             original(changes)
 
-    monkeypatch.setattr(Reconfigurer, '_settle_membership', settle)
+    monkeypatch.setattr(Reconfigurer, '_on_membership_committed', settle)
 
 
 def what_is_cut_off_stays_in_force(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -183,27 +185,27 @@ def what_is_cut_off_stays_in_force(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def a_second_change_is_begun(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = Reconfigurer._take_change
+    original = Reconfigurer._try_start_change
 
     def take(changes: Reconfigurer, *args: object) -> object:
-        changes.settling = 0
+        changes.pending_index = 0
         return original(changes, *args)
 
-    monkeypatch.setattr(Reconfigurer, '_take_change', take)
+    monkeypatch.setattr(Reconfigurer, '_try_start_change', take)
 
 
 def a_stranger_is_made_a_voter(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(reconfiguration, 'fault', lambda membership, voters, learners: '')
+    monkeypatch.setattr(reconfiguration, 'change_error', lambda membership, voters, learners: '')
 
 
 def a_removed_leader_stays(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = Reconfigurer._settle_membership
+    original = Reconfigurer._on_membership_committed
 
     def settle(changes: Reconfigurer) -> None:
         original(changes)
         changes._leaving = False
 
-    monkeypatch.setattr(Reconfigurer, '_settle_membership', settle)
+    monkeypatch.setattr(Reconfigurer, '_on_membership_committed', settle)
 
 
 def only_voters_of_the_latest_membership_campaign(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -219,12 +221,12 @@ def only_members_are_listened_to(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def a_lost_log_counts(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(
-        LogReplicator, '_counted', lambda replicator, voter: replicator.progress.get(voter)
+        LogReplicator, '_voter_progress', lambda replicator, voter: replicator.progress.get(voter)
     )
 
 
 def any_membership_frees_a_lost_robot(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = LogFollower._forget_loss
+    original = LogFollower._clear_loss_if_readmitted
 
     def forget(follower: LogFollower) -> None:
         latest = follower._state.memberships
@@ -234,7 +236,7 @@ def any_membership_frees_a_lost_robot(monkeypatch: pytest.MonkeyPatch) -> None:
         original(follower)
         follower._state.memberships = latest
 
-    monkeypatch.setattr(LogFollower, '_forget_loss', forget)
+    monkeypatch.setattr(LogFollower, '_clear_loss_if_readmitted', forget)
 
 
 def a_loss_is_forgotten_by_any_answer(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -242,7 +244,7 @@ def a_loss_is_forgotten_by_any_answer(monkeypatch: pytest.MonkeyPatch) -> None:
         p.lost = token
         return True
 
-    monkeypatch.setattr(LogReplicator, '_note_loss', note)
+    monkeypatch.setattr(LogReplicator, '_update_loss_token', note)
 
 
 def a_lease_never_ends(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -250,7 +252,7 @@ def a_lease_never_ends(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def a_promise_ends_with_the_term(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Elector, '_keeps_promise', property(lambda elector: False))
+    monkeypatch.setattr(Elector, '_is_bound_by_lease', property(lambda elector: False))
 
 
 def a_lease_outlives_the_word_to_campaign(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -260,14 +262,14 @@ def a_lease_outlives_the_word_to_campaign(monkeypatch: pytest.MonkeyPatch) -> No
 
 
 def a_repeated_change_is_made_again(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = Reconfigurer._take_change
+    original = Reconfigurer._try_start_change
 
     def take(changes: Reconfigurer, *args: object) -> object:
-        changes._change_ends.clear()
+        changes._results.clear()
         return original(changes, *args)
 
-    monkeypatch.setattr(Reconfigurer, '_take_change', take)
-    monkeypatch.setattr(reconfiguration, 'same', lambda membership, voters, learners: False)
+    monkeypatch.setattr(Reconfigurer, '_try_start_change', take)
+    monkeypatch.setattr(reconfiguration, 'has_members', lambda membership, voters, learners: False)
 
 
 def an_installed_snapshot_leaves_the_membership(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -174,7 +174,7 @@ def test_a_whole_snapshot_is_installed_and_acknowledged_once_durable() -> None:
     status = raft.status()
     assert (status.first_index, status.last_index, status.commit_index) == (10, 9, 9)
     assert status.persisted_index == 2
-    raft.persisted(9, 4)
+    raft.on_persisted(9, 4)
     assert raft.status().persisted_index == 9
 
 
@@ -332,7 +332,7 @@ def test_out_of_order_chunks_use_bounded_memory() -> None:
     state = bytes(10**6)
     for offset in range(1, 10**6, 1000):
         raft.receive(piece(state=state, offset=offset, data=state[offset : offset + 999]))
-    incoming = raft._receiver._incoming
+    incoming = raft._snapshot_receiver._incoming
     assert incoming.received == 0
     assert sum(map(len, incoming._ahead.values())) <= 4 * 999
 
@@ -574,7 +574,7 @@ def test_proposal_covered_by_installed_snapshot_completes() -> None:
     swarm.run(20)
     assert swarm.installs == 1 and swarm['c'].status().proposals == 2
     # The state machine finds the first proposal in its sessions; the second is never settled.
-    swarm['c'].settle(requests[0], 2, 1)
+    swarm['c'].on_proposal_applied(requests[0], 2, 1)
     swarm.carry_out('c')
     assert swarm.result(requests[0]).outcome is ProposalOutcome.COMMITTED
     swarm.run(60)

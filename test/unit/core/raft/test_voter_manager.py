@@ -8,7 +8,7 @@ from raft_cluster import Cluster
 from swarm_consensus.core.raft.config import RaftConfig
 from swarm_consensus.core.raft.entry import Membership
 from swarm_consensus.core.raft.errors import ConfigError
-from swarm_consensus.core.raft.voter_manager import Health, plan
+from swarm_consensus.core.raft.voter_manager import Health, plan_voter_change
 
 
 def planned(
@@ -31,7 +31,7 @@ def planned(
         for name in voters + learners
     }
     membership = Membership(tuple(voters), tuple(learners))
-    change = plan(membership, healths, 'a', voters_max, lost_only)
+    change = plan_voter_change(membership, healths, 'a', voters_max, lost_only)
     return change and (''.join(sorted(change[0])), ''.join(sorted(change[1])))
 
 

@@ -22,7 +22,7 @@ from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.runtime_types.events import Outdated
 from swarm_consensus.core.state.replicated import FORMAT_KEY
 from swarm_consensus.core.transport.codec import Codec, Unknown
-from swarm_consensus.core.transport.compression import Expander
+from swarm_consensus.core.transport.compression import Decompressor
 from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.core.transport.frame import Frame, FrameCounters
 from swarm_consensus.core.transport.guard import FrameVerdict, Guard
@@ -137,7 +137,7 @@ def test_first_release_drops_frames_of_new_formats_unread() -> None:
     swarm = VirtualSwarm(3, observer=Radio())
     swarm.elect()
     swarm.run(3.0)
-    expand = Expander(60_000).expand
+    expand = Decompressor(60_000).decompress
     first = Guard(
         robot='r9', nonce=1, swarm=swarm_hash('zoo'), robots=swarm.robots, frame_bytes_max=60_000,
         counters=FrameCounters(), codec=MESSAGES,

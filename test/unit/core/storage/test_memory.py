@@ -226,30 +226,30 @@ def test_corrupt_data_is_reported_until_replaced() -> None:
     storage = MemoryStorage(disk)
     for index in (1, 2, 3, 4):
         storage.write(batch(index))
-    disk.rot_entry(2)
+    disk.corrupt_entry(2)
     with pytest.raises(StorageDamaged, match='log entry 2'):
         storage.load()
     storage.write(batch(2, 2))
-    assert disk.stored == (1, 2) and len(storage.load().entries) == 2
-    disk.rot_entry(1)
+    assert disk.stored_range == (1, 2) and len(storage.load().entries) == 2
+    disk.corrupt_entry(1)
     storage.write(Persist(snapshot=snapshot(1)))
-    assert disk.stored == (2, 2) and len(storage.load().entries) == 1
-    disk.rot_snapshot()
+    assert disk.stored_range == (2, 2) and len(storage.load().entries) == 1
+    disk.corrupt_snapshot()
     disk.crash()
     storage = MemoryStorage(disk)
     with pytest.raises(StorageDamaged, match='snapshot'):
         storage.load()
     storage.write(Persist(snapshot=snapshot(9, 3)))
-    assert disk.stored == (10, 9) and not storage.load().entries
-    disk.rot_state()
+    assert disk.stored_range == (10, 9) and not storage.load().entries
+    disk.corrupt_state()
     with pytest.raises(StorageDamaged, match='table state'):
         storage.load()
     storage.write(Persist(HardState(4)))
     assert storage.load().hard_state == HardState(4)
     with pytest.raises(ValueError, match='10 to 9'):
-        disk.rot_entry(9)
+        disk.corrupt_entry(9)
     with pytest.raises(ValueError, match='no snapshot'):
-        MemoryDisk().rot_snapshot()
+        MemoryDisk().corrupt_snapshot()
 
 
 def test_corrupt_record_is_reported_until_rewritten() -> None:
@@ -258,7 +258,7 @@ def test_corrupt_record_is_reported_until_rewritten() -> None:
     storage.write_records([Record('b', b'1'), Record('a', b'1')])
     assert disk.record_keys == ('a', 'b')
     for data in (b'2', None):
-        disk.rot_record('b')
+        disk.corrupt_record('b')
         with pytest.raises(StorageDamaged, match="table record, key 'b'"):
             storage.load()
         storage.write_records([Record('a', b'2')])
@@ -267,4 +267,4 @@ def test_corrupt_record_is_reported_until_rewritten() -> None:
         storage.write_records([Record('b', data)])
         assert storage.load().records[0] == Record('a', b'2')
     with pytest.raises(ValueError, match="no record 'b'"):
-        disk.rot_record('b')
+        disk.corrupt_record('b')

@@ -44,7 +44,7 @@ def test_intact_storage_opens_without_recovery() -> None:
 def test_damaged_memory_disk_is_recovered_once_and_stays_marked_lost() -> None:
     disk = MemoryDisk()
     written(disk)
-    disk.rot_entry(1)
+    disk.corrupt_entry(1)
     opened = start(disk)
     assert opened.restored == Restored(HardState(lost=f'r1:{opened.incarnation}'))
     assert opened.incarnation > 100
@@ -64,7 +64,7 @@ def test_damaged_memory_disk_is_recovered_once_and_stays_marked_lost() -> None:
 def test_on_damage_refuse_leaves_storage_untouched() -> None:
     disk = MemoryDisk()
     written(disk)
-    disk.rot_entry(1)
+    disk.corrupt_entry(1)
     for _ in range(2):
         with pytest.raises(StorageDamaged, match='log entry 1.*on_damage'):
             open_recovering(disk, robot='r1', now_ms=0, on_damage=OnDamage.REFUSE)
@@ -76,7 +76,7 @@ def test_crash_during_recovery_leaves_storage_damaged_or_marked_lost(
 ) -> None:
     disk = MemoryDisk()
     written(disk)
-    disk.rot_entry(1)
+    disk.corrupt_entry(1)
     passed: list[DurabilityPoint] = []
 
     def crash_at(at: DurabilityPoint, _: Persist | None) -> bool:
@@ -204,7 +204,7 @@ def memory_with_a_rotten_record(_: Path) -> StorageLocation:
     storage = disk.open()
     storage.write_records([Record('a', b'1'), Record('b', b'1')])
     storage.close()
-    disk.rot_record('b')
+    disk.corrupt_record('b')
     return disk
 
 
@@ -247,7 +247,7 @@ def test_damaged_log_also_marks_records_lost(tmp_path: Path) -> None:
     for place in (on_disk(tmp_path), MemoryDisk()):
         if isinstance(place, MemoryDisk):
             written(place)
-            place.rot_entry(1)
+            place.corrupt_entry(1)
         opened = start(place)
         assert opened.records_lost
         opened.storage.close()

@@ -80,11 +80,11 @@ def test_compression_bombs_are_limited_per_step_and_others_are_served(batch) -> 
     later = it.step(0, *frames(flood, 100, batch))
     assert 50 <= first[OVERSIZE] < 94 <= later[OVERSIZE] < 100
     assert it.step(0, *frames(flood, 100, batch), *frames(honest, 100))[ACCEPTED] >= 100
-    (limited,) = it.allowances.limited()
+    (limited,) = it.allowances.limited_senders()
     assert (limited.name, limited.excess) == ('r2', it.guard.counters.oversize)
     assert limited.problem.startswith('r2 sends more than its limit')
     assert it.step(limits.REPORT_NS, *frames(flood, 1)) == {ACCEPTED: 1}
-    assert it.allowances.limited() == (replace(limited, problem=''),)
+    assert it.allowances.limited_senders() == (replace(limited, problem=''),)
 
 
 def test_robot_is_not_rate_limited_while_receiver_keeps_up() -> None:
@@ -99,14 +99,14 @@ def test_leader_may_fill_append_window_but_not_flood_other_classes() -> None:
         it.allowances.begin_step(0, leader='r2')
         for frame in frames(leader, 64, MANY_ITEMS, of_class):
             it.guard.receive(*frame)
-        assert bool(it.allowances.limited()) is limited
+        assert bool(it.allowances.limited_senders()) is limited
 
 
 def test_reassembled_batches_count_against_allowance() -> None:
     it, flood = Receiver(), sender(KEYS['r2'])
-    header, whole = frames(flood, 1)[0].header, flood.whole(LOG, MANY_MESSAGES)
-    decoded = sum(bool(it.guard.assembled(header, whole).messages) for _ in range(400))
-    assert 30 < decoded < 50 and it.allowances.limited()[0].excess == 400 - decoded
+    header, whole = frames(flood, 1)[0].header, flood.sign_batch(LOG, MANY_MESSAGES)
+    decoded = sum(bool(it.guard.receive_reassembled(header, whole).messages) for _ in range(400))
+    assert 30 < decoded < 50 and it.allowances.limited_senders()[0].excess == 400 - decoded
 
 
 def test_station_rate_limit_spans_its_processes_but_allows_stop() -> None:
@@ -127,7 +127,7 @@ def test_forged_frames_do_not_consume_allowance_of_claimed_sender(keyed: bool) -
     forger = sender(stranger_keys('r2', KEYS['r1'], 1) if keyed else 'r2')
     assert it.step(0, *frames(forger, 1_000, MANY_BYTES)).keys() <= {FORGED, FrameVerdict.MALFORMED}
     assert it.step(0, *frames(real, 30, MANY_MESSAGES)) == {ACCEPTED: 30}
-    assert not it.allowances.limited()
+    assert not it.allowances.limited_senders()
 
 
 @pytest.mark.parametrize('replayed_probe', [False, True])
@@ -140,7 +140,7 @@ def test_failed_signature_checks_are_bounded_per_sender_and_spare_macs(replayed_
     assert 5_000 - found[OVERSIZE] == -(-limits.UNPROVEN_BURST // limits.SIGNATURE_WORK)
     spared = *frames(real, 1), sender(KEYS['r3']).frame(ELECTION, '', SMALL)
     assert it.step(SECOND, *spared) == {ACCEPTED: 2}
-    (limited,) = it.allowances.limited()
+    (limited,) = it.allowances.limited_senders()
     assert (limited.name, limited.excess, limited.unchecked) == ('r2', 0, found[OVERSIZE])
     # A thousand a second cost the named robot nothing.
     for step in range(1, 200):

@@ -259,13 +259,13 @@ def test_pressure_grows_with_queue_wait_time() -> None:
     for _ in range(30):
         radio.offer(BELIEF, 1_000)
     radio.flush()
-    assert radio.box.waiting(BELIEF) and radio.budget.waits(BELIEF)
+    assert radio.box.waiting(BELIEF) and radio.budget.is_waiting(BELIEF)
     assert radio.box.pressure(BELIEF, radio.now_ns) == 0.0
     assert radio.box.pressure(BELIEF, radio.now_ns + PRESSURE_FULL_NS // 4) == 0.25
     assert radio.box.pressure(BELIEF, radio.now_ns + 9 * PRESSURE_FULL_NS) == 1.0
     assert radio.box.pressure(LOG, radio.now_ns) == 0.0
     radio.run(10)
-    assert radio.box.pressure(BELIEF, radio.now_ns) == 0.0 and not radio.budget.waits(BELIEF)
+    assert radio.box.pressure(BELIEF, radio.now_ns) == 0.0 and not radio.budget.is_waiting(BELIEF)
 
 
 def test_queued_message_is_replaced_by_newer_one() -> None:

@@ -15,7 +15,12 @@ import zstandard
 
 from swarm_consensus.core.transport.budget import Budget
 from swarm_consensus.core.transport.codec import Codec
-from swarm_consensus.core.transport.compression import MARK, WINDOW_BYTES_MAX, Compressor, Expander
+from swarm_consensus.core.transport.compression import (
+    MARK,
+    WINDOW_BYTES_MAX,
+    Compressor,
+    Decompressor,
+)
 from swarm_consensus.core.transport.errors import MalformedError, OversizeError
 from swarm_consensus.core.transport.frame import Frame, FrameCounters, TrafficClass
 from swarm_consensus.core.transport.guard import FrameVerdict, Guard
@@ -55,7 +60,7 @@ def test_compression_round_trips(data: bytes, times: int) -> None:
     batch = b'\x91' + data * times
     sent = Compressor(0).compress(LOG, batch)
     assert len(sent) <= len(batch)
-    assert Expander(len(batch)).expand(sent) == batch
+    assert Decompressor(len(batch)).decompress(sent) == batch
     # The first byte shows whether the batch is compressed.
     assert (sent[0] == MARK) == (sent != batch)
 
@@ -99,21 +104,23 @@ def test_batch_with_little_compression_gain_is_sent_plain() -> None:
 
 
 def test_compression_bomb_is_rejected_before_allocation() -> None:
-    expander = Expander(60_000)
+    expander = Decompressor(60_000)
     # 3 GB of zeros compressed to 100 kB, and a frame that only claims a huge size.
     largest = 1 << 17
     bomb = framed(3 << 30, block(1, largest, b'\0', last=False) * (3 << 13) + block(0, 0, b''))
     before = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
     for batch in (bomb, framed(2**63, b''), framed(60_001, block(1, 60_001, b'x'))):
         with pytest.raises(OversizeError):
-            expander.expand(batch)
+            expander.decompress(batch)
     # This frame declares a valid size but contains more data.
     blocks = block(1, largest, b'x', last=False) * 1_000
     with pytest.raises(MalformedError):
-        expander.expand(framed(1_000, blocks + block(0, 0, b'')))
+        expander.decompress(framed(1_000, blocks + block(0, 0, b'')))
     # This frame requests a 1 GB window for almost no content.
     with pytest.raises(MalformedError):
-        expander.expand(MAGIC + bytes((0x40, 0xA0)) + struct.pack('<H', 0) + block(0, 256, b'x'))
+        expander.decompress(
+            MAGIC + bytes((0x40, 0xA0)) + struct.pack('<H', 0) + block(0, 256, b'x')
+        )
     after = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
     assert after - before < 20_000  # kB
 
@@ -141,28 +148,28 @@ def test_compression_bomb_is_rejected_before_allocation() -> None:
 )
 def test_invalid_compressed_frame_raises_malformed_error(batch: bytes) -> None:
     with pytest.raises(MalformedError):
-        Expander().expand(batch)
+        Decompressor().decompress(batch)
 
 
 @given(st.binary(max_size=300))
 def test_garbage_after_compression_mark_raises_only_expected_errors(data: bytes) -> None:
-    expander = Expander(1_000)
+    expander = Decompressor(1_000)
     for batch in (b'\x28' + data, MAGIC + data):
         try:
-            assert len(expander.expand(batch)) <= 1_000
+            assert len(expander.decompress(batch)) <= 1_000
         except MalformedError:
             pass
 
 
 def test_expander_accepts_any_standard_zstd_frame() -> None:
     """Frames from other compressors are accepted: any level, checksums, individual blocks."""
-    expander = Expander(len(TEXT))
-    assert expander.expand(framed(5, block(0, 5, b'hello'))) == b'hello'
-    assert expander.expand(framed(5, block(1, 5, b'x'))) == b'xxxxx'
+    expander = Decompressor(len(TEXT))
+    assert expander.decompress(framed(5, block(0, 5, b'hello'))) == b'hello'
+    assert expander.decompress(framed(5, block(1, 5, b'x'))) == b'xxxxx'
     for level in (-5, 1, 9, 19):
         for checksum in (False, True):
             zstd = zstandard.ZstdCompressor(level=level, write_checksum=checksum)
-            assert expander.expand(zstd.compress(TEXT)) == TEXT
+            assert expander.decompress(zstd.compress(TEXT)) == TEXT
     assert WINDOW_BYTES_MAX >= 1 << 20
 
 
@@ -204,12 +211,12 @@ def test_signature_covers_compressed_bytes() -> None:
     box.offer(Data(1, bytes(5_000)))
     [frame] = box.flush()
     header, batch, signature = frame
-    assert batch[0] == MARK and verifier.signed(header, batch, signature)
+    assert batch[0] == MARK and verifier.verify_frame(header, batch, signature)
     assert receiver(verifier=verifier).receive(*frame).verdict is FrameVerdict.ACCEPTED
-    plain = Frame(header, Expander().expand(batch), signature)
+    plain = Frame(header, Decompressor().decompress(batch), signature)
     assert receiver(verifier=verifier).receive(*plain).verdict is FrameVerdict.FORGED
     other = zstandard.ZstdCompressor(write_checksum=True).compress(plain.batch)
-    assert Expander().expand(other) == plain.batch
+    assert Decompressor().decompress(other) == plain.batch
     assert (
         receiver(verifier=verifier).receive(header, other, signature).verdict is FrameVerdict.FORGED
     )

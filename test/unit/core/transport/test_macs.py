@@ -54,7 +54,7 @@ def test_only_direct_frames_not_used_as_proof_get_mac(traffic_class, to) -> None
     frame = framer(KEYS['r2']).frame(traffic_class, to, BATCH)
     has_mac = to == '>r1' and traffic_class is not TrafficClass.AGREEMENT
     assert len(frame.signature) == (MAC_BYTES if has_mac else SIGNATURE_BYTES)
-    assert Verifier(KEYS['r1'].keyring()).holds(SignedFrame.of(frame)) is not has_mac
+    assert Verifier(KEYS['r1'].keyring()).verify_proof(SignedFrame.of(frame)) is not has_mac
 
 
 @pytest.mark.parametrize(('sender', 'receiver'), [('r1', 'r2'), ('r2', 'r1')])
@@ -68,12 +68,12 @@ def test_the_receiver_accepts_a_mac_once(sender: str, receiver: str) -> None:
 def test_a_mac_covers_every_field_and_the_batch() -> None:
     header, batch, mac = framer(KEYS['r2']).frame(LOG, '>r1', BATCH)
     macs = macs_of('r1')
-    assert macs.valid(header, batch, mac) and not macs.valid(header, batch + b'\0', mac)
+    assert macs.is_valid(header, batch, mac) and not macs.is_valid(header, batch + b'\0', mac)
     for field in fields(header):
         old = getattr(header, field.name)
         new = old.replace('r2', 'r3').replace('r1', 'r3') if isinstance(old, str) else old + 1
-        assert not macs.valid(replace(header, **{field.name: new}), batch, mac), field.name
-    assert not macs.valid(replace(header, sequence=2**64), batch, mac)
+        assert not macs.is_valid(replace(header, **{field.name: new}), batch, mac), field.name
+    assert not macs.is_valid(replace(header, sequence=2**64), batch, mac)
 
 
 def test_mac_key_is_specific_to_pair_and_direction() -> None:
@@ -82,7 +82,7 @@ def test_mac_key_is_specific_to_pair_and_direction() -> None:
         FrameVerdict.FORGED
     )
     reflected = replace(claimed, to='>r2')
-    assert not macs_of('r1').valid(reflected, BATCH, macs_of('r1').create(reflected, BATCH))
+    assert not macs_of('r1').is_valid(reflected, BATCH, macs_of('r1').create(reflected, BATCH))
 
 
 @pytest.mark.parametrize(('traffic_class', 'to'), [(TrafficClass.AGREEMENT, '>r1'), (LOG, '@r1')])
@@ -91,7 +91,7 @@ def test_a_correct_mac_is_refused_where_a_signature_is_required(traffic_class, t
     frame = Frame(header, BATCH, macs_of('r2').create(header, BATCH))
     it = guard('r1')
     it._for_us.add(to)
-    assert macs_of('r1').valid(*frame) and it.receive(*frame).verdict is FrameVerdict.FORGED
+    assert macs_of('r1').is_valid(*frame) and it.receive(*frame).verdict is FrameVerdict.FORGED
 
 
 @pytest.mark.parametrize('to', ['', '>r1'])

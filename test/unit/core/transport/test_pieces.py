@@ -49,12 +49,12 @@ class Path:
             while self._under_way and self._under_way[0][0] <= self.now_ns:
                 message = heapq.heappop(self._under_way)[2]
                 if isinstance(message, PieceAck):
-                    self.sender.acknowledged(message, self.now_ns)
+                    self.sender.on_ack(message, self.now_ns)
                 else:
                     self.delivered += self.receiver.receive(message)
                     self._carry(self.receiver.ack())
             if self.sender and self.now_ns >= self.sender.due_ns:
-                for piece in self.sender.take(self.now_ns, lossy=False):
+                for piece in self.sender.take_due(self.now_ns, lossy=False):
                     self.sent.append(piece)
                     if len(piece.data) <= self.bytes_max:
                         self._carry(piece)
@@ -133,8 +133,8 @@ def test_a_batch_that_is_already_queued_is_not_queued_again():
 def test_an_acknowledgement_for_another_boot_is_ignored(number):
     lane = OutgoingLane(7, PIECE, 1, 10_000)
     lane.put(b'a' * 2_000)
-    lane.take(MS, lossy=False)
-    lane.acknowledged(PieceAck(TrafficClass.LOG, number, (b'\xff',), 1_000), 2 * MS)
+    lane.take_due(MS, lossy=False)
+    lane.on_ack(PieceAck(TrafficClass.LOG, number, (b'\xff',), 1_000), 2 * MS)
     assert len(lane) == 1
 
 
@@ -166,9 +166,9 @@ def probes_in(lane, seconds, heard_s, round_trip_ms=1, allowance=None, start_s=0
     count = 0
     for ms in range(start_s * 1000, (start_s + seconds) * 1000):
         if ms < heard_s * 1000 and ms % 100 == 0:
-            lane.heard(ms * MS, round_trip_ms * MS)
+            lane.on_peer_heard(ms * MS, round_trip_ms * MS)
         if lane and ms * MS >= lane.due_ns:
-            count += len(lane.take(ms * MS, True, allowance))
+            count += len(lane.take_due(ms * MS, True, allowance))
     return count
 
 

@@ -77,7 +77,7 @@ def test_guard_accepts_signed_frame_and_keeps_it_as_proof() -> None:
     for sent in frames:
         receipt = g.receive(*sent)
         assert receipt.verdict is FrameVerdict.ACCEPTED and receipt.frame == sent
-        assert VERIFIER.holds(SignedFrame.of(receipt.frame))
+        assert VERIFIER.verify_proof(SignedFrame.of(receipt.frame))
     assert counts(g.counters) == {'accepted': len(frames)}
 
 
@@ -114,7 +114,7 @@ def test_any_flipped_bit_invalidates_signature(data: st.DataObject) -> None:
             signature = bytes(after)
         else:
             header = replace(header, **{part: after.decode('latin-1')})
-    assert not VERIFIER.signed(header, batch, signature)
+    assert not VERIFIER.verify_frame(header, batch, signature)
     g = guard()
     verdict = g.receive(header, batch, signature).verdict
     assert verdict is FrameVerdict.FORGED or verdict is CHEAPER.get(part)
@@ -254,10 +254,10 @@ def test_proof_fits_one_frame_and_verifies_at_receiver() -> None:
     [arrived] = PROOFS.decode_batch(batch)
     assert arrived == Proof(*shown)
     verifier = Verifier(Keyring([KeyHolder(name, signer.public_key)]))
-    assert verifier.holds(arrived.first) and verifier.holds(arrived.second)
+    assert verifier.verify_proof(arrived.first) and verifier.verify_proof(arrived.second)
     assert arrived.first.frame.header.sender == name
-    assert not verifier.holds(replace(arrived.first, batch=shown[1].batch))
-    assert not verifier.holds(replace(arrived.first, sender='somebody'))
+    assert not verifier.verify_proof(replace(arrived.first, batch=shown[1].batch))
+    assert not verifier.verify_proof(replace(arrived.first, sender='somebody'))
 
 
 @pytest.mark.parametrize(
@@ -270,7 +270,7 @@ def test_proof_fits_one_frame_and_verifies_at_receiver() -> None:
 def test_a_proof_out_of_bounds_is_malformed(changes: dict[str, Any]) -> None:
     whole = SignedFrame.of(frame(traffic_class=TrafficClass.AGREEMENT))
     wrong = replace(whole, **changes)
-    assert not VERIFIER.holds(wrong)
+    assert not VERIFIER.verify_proof(wrong)
     loose: Codec[Any] = Codec({1: _Loose})
     values = _Loose(*(getattr(wrong, field.name) for field in fields(wrong)))
     if all(isinstance(v, bytes) or isinstance(v, str) or 0 <= v < 2**63 for v in changes.values()):
@@ -325,7 +325,7 @@ def test_out_of_range_header_is_not_signed(changes: dict[str, Any]) -> None:
     header = replace(frame().header, **changes)
     with pytest.raises(ValueError):
         signed_bytes(header, b'')
-    assert not VERIFIER.signed(replace(header, sender='r2'), b'', bytes(64))
+    assert not VERIFIER.verify_frame(replace(header, sender='r2'), b'', bytes(64))
 
 
 def test_keys_of_a_wrong_length_are_refused() -> None:
@@ -335,11 +335,11 @@ def test_keys_of_a_wrong_length_are_refused() -> None:
 
 def test_reassembled_batch_is_proof_but_cannot_be_replayed_as_frame() -> None:
     framer = Framer('r2', SWARM, 1000, 222, SIGNERS['r2'], FrameCounters())
-    whole = framer.whole(TrafficClass.LOG, CODEC.encode_batch([Note('large')]))
+    whole = framer.sign_batch(TrafficClass.LOG, CODEC.encode_batch([Note('large')]))
     carrier = framer.frame(TrafficClass.LOG, '>r1', b'\x90').header
-    receipt = guard().assembled(carrier, whole)
+    receipt = guard().receive_reassembled(carrier, whole)
     assert receipt.messages == (Note('large'),)
-    assert VERIFIER.signed(*receipt.frame)
+    assert VERIFIER.verify_frame(*receipt.frame)
     assert guard().receive(*receipt.frame).verdict is FrameVerdict.MALFORMED
     with pytest.raises(MalformedError, match='signature'):
-        guard().assembled(carrier, whole.replace(b'large', b'small'))
+        guard().receive_reassembled(carrier, whole.replace(b'large', b'small'))

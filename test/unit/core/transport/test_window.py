@@ -28,19 +28,19 @@ def test_replay_window_matches_set_model(history: list[tuple[int, bool]]) -> Non
     window, twin = ReplayWindow(), SetTwin()
     for step, mark in history:
         sequence = window.top + step
-        assert window.fresh(sequence) == twin.fresh(sequence)
-        if mark and window.fresh(sequence):
-            window.mark(sequence)
+        assert window.is_fresh(sequence) == twin.fresh(sequence)
+        if mark and window.is_fresh(sequence):
+            window.mark_used(sequence)
             twin.used.add(sequence)
-            assert not window.fresh(sequence)
+            assert not window.is_fresh(sequence)
 
 
 def test_replay_window_boundaries() -> None:
     window = ReplayWindow()
-    assert not window.fresh(0) and not window.fresh(-1) and window.fresh(1)
-    window.mark(WINDOW + 10)
-    assert window.fresh(11) and not window.fresh(10)
-    window.mark(11)
-    assert not window.fresh(11)
-    window.mark(2**64)
-    assert not window.fresh(WINDOW + 10) and window.fresh(2**64 - WINDOW + 1)
+    assert not window.is_fresh(0) and not window.is_fresh(-1) and window.is_fresh(1)
+    window.mark_used(WINDOW + 10)
+    assert window.is_fresh(11) and not window.is_fresh(10)
+    window.mark_used(11)
+    assert not window.is_fresh(11)
+    window.mark_used(2**64)
+    assert not window.is_fresh(WINDOW + 10) and window.is_fresh(2**64 - WINDOW + 1)

@@ -17,7 +17,7 @@ from swarm_consensus.core.raft.messages import AppendEntries
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.state.commands import COMMAND_KINDS
 from swarm_consensus.core.transport import curve
-from swarm_consensus.core.transport.compression import MARK, WINDOW_BYTES_MAX, Expander
+from swarm_consensus.core.transport.compression import MARK, WINDOW_BYTES_MAX, Decompressor
 from swarm_consensus.core.transport.dealing import deal
 from swarm_consensus.core.transport.frame import VERSION, FrameHeader
 from swarm_consensus.core.transport.hashes import labels_hash, swarm_hash
@@ -102,8 +102,8 @@ def test_documented_compressed_batch_example_decodes(repository: Path) -> None:
     compressed, plain, raw = hex_blocks(repository, 'Compressed batches')
     entries = tuple(Entry(index, 5, EntryKind.COMMAND, b'hi') for index in range(8, 16))
     assert plain == MESSAGES.encode_batch([AppendEntries(5, 'r1', 7, 4, entries, 6)])
-    assert Expander().expand(compressed) == plain
-    assert Expander().expand(raw) == MESSAGES.join([])
+    assert Decompressor().decompress(compressed) == plain
+    assert Decompressor().decompress(raw) == MESSAGES.join([])
     text = (repository / 'docs' / 'wire.md').read_text()
     assert compressed[0] == MARK and f'a window of at most {WINDOW_BYTES_MAX:,} bytes' in text
 

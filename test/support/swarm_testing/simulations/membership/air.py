@@ -162,7 +162,7 @@ class Air:
         robot.stalled = False
         if self._forgives:
             robot.at = self.now
-            robot.swim.stalled()
+            robot.swim.on_stall()
         waiting, robot.waiting = robot.waiting, []
         self._work(name)
         for sender, incarnation, message in waiting:

@@ -50,8 +50,8 @@ class Checks:
         for name, robot in air.robots.items():
             if robot.swim is None:
                 continue
-            if robot.swim.waiting > len(air.robots):
-                raise Violation(f'{name} has {robot.swim.waiting} pieces of news')
+            if robot.swim.queued_updates > len(air.robots):
+                raise Violation(f'{name} has {robot.swim.queued_updates} pieces of news')
             known = self._versions[name, robot.incarnation]
             for member in robot.swim.members():
                 order = (member.incarnation, member.refutations, int(member.state))
@@ -77,7 +77,7 @@ class Checks:
             for other, found in known.items():
                 if other in there:
                     continue
-                if found.state.there:
+                if found.state.is_member:
                     raise Violation(f'{name} takes {other}, which is not there, for {found}')
                 first, state = ends.setdefault(other, (name, found.state))
                 if state is not found.state:

@@ -12,13 +12,13 @@ from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.agreed_level import AgreedLevel
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.runtime_types.events import Misbehaved, Notice
-from swarm_consensus.core.transport.compression import Expander
+from swarm_consensus.core.transport.compression import Decompressor
 from swarm_consensus.features.agreed.protocol.messages import Piece, Statement
 from swarm_consensus.simulation.fuse import CrashPoint, Fuse
 from swarm_consensus.simulation.network import Faults
 
 SURE_OF_CAT = (0.9, 0.05, 0.05)
-EXPANDER = Expander()
+EXPANDER = Decompressor()
 
 
 def converged(swarm: VirtualSwarm, subject: str = 'goal') -> bool:
@@ -105,7 +105,7 @@ def words(swarm: VirtualSwarm, robot: str) -> set[tuple[str, int]]:
     said = set()
     for _, sender, frame in agreement_frames(swarm):
         if sender == robot:
-            for item in MESSAGES.inspect_batch(EXPANDER.expand(frame.batch)):
+            for item in MESSAGES.inspect_batch(EXPANDER.decompress(frame.batch)):
                 if isinstance(item.message, (Statement, Piece)):
                     said.add((item.message.subject, item.message.epoch))
     return said
@@ -135,7 +135,7 @@ def test_robot_with_lost_votes_skips_epochs_it_may_have_voted_in(how: str) -> No
         swarm.reconfigure('r4', rejoin=True)
     else:
         disk = swarm.world.disk('r4')
-        disk.rot_record(next(key for key in disk.record_keys if key.startswith('said/')))
+        disk.corrupt_record(next(key for key in disk.record_keys if key.startswith('said/')))
     assert swarm.world.start('r4')
     swarm.run(0.5)
     assert not words(swarm, 'r4')

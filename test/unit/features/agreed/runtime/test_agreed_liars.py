@@ -167,13 +167,13 @@ class Checks:
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.count = 0
-        checked = Verifier.signed
+        checked = Verifier.verify_frame
 
         def signed(verifier: Verifier, *arguments: object) -> bool:
             self.count += 1
             return checked(verifier, *arguments)  # type: ignore[arg-type]
 
-        monkeypatch.setattr(Verifier, 'signed', signed)
+        monkeypatch.setattr(Verifier, 'verify_frame', signed)
 
 
 @pytest.mark.slow
