@@ -14,7 +14,7 @@ import subprocess
 import sys
 
 import pytest
-from swarm_testing.imports import import_statements
+from swarm_testing.imports import FLEET, import_statements
 
 from swarm_consensus.core.manifest import manifests
 from swarm_consensus.features import FEATURES
@@ -70,11 +70,6 @@ UPWARD_IMPORTS = {
 }
 # The only feature that the core imports: keys and leases are part of its state.
 CORE_FEATURE = 'features.keyvalue.protocol.'
-# The features of robots that work. The others, except for the assistant, do not depend on them.
-FLEET = frozenset(
-    'charging controls dispatch driving fleet_state missions routes schedules search '
-    'shift tasks'.split()
-)
 CORE_LIBRARIES = frozenset('cryptography mcap msgspec nacl numpy yaml zenoh zstandard'.split())
 
 PROTOCOL = re.compile(r'core\.raft\b|inference\.parameters\b|.*\.protocol\b')

@@ -25,8 +25,8 @@ from swarm_consensus.features.dispatch.protocol.table import (
 from swarm_consensus.features.missions.protocol.events import MissionStatus
 from swarm_consensus.features.missions.protocol.rows import MissionRow
 from swarm_consensus.features.missions.protocol.state import StateWithMissions, with_missions
-from swarm_consensus.features.missions.runtime.observer import MissionObserver
 from swarm_consensus.features.missions.runtime.requests import view
+from swarm_consensus.features.missions.watches import MissionObserver
 from swarm_consensus.features.tasks.messages import TasksRequest
 from swarm_consensus.features.tasks.protocol.allocation.values import ONE_ROBOT
 from swarm_consensus.features.tasks.protocol.control_values import TaskTerms

@@ -52,7 +52,7 @@ MANIFEST = Manifest(
             arguments=('missions',),
         ),
         RuntimePart(
-            'runtime.observer:MissionWatches',
+            'watches:MissionWatches',
             requests=('messages:MissionWatchRequest', 'messages:MissionWatchCancelled'),
         ),
     ),

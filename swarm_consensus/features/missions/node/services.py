@@ -56,8 +56,8 @@ from swarm_consensus.features.missions.protocol.operations import BeginMission, 
 from swarm_consensus.features.missions.protocol.operations import (
     MissionResultStatus as ResultStatus,
 )
-from swarm_consensus.features.missions.runtime.observer import WATCHES_MAX
 from swarm_consensus.features.missions.settings import MissionSettings
+from swarm_consensus.features.missions.watches import WATCHES_MAX
 from swarm_consensus.msg import MissionState
 from swarm_consensus.srv import ChangeMission, ListMissions, QueryMission
 

@@ -57,12 +57,12 @@ from swarm_consensus.features.missions.protocol.state import with_missions
 from swarm_consensus.features.missions.runtime.activities import ActivityHost
 from swarm_consensus.features.missions.runtime.findings import MissionFindings
 from swarm_consensus.features.missions.runtime.lease import MissionLease
-from swarm_consensus.features.missions.runtime.observer import MissionObserver
 from swarm_consensus.features.missions.runtime.requests import MISSIONS, MissionRequests
 from swarm_consensus.features.missions.runtime.robots import MissionRobots
 from swarm_consensus.features.missions.runtime.steps import StepReporter
 from swarm_consensus.features.missions.runtime.trials import ReplayTrials
 from swarm_consensus.features.missions.settings import MissionSettings
+from swarm_consensus.features.missions.watches import MissionObserver
 from swarm_consensus.features.tasks.protocol.control_values import (
     CONTROL_FORMAT,
     SIGNAL_CHARACTERS_MAX,

@@ -7,12 +7,14 @@ import json
 
 import pytest
 from swarm_testing import listing_node
+from swarm_testing.imports import fleet_runtimes
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import ProcessGroup
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_probe import SwarmProbe
 
+from swarm_consensus.cli.main import main
 from swarm_consensus.client import Status, SwarmClient
 from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 from swarm_consensus.msg import TaskState
@@ -51,8 +53,11 @@ PLACEHOLDERS = {
 }
 
 
-def started(processes: ProcessGroup, *, event_streams: bool = False) -> RobotProcesses:
-    robots = RobotProcesses(processes, 3, {'event_streams': event_streams})
+def started(processes: ProcessGroup) -> RobotProcesses:
+    return start_listing(RobotProcesses(processes, 3, {'event_streams': False}))
+
+
+def start_listing(robots: RobotProcesses) -> RobotProcesses:
     for robot in robots.names:
         robots.start(robot, module=listing_node.__name__)
     for robot in robots.names:
@@ -81,9 +86,15 @@ def test_robot_without_features_loads_only_core_and_stop_modules(processes):
         assert {name for name in loaded if name.startswith(BEHAVIOUR)} <= PLACEHOLDERS
 
 
-def test_the_event_streams_follow_missions_and_tasks_without_loading_them(processes):
-    loaded = loaded_by(started(processes, event_streams=True), 'robot_1')
-    assert {'features.event_log.node.services', 'features.missions.runtime.observer'} <= set(loaded)
+def test_new_swarm_with_its_event_streams_loads_no_runtime_of_the_fleet(processes, tmp_path):
+    assert main(['init', str(tmp_path), '--name', 'zoo']) == 0
+    swarm = start_listing(RobotProcesses.from_file(processes, tmp_path / 'swarm.yaml'))
+    with SwarmProbe(swarm.names) as probe:
+        probe.wait_until_ready()
+        assert probe.proposed(probe.propose('robot_1', 'mode', 'go')).choice == 'go'
+    loaded = loaded_by(swarm, 'robot_1')
+    assert {'features.event_log.node.services', 'features.missions.watches'} <= set(loaded)
+    assert fleet_runtimes(loaded) == set()
     assert not {
         'features.missions.engine.interpreter',
         'features.missions.node.services',

@@ -19,7 +19,6 @@ from swarm_consensus.features.tasks.protocol.allocation.values import NUMBER_MAX
 from swarm_consensus.features.tasks.protocol.control_values import OrderState
 from swarm_consensus.features.tasks.protocol.directive import DirectiveKind
 from swarm_consensus.features.tasks.protocol.execution.directed import DirectedDrive
-from swarm_consensus.features.tasks.protocol.execution.drive_progress import DriveProgress
 from swarm_consensus.features.tasks.protocol.execution.duty import Duty
 from swarm_consensus.features.tasks.protocol.execution.errands import ErrandRunner
 from swarm_consensus.features.tasks.protocol.execution.execution import (
@@ -37,6 +36,7 @@ from swarm_consensus.features.tasks.protocol.execution.run import (
 )
 from swarm_consensus.features.tasks.protocol.execution.sensor_wait import SensorWait
 from swarm_consensus.features.tasks.protocol.execution.survey import WorkerSurvey
+from swarm_consensus.features.tasks.protocol.execution.worker_progress import WorkerProgress
 from swarm_consensus.features.tasks.protocol.itinerary import PICKUP
 
 if TYPE_CHECKING:
@@ -106,7 +106,7 @@ class WorkerCore:
         self._survey = survey
         # The transport whose load the robot carries, or ''. Only the survey can tell its end.
         self._load = ''
-        self._progress = DriveProgress(now_ns, driver)
+        self._progress = WorkerProgress(now_ns, driver)
         self._gate = GateHold(now_ns, driver, charging)
         self._floor = FloorCheck(now_ns, roadmap)
         self._sensors = SensorWait()

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 STANDS_NS = 2 * SECOND
 
 
-class DriveProgress:
+class WorkerProgress:
     """
     The robot's pose and recent motion.
 
