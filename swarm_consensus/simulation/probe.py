@@ -106,7 +106,7 @@ class Probe:
     @property
     def listens(self) -> bool:
         """Return whether this robot is still probing for its name and not yet participating."""
-        return self._members.probing
+        return self._members.name_claim.probing
 
     @property
     def stands_still(self) -> bool:

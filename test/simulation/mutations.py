@@ -10,21 +10,13 @@ from collections.abc import Callable, Iterable
 from dataclasses import replace
 
 import pytest
+from swarm_testing import raft_bugs
+from swarm_testing.raft_bugs import Mutation
 
 from swarm_consensus.core.client.attempts import Attempts, UnknownIds
 from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.core.raft.changes import begin_change, leave_joint
-from swarm_consensus.core.raft.effects import Effects
-from swarm_consensus.core.raft.election import Elector
-from swarm_consensus.core.raft.entry import HardState
-from swarm_consensus.core.raft.following import LogFollower
-from swarm_consensus.core.raft.log import RaftLog
-from swarm_consensus.core.raft.messages import AppendReply
-from swarm_consensus.core.raft.raft import Raft
-from swarm_consensus.core.raft.reads import ReadTracker
 from swarm_consensus.core.raft.reconfiguration import Reconfigurer
-from swarm_consensus.core.raft.replication import LogReplicator
-from swarm_consensus.core.raft.state import RaftState
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.state.deduplication import Deduplication
 from swarm_consensus.core.state.image import StateImageWithClientIds
@@ -37,117 +29,6 @@ from swarm_consensus.features.agreed.runtime.requests import AgreedRequests
 from swarm_consensus.features.agreed.runtime.subject import AgreedSubject
 from swarm_consensus.features.agreed.runtime.subjects import AgreedSubjects
 from swarm_consensus.features.fleet_state.layout import StateImage
-
-Mutation = Callable[[pytest.MonkeyPatch], None]
-
-
-def commit_by_counting_an_old_term(patch: pytest.MonkeyPatch) -> None:
-    """Commit entries of any term once a quorum has them (Raft paper, figure 8)."""
-    original = LogReplicator._advance_commit
-
-    def advance(replicator: LogReplicator) -> None:
-        start, replicator.term_start = replicator.term_start, 0
-        original(replicator)
-        replicator.term_start = start
-
-    patch.setattr(LogReplicator, '_advance_commit', advance)
-
-
-def vote_not_durable(patch: pytest.MonkeyPatch) -> None:
-    """Persist the term but not the vote."""
-    original = RaftState._take_hard_state
-
-    def take(state: RaftState) -> HardState:
-        return replace(original(state), vote='')
-
-    patch.setattr(RaftState, '_take_hard_state', take)
-
-
-def truncation_without_conflict(patch: pytest.MonkeyPatch) -> None:
-    """Truncate the log after an append that only repeats existing entries."""
-
-    def merge(log: RaftLog, entries: tuple) -> int:
-        first = entries[0].index
-        if first <= log.last_index:
-            log._truncate(first)
-        log._entries.extend(entries)
-        log.last_index = entries[-1].index
-        return first
-
-    patch.setattr(RaftLog, 'merge', merge)
-
-
-def no_log_check_on_vote(patch: pytest.MonkeyPatch) -> None:
-    """Grant votes even if the candidate's log is out of date."""
-    patch.setattr(RaftLog, 'is_up_to_date', lambda log, index, term: True)
-
-
-def stale_read_after_transfer(patch: pytest.MonkeyPatch) -> None:
-    """Serve reads without confirming leadership, so they are stale after a transfer."""
-    patch.setattr(LogReplicator, 'confirmed_round', lambda replicator: replicator.round)
-
-
-def read_before_a_commit_of_the_term(patch: pytest.MonkeyPatch) -> None:
-    """Let a new leader serve reads before it knows the commit index."""
-    original = ReadTracker.flush_leader
-
-    def flush(reads: ReadTracker) -> None:
-        start, reads._replicator.term_start = reads._replicator.term_start, 0
-        original(reads)
-        reads._replicator.term_start = start
-
-    patch.setattr(ReadTracker, 'flush_leader', flush)
-
-
-def acknowledgement_before_sync(patch: pytest.MonkeyPatch) -> None:
-    """Let a follower acknowledge entries before it has persisted them."""
-    original = Raft.take_effects
-
-    def take(raft: Raft) -> Effects | None:
-        effects = original(raft)
-        if effects is None:
-            return None
-        early = tuple(s for s in effects.send_after if isinstance(s.message, AppendReply))
-        late = tuple(s for s in effects.send_after if not isinstance(s.message, AppendReply))
-        return replace(effects, send_now=effects.send_now + early, send_after=late)
-
-    patch.setattr(Raft, 'take_effects', take)
-
-
-def no_match_check_on_append(patch: pytest.MonkeyPatch) -> None:
-    """Let a follower append after an entry that does not match the leader's."""
-    original = LogFollower.on_append
-
-    def on_append(follower: LogFollower, message: object) -> None:
-        if message.prev_index <= follower._log.last_index:
-            message = replace(message, prev_term=max(0, follower._log.term(message.prev_index)))
-        original(follower, message)
-
-    patch.setattr(LogFollower, 'on_append', on_append)
-
-
-def two_votes_in_a_term(patch: pytest.MonkeyPatch) -> None:
-    """Make a running robot forget its vote in the current term."""
-    original = Elector._would_vote
-
-    def would_vote(elector: Elector, message: object) -> bool:
-        vote, elector._state.vote = elector._state.vote, ''
-        granted = original(elector, message)
-        elector._state.vote = vote
-        return granted
-
-    patch.setattr(Elector, '_would_vote', would_vote)
-
-
-def heartbeat_commits_what_may_not_match(patch: pytest.MonkeyPatch) -> None:
-    """Let a follower adopt the leader's commit index even if their logs do not match."""
-
-    def follow_commit(follower: LogFollower) -> None:
-        index = min(follower.leader_commit, follower._log.last_index)
-        if index > follower._log.commit:
-            follower._state.commit_to(index)
-
-    patch.setattr(LogFollower, '_advance_commit', follow_commit)
 
 
 def two_members_at_once(patch: pytest.MonkeyPatch) -> None:
@@ -261,16 +142,16 @@ def repeated_id_refused_after_unknown(patch: pytest.MonkeyPatch) -> None:
 
 
 MUTATIONS: tuple[Mutation, ...] = (
-    commit_by_counting_an_old_term,
-    vote_not_durable,
-    truncation_without_conflict,
-    no_log_check_on_vote,
-    stale_read_after_transfer,
-    read_before_a_commit_of_the_term,
-    acknowledgement_before_sync,
-    no_match_check_on_append,
-    two_votes_in_a_term,
-    heartbeat_commits_what_may_not_match,
+    raft_bugs.commit_by_counting_an_old_term,
+    raft_bugs.vote_not_durable,
+    raft_bugs.truncation_without_conflict,
+    raft_bugs.no_log_check_on_vote,
+    raft_bugs.read_without_a_round,
+    raft_bugs.read_before_a_commit_of_the_term,
+    raft_bugs.acknowledgement_before_sync,
+    raft_bugs.no_match_check_on_append,
+    raft_bugs.two_votes_in_a_term,
+    raft_bugs.heartbeat_commits_what_may_not_match,
     two_members_at_once,
     session_table_left_out_of_the_snapshot,
     requests_applied_again,

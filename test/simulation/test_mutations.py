@@ -86,7 +86,7 @@ RECORDED = {
     'vote_not_durable': Recorded(6250, ('Rollbacks', 'Transfers', 'Crashes')),
     'truncation_without_conflict': Recorded(117, ('Weather',)),
     'no_log_check_on_vote': Recorded(73, ('Cuts',)),
-    'stale_read_after_transfer': Recorded(21, ('Transfers',)),
+    'read_without_a_round': Recorded(21, ('Transfers',)),
     'read_before_a_commit_of_the_term': Recorded(117, ('Transfers', 'Weather')),
     'acknowledgement_before_sync': Recorded(31, ('Crashes',)),
     'no_match_check_on_append': Recorded(640, ('Cuts', 'Crashes')),

@@ -43,7 +43,7 @@ RETAINED = {
     'ended tasks': ('TaskBook._ended', 'TaskBook.itineraries'),
     'ended missions': ('Missions._rows', 'Missions._ended_order', 'MissionRow.history'),
     'one position for each mission': ('StepReporter._positions',),
-    'the log': ('RaftLog._entries', 'RaftLog.snapshot', '_Image.entries', 'Past._restored'),
+    'the log': ('RaftLog._entries', 'RaftLog.snapshot', '_Image.entries', 'BootHistory._restored'),
     'changes for watches': ('Watches._events', 'Watches._sizes'),
     'shift figures': ('KeyValueStore._items', 'KeyValueStore._keys'),
     'cached distances': ('SiteDistances._distances', 'SiteDistances._links'),

@@ -227,10 +227,21 @@ class _Field:
         elif get_origin(self.hint) is Literal:
             choices = get_args(self.hint)
         elif isinstance(default, Enum):
-            default, choices = default.value, tuple(each.value for each in type(default))
+            choices = tuple(member.value for member in type(default))
+            default = default.value
         return Parameter(
-            *(self.key, default, description, option.unit, option.minimum, option.maximum),
-            *(choices, element, option.tunable, option.required, option.alike, option.file),
+            name=self.key,
+            default=default,
+            description=description,
+            unit=option.unit,
+            minimum=option.minimum,
+            maximum=option.maximum,
+            choices=choices,
+            element=element,
+            tunable=option.tunable,
+            required=option.required,
+            alike=option.alike,
+            file=option.file,
         )
 
 

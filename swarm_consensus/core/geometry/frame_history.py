@@ -47,7 +47,8 @@ class Sample:
 
     def angle_to(self, other: Sample) -> float:
         """Return the angle between two orientations, in rad."""
-        (a, b, c, d), (e, f, g, h) = self.rotation, other.rotation
+        a, b, c, d = self.rotation
+        e, f, g, h = other.rotation
         return 2.0 * math.acos(min(abs(a * e + b * f + c * g + d * h), 1.0))
 
     def difference(self, other: Sample) -> float:

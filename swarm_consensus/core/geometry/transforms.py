@@ -98,7 +98,8 @@ class TransformBuffer:
             self._check_parent(parent, child)
         replaces = link is not None and link.static and link.newest.difference(sample) > 1.0
         if link is None or link.static != static:
-            link = self._links[child] = FrameHistory(static, self._window_ns, self._samples_max)
+            link = FrameHistory(static, self._window_ns, self._samples_max)
+            self._links[child] = link
         link.add(stamp_ns, sample)
         return replaces
 

@@ -19,6 +19,7 @@ class Announcer:
         self._behaviour = core.behaviour
         self._raft = core.raft
         self._members = core.members
+        self._name_claim = core.members.name_claim
         self._sender = core.sender
         self._formats = core.formats
         self._belief_health = core.coordinator.belief_health
@@ -27,11 +28,13 @@ class Announcer:
 
     def send_heartbeat(self, now_ns: int) -> None:
         """Send the heartbeat, if it is due."""
-        if now_ns < self._members.presence_due_ns:
+        if now_ns < self._name_claim.presence_due_ns:
             return
         standing = self._agreed.standing_hash if self._agreed else 0
         pressure = self._sender.pressure(TrafficClass.BELIEF)
-        presence = self._members.presence_due(now_ns, standing, pressure)
+        presence = self._name_claim.take_due_presence(
+            now_ns, standing, pressure, direct=self._members.direct
+        )
         if presence is not None:
             self._sender.offer_heartbeat(presence)
 

@@ -15,8 +15,8 @@ from swarm_consensus.core.loop.feature_loader import FeatureSet
 from swarm_consensus.core.loop.message_dispatcher import MessageDispatcher
 from swarm_consensus.core.loop.roaming import Roaming
 from swarm_consensus.core.membership.admission import Admission, NotNamed
+from swarm_consensus.core.membership.name_claim import NameInUse, Presence
 from swarm_consensus.core.membership.past import BootHistory, history_report
-from swarm_consensus.core.membership.peer_tracker import NameInUse, Presence
 from swarm_consensus.core.membership.reach import LeaderReachability
 from swarm_consensus.core.runtime.agreed_level import AgreedLevel
 from swarm_consensus.core.runtime.core import Core
@@ -84,6 +84,7 @@ class FrameReceiver:
         self._config = core.config
         self._sender = core.sender
         self._members = core.members
+        self._name_claim = core.members.name_claim
         self._formats = core.formats
         self._features = features
         self._station_features = features.having('on_station_frame')
@@ -110,7 +111,7 @@ class FrameReceiver:
         receipt = self._guard.receive(frame.header, frame.batch, frame.signature)
         if receipt.station:
             # A station is no peer: its frames are no sign of contact, and reach no protocol.
-            if not self._members.probing:
+            if not self._name_claim.probing:
                 for feature in self._station_features:
                     feature.on_station_frame(frame.header, receipt, now_ns, outputs)
             return receipt.verdict is _ACCEPTED
@@ -121,10 +122,10 @@ class FrameReceiver:
         is_routine = receipt.contact is _SAME
         if not is_routine:
             self._on_peer_boot(frame.header, receipt, now_ns)
-        if not self._members.probing:
+        if not self._name_claim.probing:
             if self._roaming.on_frame(frame.header, now_ns):
                 is_routine = False
-            in_use = self._members.name_in_use(frame.header, receipt.messages, now_ns)
+            in_use = self._name_claim.check_probed_name(frame.header, receipt.messages, now_ns)
             if in_use is not None:
                 is_routine = False
                 self._sender.offer(in_use, (receipt.sender,))
@@ -139,10 +140,10 @@ class FrameReceiver:
             outputs.append(Notice(f'{receipt.sender} has rebooted', warning=True))
             self._formats.on_new_peer(now_ns)
             self._swim.on_peer_heard(receipt.sender, receipt.incarnation, now_ns)
-        if self._members.probing:
+        if self._name_claim.probing:
             self._boot_history.on_frame(receipt.sender, receipt.messages)
             if receipt.direct:
-                self._members.addressed_by.add(receipt.sender)
+                self._name_claim.addressed_by.add(receipt.sender)
         elif receipt.direct:
             for batch in self._reassemble_batches(frame.header, receipt, now_ns):
                 for message in batch.messages:
@@ -187,7 +188,7 @@ class FrameReceiver:
                 if is_probe:
                     self._members.note_direct_support(header, now_ns)
                     self._answer_name_probe(frame)
-                    self._members.probe_heard(header, now_ns)
+                    self._name_claim.on_peer_probe(header, now_ns)
             return is_probe
         if receipt.verdict is FrameVerdict.IMPOSTOR:
             self._on_duplicate_name(frame, receipt, now_ns, outputs)
@@ -198,7 +199,7 @@ class FrameReceiver:
                 self.fence = self._load_fence()
             if self.fence is not None:
                 self.must_stop = self.fence.on_foreign_frame(frame, now_ns, outputs)
-        if receipt.verdict in _UNPROVEN and not self._members.probing:
+        if receipt.verdict in _UNPROVEN and not self._name_claim.probing:
             for feature in self._inspecting_features:
                 feature.on_frame_rejected(frame, now_ns)
         return True
@@ -228,7 +229,7 @@ class FrameReceiver:
             # frame.
             return
         self._admission.on_unlisted_robot(robot)
-        if self._members.probing or not self._formats.allows(KINDS[NotNamed].format):
+        if self._name_claim.probing or not self._formats.allows(KINDS[NotNamed].format):
             return
         message = self._admission.due_notification(robot, now_ns)
         if message is not None:
@@ -238,7 +239,7 @@ class FrameReceiver:
         """Send a robot that is probing its name what we remember of its earlier state."""
         robot = frame.header.sender
         nonce = frame.header.nonce
-        if self._members.probing or robot not in self._core.log_members.robots:
+        if self._name_claim.probing or robot not in self._core.log_members.robots:
             return
         promise = self._core.raft.promise_of(robot)
         audience = self._sender.overlay.audience
@@ -259,15 +260,15 @@ class FrameReceiver:
             # Noise: a real robot with our name would send decodable messages.
             return
         presence = next((claim for claim in receipt.claims if isinstance(claim, Presence)), None)
-        in_use = self._members.answer(frame.header, presence)
+        in_use = self._name_claim.reply_to_probe(frame.header, presence)
         if in_use is not None:
             self._sender.offer(in_use)
         told = [
-            self._members.told_in_use(message, self._config.robot)
+            self._name_claim.on_name_in_use(message, self._config.robot)
             for message in receipt.claims
             if isinstance(message, NameInUse)
         ]
-        if any(told) or self._members.impostor(frame.header, presence, now_ns):
+        if any(told) or self._name_claim.on_impostor_frame(frame.header, presence, now_ns):
             self._on_name_taken(frame.header.incarnation, outputs)
 
     def _on_name_taken(self, their_incarnation: int, outputs: list[Output]) -> None:

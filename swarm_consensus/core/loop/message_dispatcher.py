@@ -7,8 +7,8 @@ from typing import Any
 
 from swarm_consensus.core.loop.feature_loader import FeatureSet
 from swarm_consensus.core.membership.admission import Admission, NotNamed
+from swarm_consensus.core.membership.name_claim import NameInUse, Presence
 from swarm_consensus.core.membership.overlay import Reachability
-from swarm_consensus.core.membership.peer_tracker import NameInUse, Presence
 from swarm_consensus.core.membership.reach import LeaderReachability
 from swarm_consensus.core.raft.messages import MESSAGE_TYPES
 from swarm_consensus.core.runtime.agreed_level import AgreedLevel
@@ -47,7 +47,7 @@ class MessageDispatcher:
         self._raft = core.raft
         self._log_writer = core.log_writer
         self._sender = core.sender
-        self._members = core.members
+        self._name_claim = core.members.name_claim
         self._log_members = core.log_members
         self._formats = core.formats
         self._dropped = core.coordinator.dropped
@@ -79,10 +79,10 @@ class MessageDispatcher:
         """Pass a message to its handler, unless this robot cannot take it now."""
         kind = type(message)
         if type(message) is NameInUse:
-            if self._members.told_in_use(message, receipt.sender):
+            if self._name_claim.on_name_in_use(message, receipt.sender):
                 self._on_name_taken(message.incarnation, outputs)
             return
-        if self._members.probing:
+        if self._name_claim.probing:
             return
         if self._config.open_membership and self._is_barred_as_guest(receipt, message):
             self._dropped['GUEST'] += 1

@@ -49,7 +49,7 @@ class RequestDispatcher:
             and (refused := request.refused_without_log(reason))
         ):
             outputs.append(refused)
-        elif self._members.probing and kind not in self._at_boot:
+        elif self._members.name_claim.probing and kind not in self._at_boot:
             self._queued.append(request)
         elif handle is not None:
             handle(request, now_ns, outputs)

@@ -82,7 +82,7 @@ class RobotRuntime:
             if self._stopped:
                 return outputs
         parts.transfers.forward_pending(now_ns, outputs)
-        if not core.members.probing:
+        if not core.members.name_claim.probing:
             self._step_protocols(ticked, now_ns, outputs)
             if self._stopped:
                 return outputs
@@ -168,7 +168,9 @@ class RobotRuntime:
         parts = self._parts
         members = core.members
         parts.lost_logs.report_new(core.raft.followers_without_log, outputs)
-        if members.probe_ended(now_ns, parts.boot_history.reporters):
+        if members.name_claim.finish_probe_if_due(
+            now_ns, parts.boot_history.reporters, direct=members.direct
+        ):
             self._join_swarm(now_ns, outputs)
             if self._stopped:
                 return
@@ -177,7 +179,7 @@ class RobotRuntime:
         core.sender.overlay.update(now_ns)
         parts.announcer.send_heartbeat(now_ns)
         parts.evidence.present.update(members.alive(now_ns), members.left)
-        if members.probing:
+        if members.name_claim.probing:
             return
 
         parts.announcer.send_announcements(now_ns)
@@ -193,7 +195,7 @@ class RobotRuntime:
         if restart is not None:
             self._stop(restart, outputs)
             return
-        if not self._core.members.has_heard_all:
+        if not self._core.members.name_claim.has_heard_all:
             self._core.raft.randomize_next_term()
         self._parts.request_dispatcher.dispatch_queued(now_ns, outputs)
 
@@ -226,14 +228,14 @@ class RobotRuntime:
 
     def send_keepalive(self) -> None:
         """Send heartbeats during a slow write; another thread calls it while `disk` is writing."""
-        if not self._stopped and not self._core.members.probing:
+        if not self._stopped and not self._core.members.name_claim.probing:
             self._parts.announcer.send_keepalive(self._parts.clock.now_ns())
 
     # -- shutdown ----------------------------------------------------------------------------------
 
     def announce_shutdown(self) -> None:
         """Notify the peers that this robot is leaving; only `close` may follow."""
-        if not self._stopped and not self._core.members.probing:
+        if not self._stopped and not self._core.members.name_claim.probing:
             self._parts.raft_driver.hand_over_leadership()
             self._parts.swim.leave(self._core.sender)
         self._stopped = True

@@ -171,7 +171,7 @@ class SubjectRequests(Feature):
     def handle(self, request: SubjectInput, now_ns: int, outputs: list[Output]) -> None:
         """Accept a belief or request, or respond to it immediately."""
         if isinstance(request, BeliefSeen):
-            if not self._members.probing:
+            if not self._members.name_claim.probing:
                 self._on_belief(request, now_ns)
         elif isinstance(request, ProposeRequest):
             self._on_propose_request(request, now_ns, outputs)

@@ -55,7 +55,7 @@ class LoopTimer:
         if elapsed <= 0:
             return False
         self._tick += elapsed
-        if core.members.probing:
+        if core.members.name_claim.probing:
             return True
         is_overloaded = core.sender.links.repair.is_overloaded(now_ns)
         self._swim.pass_time(elapsed, self.planned_ticks, is_overloaded)
@@ -113,7 +113,7 @@ class LoopTimer:
         """Return the number of ticks, at least 1, until a timer may be due."""
         core = self._core
         if (
-            core.members.probing
+            core.members.name_claim.probing
             or core.log_writer.paused_by_full_disk
             or core.proposals.has_pending
         ):
@@ -124,7 +124,9 @@ class LoopTimer:
                 ticks = due
                 if ticks <= 1:
                     return 1
-        due_ns = min(core.members.presence_due_ns, self._reporter.due_ns, core.formats.due_ns)
+        due_ns = min(
+            core.members.name_claim.presence_due_ns, self._reporter.due_ns, core.formats.due_ns
+        )
         if (lease_ns := core.lease_clock.due_ns) is not None:
             due_ns = min(due_ns, lease_ns)
         ticks = min(ticks, -(-(due_ns - now_ns) // self._tick_ns))

@@ -43,7 +43,8 @@ class HandoverWatch:
             self._began_ns = None
             return False
         if self._contact is not None:
-            (term, leader), self._contact = self._contact, None
+            term, leader = self._contact
+            self._contact = None
             if raft.term > term or leader in left:
                 self._began_ns = now_ns
         if self._began_ns is not None:

@@ -2,7 +2,7 @@
 Compares a robot's disk at boot with what its peers remember about it.
 
 A disk restored from an older copy looks healthy. So while a robot probes its name
-(peer_tracker.py), its peers send what they know about it: its newest boot and its Raft promises
+(name_claim.py), its peers send what they know about it: its newest boot and its Raft promises
 (core/raft/promises.py). The robot takes part only after that.
 
 A robot that was further along than its disk shows has forgotten promises: it sets its data aside
@@ -23,7 +23,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from swarm_consensus.core.membership.peer_tracker import NameInUse
+from swarm_consensus.core.membership.name_claim import NameInUse
 from swarm_consensus.core.raft.entry import Restored
 from swarm_consensus.core.raft.messages import AppendReply, Message, VoteReply, VoteRequest
 from swarm_consensus.core.raft.promises import Promise, is_kept
@@ -137,13 +137,13 @@ class LossNotices:
     def __init__(self) -> None:
         self._reported: tuple[str, ...] = ()
 
-    def report_new(self, forgetful: tuple[str, ...], outputs: list[Output]) -> None:
+    def report_new(self, without_log: tuple[str, ...], outputs: list[Output]) -> None:
         """
         Report new losses.
 
-        :param forgetful: robots that have lost their logs, as given by `Raft`.
+        :param without_log: robots that have lost their logs, as given by `Raft`.
         """
-        for robot in forgetful:
+        for robot in without_log:
             if robot not in self._reported:
                 text = (
                     f'{robot} restarted without data that it had acknowledged: its disk is new, '
@@ -151,4 +151,4 @@ class LossNotices:
                     'copy does not count, until it is readmitted as a learner'
                 )
                 outputs.append(Notice(text, error=True))
-        self._reported = forgetful
+        self._reported = without_log

@@ -172,14 +172,14 @@ class LeaderReachability:
                 self._unreachable_backoffs.begin(robot, self._now_ns)
             self._start_survey(missed, voters)
 
-    def _may_succeed(self, heir: str) -> bool:
+    def _may_succeed(self, successor: str) -> bool:
         """Return whether a successor is known to reach as many robots; if not, survey it."""
         robot, found_ns = self._verified_successor
-        if heir == robot and self._now_ns - found_ns < self._timeout_ns:
+        if successor == robot and self._now_ns - found_ns < self._timeout_ns:
             return True
-        if self._survey is None and self._successor_backoffs.has_elapsed(heir, self._now_ns):
-            self._successor_backoffs.begin(heir, self._now_ns)
-            self._start_survey([], [heir])
+        if self._survey is None and self._successor_backoffs.has_elapsed(successor, self._now_ns):
+            self._successor_backoffs.begin(successor, self._now_ns)
+            self._start_survey([], [successor])
         return False
 
     def _start_survey(self, missed: list[str], voters: list[str]) -> None:

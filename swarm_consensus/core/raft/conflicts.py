@@ -61,8 +61,15 @@ class ConflictTracker:
             self._report_at = state.now + state.config.election_ticks
             # If the entry was compacted, report the snapshot's last index instead.
             place = max(index, log.base_index)
-            report = AppendReply(state.term, state.robot, True, place - 1, place, log.term(place))
-            state.send_after.append(Send((), report))
+            report = AppendReply(
+                term=state.term,
+                follower=state.robot,
+                rejected=True,
+                index=place - 1,
+                hint_index=place,
+                hint_term=log.term(place),
+            )
+            state.effects.send_after.append(Send((), report))
             state.dirty = True
 
     def stop_ignoring(self, leader: str) -> None:

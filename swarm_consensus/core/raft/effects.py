@@ -17,7 +17,7 @@ The caller gets batches from `Raft.take_effects` and executes them in order. Wit
 5. `reads`, `proposals`, `transfers` and `changes` are answered after `committed` is applied. Their
    indexes never exceed the last entry returned as committed.
 
-A caller that writes synchronously follows these steps and calls `persisted` after the write. One
+A caller that writes synchronously follows these steps and calls `on_persisted` after the write. One
 that writes in the background continues with later batches and defers the steps that depend on the
 write. A crash may lose any suffix of the writes that are not yet durable, but never part of one
 `persist`.

@@ -56,7 +56,8 @@ class Elector:
     def on_role_ending(self) -> None:
         """Record the last contact with the leader, and draw a new timeout."""
         if self._state.leader:
-            self._leaderless_since, self._promised_at = self._state.now, self._state.timer_reset_at
+            self._leaderless_since = self._state.now
+            self._promised_at = self._state.timer_reset_at
         self.timeout = self._draw_timeout()
 
     def on_leader_known(self) -> None:
@@ -125,17 +126,18 @@ class Elector:
             return
         voters = dict.fromkeys(voter for half in voter_groups(state.membership) for voter in half)
         request = VoteRequest(
-            state.term + 1 if pre else state.term,
-            state.robot,
-            self._log.last_index,
-            self._log.last_term,
-            pre,
-            transfer,
-            self._config.priority,
+            term=state.term + 1 if pre else state.term,
+            candidate=state.robot,
+            last_index=self._log.last_index,
+            last_term=self._log.last_term,
+            pre=pre,
+            transfer=transfer,
+            priority=self._config.priority,
         )
         send = Send(tuple(voter for voter in voters if voter != state.robot), request)
         # Persist the self-vote first, or this robot could vote twice in a term after a crash.
-        (state.send_now if pre else state.send_after).append(send)
+        queue = state.effects.send_now if pre else state.effects.send_after
+        queue.append(send)
 
     def _on_campaign_won(self) -> None:
         state = self._state
@@ -197,11 +199,11 @@ class Elector:
                 state.vote_for(candidate)
                 state.timer_reset_at = state.now
             # Reply with the request's term: ours may be lower and would look stale.
-            reply = VoteReply(term, state.robot, True, message.pre)
+            reply = VoteReply(term, state.robot, granted=True, pre=message.pre)
         else:
             # Reply with our term, so that a lagging candidate can catch up.
-            reply = VoteReply(state.term, state.robot, False, message.pre)
-        state.send_after.append(Send((candidate,), reply))
+            reply = VoteReply(state.term, state.robot, granted=False, pre=message.pre)
+        state.effects.send_after.append(Send((candidate,), reply))
         state.dirty = True
 
     def _would_vote(self, message: VoteRequest) -> bool:
@@ -245,8 +247,8 @@ class Elector:
         """
         Whether an earlier term's leader may hold a lease that this robot acknowledged.
 
-        `hears_leader` covers the current term's leader, but a robot forgets that leader on seeing
-        a higher term, which does not end the lease.
+        `has_leader_contact` covers the current term's leader, but a robot forgets that leader on
+        seeing a higher term, which does not end the lease.
         """
         recent = self._state.now - self._promised_at < self._config.election_ticks
         return recent and self._config.clock_drift_percent >= 0

@@ -61,10 +61,14 @@ class LogFollower:
         if self._ack_due:
             self._ack_due = False
             self._unacked = 0
-            reply = AppendReply(state.term, state.robot, False, self.matched, lost=state.lost)
-            state.send_after.append(Send((state.leader,), reply))
+            reply = AppendReply(
+                state.term, state.robot, rejected=False, index=self.matched, lost=state.lost
+            )
+            state.effects.send_after.append(Send((state.leader,), reply))
         if self._round_to_answer or self._gap_at > self.matched:
-            state.send_after.append(self._heartbeat_reply(self._round_to_answer, self.matched))
+            state.effects.send_after.append(
+                self._heartbeat_reply(self._round_to_answer, self.matched)
+            )
             self._round_to_answer = 0
             self._gap_at = 0
             self._unacked = 0
@@ -72,7 +76,12 @@ class LogFollower:
     def _heartbeat_reply(self, round_: int, match: int) -> Send:
         state = self._state
         reply = HeartbeatReply(
-            state.term, state.robot, round_, match, self._config.priority, state.lost
+            term=state.term,
+            follower=state.robot,
+            round=round_,
+            match=match,
+            priority=self._config.priority,
+            lost=state.lost,
         )
         return Send((state.leader,), reply)
 
@@ -107,8 +116,8 @@ class LogFollower:
         if term < state.term:
             # The sender may be isolated in an old term; our reply makes it step down.
             state.count_drop(Drop.STALE)
-            reply = AppendReply(state.term, state.robot, True, index)
-            state.send_after.append(Send((leader,), reply))
+            reply = AppendReply(state.term, state.robot, rejected=True, index=index)
+            state.effects.send_after.append(Send((leader,), reply))
             state.dirty = True
             return False
         if leader in self._conflicts.ignored_leaders:
@@ -149,8 +158,8 @@ class LogFollower:
             return
         if prev <= log.highest_commit and message.term >= state.term:
             at = min(index, log.highest_commit)
-            there = entries[at - prev - 1].term if at > prev else message.prev_term
-            if not self._conflicts.check_entry(message.leader, message.term, at, there):
+            term_at = entries[at - prev - 1].term if at > prev else message.prev_term
+            if not self._conflicts.check_entry(message.leader, message.term, at, term_at):
                 return
         elif self._conflicts.ignored_leaders:
             # The leader is probing again from the end of its log; check its next append.
@@ -198,8 +207,16 @@ class LogFollower:
         # Committed entries always match.
         hint = max(log.last_index_of_term(min(prev, log.last_index), prev_term), log.commit)
         hint_term = max(log.term(hint), 0)
-        reply = AppendReply(state.term, state.robot, True, prev, hint, hint_term, lost=state.lost)
-        state.send_after.append(Send((state.leader,), reply))
+        reply = AppendReply(
+            term=state.term,
+            follower=state.robot,
+            rejected=True,
+            index=prev,
+            hint_index=hint,
+            hint_term=hint_term,
+            lost=state.lost,
+        )
+        state.effects.send_after.append(Send((state.leader,), reply))
 
     def commit_and_ack(self, index: int) -> None:
         """Commit up to `index`, which is known to match the leader's log, and acknowledge it."""

@@ -69,17 +69,17 @@ class Learners:
         election = self._config.election_ticks
         quiet_period = QUIET_ROUNDS * beat
         groups: dict[tuple[int, bool], list[str]] = {}
-        for p in followers:
-            if p.robot not in self.names:
+        for peer in followers:
+            if peer.robot not in self.names:
                 continue
-            ask = p.flow is not Flow.REPLICATE or now - p.answered_at > election // 2
-            urgent = (ask or p.robot in lossy) and now - p.heard_at < PATIENCE * election
+            ask = peer.flow is not Flow.REPLICATE or now - peer.answered_at > election // 2
+            urgent = (ask or peer.robot in lossy) and now - peer.heard_at < PATIENCE * election
             # Send at least three heartbeats per election timeout.
             period = beat if urgent or election < 3 * quiet_period else quiet_period
-            if (ask and urgent) or now - p.sent_at >= period:
-                p.sent_at = now
+            if (ask and urgent) or now - peer.sent_at >= period:
+                peer.sent_at = now
                 # A commit index beyond the sent entries would look like a gap.
-                groups.setdefault((min(commit, p.next - 1), ask), []).append(p.robot)
+                groups.setdefault((min(commit, peer.next - 1), ask), []).append(peer.robot)
         return groups
 
 

@@ -1,7 +1,7 @@
 """
 One robot's in-memory log, with its committed, delivered and durable indexes.
 
-Invariants: base_index <= snapshot_index <= handed <= commit <= last_index, and persisted <=
+Invariants: base_index <= snapshot_index <= delivered <= commit <= last_index, and persisted <=
 last_index. Entries up to `commit` never change. Indexes start at 1.
 
 The base is the position before the first in-memory entry. After a reboot or a snapshot install it
@@ -60,7 +60,8 @@ class RaftLog:
         begun = restored.snapshot is not None and restored.snapshot.mark.index > 0
         self.snapshot = restored.snapshot if begun else None
         mark = None if restored.snapshot is None else restored.snapshot.mark
-        self.snapshot_index = self.base_index = 0 if mark is None else mark.index
+        self.snapshot_index = 0 if mark is None else mark.index
+        self.base_index = self.snapshot_index
         self._base_term = 0 if mark is None else mark.term
         self._entries: list[Entry] = list(restored.entries)
         self._check_restored(restored)
@@ -260,7 +261,10 @@ class RaftLog:
             )
         self._invalidate_writes_after(self.commit)
         self._entries.clear()
-        self.base_index = self.last_index = self.commit = self.delivered = mark.index
+        self.base_index = mark.index
+        self.last_index = mark.index
+        self.commit = mark.index
+        self.delivered = mark.index
         self.highest_commit = max(self.highest_commit, mark.index)
         self._base_term = mark.term
         self._unsaved = mark.index + 1

@@ -8,12 +8,21 @@ the previous one. A snapshot needs the membership at its own index, which may no
 from __future__ import annotations
 
 from bisect import bisect_right
-from operator import itemgetter
+from operator import attrgetter
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.core.raft.entry import Membership
 from swarm_consensus.core.raft.errors import InvariantError
 
-_index_of = itemgetter(0)
+_index_of = attrgetter('log_index')
+
+
+@value
+class _Version:
+    """A membership, and the index at which it takes effect."""
+
+    log_index: int
+    membership: Membership
 
 
 class Memberships:
@@ -25,17 +34,17 @@ class Memberships:
     """
 
     def __init__(self, index: int, membership: Membership) -> None:
-        self._history: list[tuple[int, Membership]] = [(index, membership)]
+        self._history = [_Version(index, membership)]
 
     @property
     def latest(self) -> Membership:
         """The membership in effect at the end of the log."""
-        return self._history[-1][1]
+        return self._history[-1].membership
 
     @property
     def latest_index(self) -> int:
         """Index that set the latest membership; the snapshot's index or 0 if no entry did."""
-        return self._history[-1][0]
+        return self._history[-1].log_index
 
     def append(self, index: int, membership: Membership) -> None:
         """
@@ -49,7 +58,7 @@ class Memberships:
                 at=index,
                 latest=self.latest_index,
             )
-        self._history.append((index, membership))
+        self._history.append(_Version(index, membership))
 
     def at(self, index: int) -> Membership:
         """
@@ -60,13 +69,16 @@ class Memberships:
         place = bisect_right(self._history, index, key=_index_of)
         if not place:
             raise InvariantError(
-                'the membership at this index was compacted', index=index, first=self._history[0][0]
+                'the membership at this index was compacted',
+                index=index,
+                first=self._history[0].log_index,
             )
-        return self._history[place - 1][1]
+        return self._history[place - 1].membership
 
     def last_two(self, index: int) -> tuple[Membership, ...]:
         """Return the latest membership, and the previous one if it was set after `index`."""
-        return tuple(entry[1] for entry in self._history[-2 if self.latest_index > index else -1 :])
+        count = 2 if self.latest_index > index else 1
+        return tuple(version.membership for version in self._history[-count:])
 
     def truncate(self, first: int) -> bool:
         """
@@ -79,7 +91,9 @@ class Memberships:
         place = bisect_right(self._history, first - 1, key=_index_of)
         if not place:
             raise InvariantError(
-                'the first membership must not be truncated', cut=first, first=self._history[0][0]
+                'the first membership must not be truncated',
+                cut=first,
+                first=self._history[0].log_index,
             )
         changed = place < len(self._history)
         del self._history[place:]
@@ -93,4 +107,4 @@ class Memberships:
 
     def reset(self, index: int, membership: Membership) -> None:
         """Reset the history to a snapshot at `index` with no later entries."""
-        self._history = [(index, membership)]
+        self._history = [_Version(index, membership)]

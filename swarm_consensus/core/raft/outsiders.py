@@ -97,7 +97,7 @@ class Outsiders:
         if robots:
             priority = state.config.priority
             request = VoteRequest(state.term + 1, state.robot, 0, 0, True, priority=priority)
-            state.send_now.append(Send(robots, request))
+            state.effects.send_now.append(Send(robots, request))
 
     def await_responses(self, responded: Container[str]) -> bool:
         """Return whether a robot that won the pre-vote must wait for further responses."""
@@ -122,8 +122,15 @@ class Outsiders:
             return False
         if candidate not in state.known_robots or self._is_member(candidate):
             return False
-        reply = AppendReply(state.term, state.robot, True, 0, log.last_index, log.last_term)
-        state.send_now.append(Send((candidate,), reply))
+        reply = AppendReply(
+            term=state.term,
+            follower=state.robot,
+            rejected=True,
+            index=0,
+            hint_index=log.last_index,
+            hint_term=log.last_term,
+        )
+        state.effects.send_now.append(Send((candidate,), reply))
         state.dirty = True
         return True
 

@@ -60,7 +60,9 @@ class FollowerProgress:
     steady_since: int = field(init=False)  # tick since which each check found it reachable
 
     def __post_init__(self) -> None:
-        self.sent_at = self.answered_at = self.steady_since = self.heard_at
+        self.sent_at = self.heard_at
+        self.answered_at = self.heard_at
+        self.steady_since = self.heard_at
 
     def on_accepted(self, index: int) -> None:
         """Record that the follower's log is durable and matches ours up to `index`."""

@@ -56,8 +56,8 @@ def is_kept(promise: Promise, restored: Restored) -> bool:
 def _merge_promises(old: Promise, new: Promise) -> Promise:
     """Merge two promises of the same robot."""
     if old.term != new.term:
-        return max(old, new, key=lambda each: each.term)
-    longer = max(old, new, key=lambda each: each.index)
+        return max(old, new, key=lambda promise: promise.term)
+    longer = max(old, new, key=lambda promise: promise.index)
     return Promise(old.term, old.vote or new.vote, longer.index, longer.index_term)
 
 
@@ -82,9 +82,9 @@ class PromiseTracker:
 
     def _current_promise(self, robot: str) -> Promise:
         """Return a robot's promise in the term that this robot leads or follows."""
-        p = self._replicator.progress.get(robot)
-        if p is not None:
-            return self._make_promise('', 0 if p.lost else p.match)
+        peer = self._replicator.progress.get(robot)
+        if peer is not None:
+            return self._make_promise('', 0 if peer.lost else peer.match)
         if robot == self._state.leader and robot != self._state.robot:
             # A leader reports a commit only once it is durable on its disk
             # (core/loop/raft_driver.py).

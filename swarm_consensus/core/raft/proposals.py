@@ -99,7 +99,7 @@ class ProposalTracker:
         self._state.dirty = True
         if objection := self._host.objection(data):
             result = ProposalResult(request_id, _REFUSED, objection=objection)
-            self._state.proposal_results.append(result)
+            self._state.effects.proposal_results.append(result)
             return
         config = self._config
         size = len(data)
@@ -111,7 +111,9 @@ class ProposalTracker:
         too_large = size > config.entry_bytes_max
         if too_large or not fits or len(self._proposals) >= config.proposals_max:
             reason = Refusal.TOO_LARGE if too_large else Refusal.OVERLOADED
-            self._state.proposal_results.append(ProposalResult(request_id, _REFUSED, reason=reason))
+            self._state.effects.proposal_results.append(
+                ProposalResult(request_id, _REFUSED, reason=reason)
+            )
             return
         proposal = _Proposal(request_id, data, deadline)
         self._proposals[request_id] = proposal
@@ -144,7 +146,7 @@ class ProposalTracker:
         del self._proposals[request_id]
         self._deadlines.remove(proposal.deadline, request_id)
         self._bytes -= len(proposal.data)
-        self._state.proposal_results.append(
+        self._state.effects.proposal_results.append(
             ProposalResult(request_id, outcome, proposal.index, proposal.term, reason)
         )
         self._state.dirty = True
@@ -248,7 +250,7 @@ class ProposalTracker:
             tuple([proposal.request_id for proposal in batch]),
             tuple([proposal.data for proposal in batch]),
         )
-        state.send_now.append(Send((state.leader,), message))
+        state.effects.send_now.append(Send((state.leader,), message))
 
     # -- tracking in the log -----------------------------------------------------------------------
 
@@ -427,9 +429,10 @@ class ProposalIntake:
         key = (origin, request_id)
         place = self._appended.get(key)
         if place is not None:
-            term = self._log.term(place[0])
+            index, appended_term = place
+            term = self._log.term(index)
             # An entry that this leader appended and has since compacted is committed.
-            if term == place[1] or (term == UNAVAILABLE and place[1] == self._state.term):
+            if term == appended_term or (term == UNAVAILABLE and appended_term == self._state.term):
                 return place
         if self._transfer.active:
             return Refusal.TRANSFERRING
@@ -458,4 +461,4 @@ class ProposalIntake:
             # If the term is not yet durable, the index could be reassigned after a crash.
             self._replicator.send((origin,), reply)
         else:
-            state.send_now.append(Send((origin,), reply))
+            state.effects.send_now.append(Send((origin,), reply))

@@ -6,7 +6,7 @@ The Raft state machine of one robot, and its usage.
         raft.tick() / raft.receive(message) / raft.propose(...) / raft.read(...)   # any number
         while (effects := raft.take_effects()) is not None:
             ...  # carry out, in the order written in effects.py
-            raft.persisted(*effects.persist.end)  # once it is durable, if it has an end
+            raft.on_persisted(*effects.persist.end)  # once it is durable, if it has an end
 
 State changes only in these calls. Batching inputs before `take_effects` gives fewer, larger
 messages; calling it after every input gives the lowest latency.
@@ -38,7 +38,7 @@ from swarm_consensus.core.raft.reads import ReadTracker
 from swarm_consensus.core.raft.reconfiguration import Reconfigurer
 from swarm_consensus.core.raft.replication import LogReplicator
 from swarm_consensus.core.raft.snapshots import SnapshotReceiver, SnapshotSender
-from swarm_consensus.core.raft.state import RaftHost, RaftState
+from swarm_consensus.core.raft.state import RaftHost, RaftListeners, RaftState
 from swarm_consensus.core.raft.status import Drop, LogConflict, RaftStatus, Role
 from swarm_consensus.core.raft.transfer import LeaderTransfer
 from swarm_consensus.core.raft.voter_manager import VoterManager
@@ -61,19 +61,23 @@ class Raft:
     def __init__(
         self, config: RaftConfig, restored: Restored, random: Random, host: RaftHost | None = None
     ) -> None:
-        self._state = state = RaftState(config, restored)
-        self.host = host = host or RaftHost()
+        state = RaftState(config, restored)
+        self._state = state
+        host = host or RaftHost()
+        self.host = host
         self._conflicts = ConflictTracker(state)
         self._follower = LogFollower(state, host, self._conflicts)
         self._snapshot_receiver = SnapshotReceiver(state, host, self._follower, self._conflicts)
-        self._replicator = replicator = LogReplicator(state, host)
+        replicator = LogReplicator(state, host)
+        self._replicator = replicator
         self._snapshot_sender = SnapshotSender(state, replicator)
-        self._transfer = transfer = LeaderTransfer(state, host, replicator)
+        transfer = LeaderTransfer(state, host, replicator)
+        self._transfer = transfer
         self._reads = ReadTracker(state, replicator, transfer, random)
         self._proposals = ProposalTracker(state, host, replicator, transfer)
         self._intake = ProposalIntake(state, replicator, transfer)
-        self._changes = Reconfigurer(state, replicator, transfer, self.host)
-        self._voters = VoterManager(state, replicator, transfer, self._changes, self.host)
+        self._changes = Reconfigurer(state, replicator, transfer, host)
+        self._voters = VoterManager(state, replicator, transfer, self._changes, host)
         self._promises = PromiseTracker(state, replicator, self._follower)
         self._outsiders = Outsiders(state, random)
         self._elector = Elector(state, self._outsiders, random)
@@ -100,7 +104,6 @@ class Raft:
 
     def _connect_listeners(self) -> None:
         """Connect the components to the events of the shared state, in calling order."""
-        state = self._state
         transfer = self._transfer
         proposals = self._proposals
         requests = (transfer, self._reads, proposals, self._changes)
@@ -112,20 +115,22 @@ class Raft:
         )
         # The promises are first, because they record the progress that replication discards.
         ending = (self._promises, *replication, *requests, self._outsiders, self._elector)
-        state.on_role_ending = [each.on_role_ending for each in ending]
-        state.on_leader_known = [each.on_leader_known for each in (*requests, self._elector)]
         # The replicator is first, because it appends the entry that membership changes wait for.
         elected = (self._replicator, self._snapshot_receiver, transfer, self._changes, self._voters)
-        state.on_elected = [each.on_elected for each in elected]
-        state.on_membership = (
-            self._replicator.track_members,
-            transfer.check_target,
-            # Earlier rounds were confirmed by a different set of voters.
-            self._reads.end_lease,
-            self._promises.on_membership,
+        self._state.listeners = RaftListeners(
+            on_role_ending=[part.on_role_ending for part in ending],
+            on_leader_known=[part.on_leader_known for part in (*requests, self._elector)],
+            on_elected=[part.on_elected for part in elected],
+            on_membership=(
+                self._replicator.track_members,
+                transfer.check_target,
+                # Earlier rounds were confirmed by a different set of voters.
+                self._reads.end_lease,
+                self._promises.on_membership,
+            ),
+            on_committed=(proposals.on_committed, self._changes.on_committed),
+            on_installed=(proposals.on_installed,),
         )
-        state.on_committed = (proposals.on_committed, self._changes.on_committed)
-        state.on_installed = (proposals.on_installed,)
 
     # -- time ---------------------------------------------------------------------------------
 
@@ -399,7 +404,8 @@ class Raft:
                 self._follower.flush()
                 self._snapshot_receiver.flush()
         self._reads.finish_ready_reads()
-        return state.take_effects()
+        hard_state = state.take_hard_state() if state.hard_state_changed else None
+        return state.effects.take_batch(hard_state)
 
     def _flush_leader(self) -> None:
         self._reads.flush_leader()
@@ -419,7 +425,7 @@ class Raft:
         state = self._state
         log = self._state.log
         leads = state.role is _LEADER
-        match = {p.robot: p.match for p in self._replicator.followers}
+        match = {peer.robot: peer.match for peer in self._replicator.followers}
         if leads:
             match[state.robot] = log.persisted
         return RaftStatus(
@@ -522,11 +528,11 @@ class Raft:
     @property
     def followers_without_log(self) -> tuple[str, ...]:
         """At the leader, the robots that lost their logs and are not yet readmitted."""
-        return tuple(p.robot for p in self._replicator.followers if p.lost)
+        return tuple(peer.robot for peer in self._replicator.followers if peer.lost)
 
     def transfer_candidates(self) -> tuple[str, ...]:
         """Return the voters that could take over immediately; () if this is not the leader."""
-        return tuple(p.robot for p in self._transfer.candidates())
+        return tuple(peer.robot for peer in self._transfer.candidates())
 
     def silent_followers(self, ticks: int) -> tuple[str, ...]:
         """
@@ -535,9 +541,9 @@ class Raft:
         Followers with a contradicting log are excluded: they would ignore any other leader too.
         """
         return tuple(
-            p.robot
-            for p in self._replicator.followers
-            if self._state.now - p.heard_at >= ticks and p.robot not in self._conflicts.latest
+            peer.robot
+            for peer in self._replicator.followers
+            if self._state.now - peer.heard_at >= ticks and peer.robot not in self._conflicts.latest
         )
 
     @property

@@ -119,7 +119,7 @@ class ReadTracker:
             return
         self._state.dirty = True
         if len(self._reads) >= self._config.reads_max:
-            self._state.read_results.append(ReadResult(request_id, 0, Refusal.OVERLOADED))
+            self._state.effects.read_results.append(ReadResult(request_id, 0, Refusal.OVERLOADED))
             return
         read = _Read(request_id, deadline)
         self._reads[request_id] = read
@@ -164,7 +164,7 @@ class ReadTracker:
         """Finish a pending read."""
         del self._reads[read.request_id]
         self._deadlines.remove(read.deadline, read.request_id)
-        self._state.read_results.append(ReadResult(read.request_id, index, reason))
+        self._state.effects.read_results.append(ReadResult(read.request_id, index, reason))
         self._state.dirty = True
 
     # -- at the leader --------------------------------------------------------------------------
@@ -197,7 +197,9 @@ class ReadTracker:
     def _serve_reads(self, index: int, own: list[_Read], remote: dict[str, int]) -> None:
         self._end_reads(index, own)
         for robot, number in remote.items():
-            self._state.send_now.append(Send((robot,), ReadReply(self._state.robot, number, index)))
+            self._state.effects.send_now.append(
+                Send((robot,), ReadReply(self._state.robot, number, index))
+            )
 
     def on_round_started(self) -> None:
         """Record the start of a heartbeat round, from which a lease would run."""
@@ -214,7 +216,8 @@ class ReadTracker:
             return
         confirmed = self._replicator.confirmed_round()
         while begun and begun[0][0] <= confirmed:
-            self._lease_until = begun.popleft()[1] + self._lease_ticks
+            _, started_at = begun.popleft()
+            self._lease_until = started_at + self._lease_ticks
         while rounds and rounds[0].round <= confirmed:
             round_ = rounds.popleft()
             self._serve_reads(round_.index, round_.own, round_.remote)
@@ -252,7 +255,7 @@ class ReadTracker:
             self._requested_at = state.now
             # The newest request number also covers the older ones.
             request = ReadRequest(state.robot, self._number)
-            state.send_now.append(Send((state.leader,), request))
+            state.effects.send_now.append(Send((state.leader,), request))
 
     def on_reply(self, message: ReadReply) -> None:
         """Record the leader's read index."""

@@ -127,13 +127,15 @@ class Reconfigurer:
         self._state.dirty = True
         if len(self._changes) >= CHANGES_MAX:
             reason = f'{CHANGES_MAX} membership changes are already queued on this robot'
-            self._state.change_results.append(ChangeResult(request_id, ChangeEnd.BUSY, reason))
+            self._state.effects.change_results.append(
+                ChangeResult(request_id, ChangeEnd.BUSY, reason)
+            )
             return
         self._changes[request_id] = _Change(request_id, tuple(voters), tuple(learners), due)
 
     def _end_change(self, change: _Change, end: ChangeEnd, reason: str) -> None:
         del self._changes[change.request_id]
-        self._state.change_results.append(ChangeResult(change.request_id, end, reason))
+        self._state.effects.change_results.append(ChangeResult(change.request_id, end, reason))
         self._state.dirty = True
 
     def tick(self) -> None:
@@ -162,7 +164,7 @@ class Reconfigurer:
                 request = ChangeRequest(
                     state.term, state.robot, change.request_id, change.voters, change.learners
                 )
-                state.send_now.append(Send((state.leader,), request))
+                state.effects.send_now.append(Send((state.leader,), request))
 
     def _start_local_change(self, change: _Change) -> None:
         if change.term or self._log.commit < self._replicator.term_start:
@@ -230,20 +232,23 @@ class Reconfigurer:
         """Return a readable reason why these voters cannot commit now, or '' if they can."""
         state = self._state
         replicator = self._replicator
-        live = {state.robot, *(p.robot for p in replicator.followers if replicator.is_live(p))}
+        live = {
+            state.robot,
+            *(peer.robot for peer in replicator.followers if replicator.is_live(peer)),
+        }
         heard = [voter for voter in voters if voter in live]
         if len(heard) < majority(len(voters)):
             names = ', '.join(heard) or 'none'
             return f'of {len(voters)} voters only these are there to commit anything: {names}'
         for voter in voters:
-            p = replicator.progress.get(voter)
-            if p is not None and p.lost and voter not in state.membership.voters:
+            peer = replicator.progress.get(voter)
+            if peer is not None and peer.lost and voter not in state.membership.voters:
                 return f'{voter} lost its log and has not caught up as a learner yet'
         return ''
 
     def append_change(self, voters: Iterable[str], learners: Iterable[str]) -> None:
         """Append the first membership of a valid change."""
-        losses = [p.lost for p in self._replicator.followers if p.lost]
+        losses = [peer.lost for peer in self._replicator.followers if peer.lost]
         self._append_membership(begin_change(self._state.membership, voters, learners, losses))
 
     def _append_membership(self, membership: Membership) -> None:
@@ -264,7 +269,7 @@ class Reconfigurer:
         origin, request_id = key
         if origin != state.robot:
             reply = ChangeReply(state.term, state.robot, request_id, int(end), reason)
-            state.send_now.append(Send((origin,), reply))
+            state.effects.send_now.append(Send((origin,), reply))
             state.dirty = True
             return
         change = self._changes.get(request_id)

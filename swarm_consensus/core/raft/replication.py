@@ -34,7 +34,7 @@ _REPLICATE = Flow.REPLICATE
 _LEADER = Role.LEADER
 
 # Placeholder for a voter that lost its log; it never acknowledges anything.
-_NOBODY = FollowerProgress('', 1, 0)
+_LOST_VOTER = FollowerProgress('', 1, 0)
 
 
 class LogReplicator:
@@ -66,7 +66,7 @@ class LogReplicator:
         self._host = host
         self.uncommitted_bytes = 0
         self.heartbeat_at = 0
-        self._send_queue = state.send_after
+        self._send_queue = state.effects.send_after
         self._watched = ''
         self._append_room = state.config.append_room_bytes
         # Maximum number of entries per append, assuming empty payloads.
@@ -98,7 +98,7 @@ class LogReplicator:
         # Vote requests are sent only after the term is durable. A robot that is a quorum by itself
         # sent none, so its messages must wait for the disk.
         alone = tally(state.membership, {state.robot: True}) is Tally.WON
-        self._send_queue = state.send_after if alone else state.send_now
+        self._send_queue = state.effects.send_after if alone else state.effects.send_now
 
     def on_direct_changed(self) -> None:
         """Move the learners to or from their own send schedule."""
@@ -134,13 +134,13 @@ class LogReplicator:
         self.learners.names = frozenset(learners).difference(state.membership.outgoing)
         self._group_voters()
 
-    def timeout_ticks(self, p: FollowerProgress) -> int:
+    def timeout_ticks(self, peer: FollowerProgress) -> int:
         """Return the ticks of silence after which a follower counts as absent."""
-        return self._config.election_ticks * (PATIENCE if p.robot in self.learners.names else 1)
+        return self._config.election_ticks * (PATIENCE if peer.robot in self.learners.names else 1)
 
-    def is_live(self, p: FollowerProgress) -> bool:
+    def is_live(self, peer: FollowerProgress) -> bool:
         """Return whether a follower responds and has not lost its log."""
-        return self._state.now - p.heard_at < self.timeout_ticks(p) and not p.lost
+        return self._state.now - peer.heard_at < self.timeout_ticks(peer) and not peer.lost
 
     def skip_batching(self, robot: str) -> None:
         """Record that a robot is waiting for committed entries."""
@@ -152,16 +152,16 @@ class LogReplicator:
     def resync(self, robot: str) -> None:
         """Resend a follower's missing entries; for the leader, start a round to reveal losses."""
         state = self._state
-        p = self.progress.get(robot)
+        peer = self.progress.get(robot)
         if robot == state.robot:
             self._round_wanted = True
             self.heartbeat_due = True
             state.dirty = True
-        elif p is not None and p.resynced_at < state.now:
-            p.resynced_at = state.now
-            if p.flow is _REPLICATE and not self._has_queued_messages(p):
-                p.resend()
-            self._send_heartbeat((robot,), min(self._log.commit, p.next - 1), 0)
+        elif peer is not None and peer.resynced_at < state.now:
+            peer.resynced_at = state.now
+            if peer.flow is _REPLICATE and not self._has_queued_messages(peer):
+                peer.resend()
+            self._send_heartbeat((robot,), min(self._log.commit, peer.next - 1), 0)
             self._appends_due = True
             state.dirty = True
 
@@ -183,8 +183,8 @@ class LogReplicator:
     def _voter_progress(self, voter: str) -> FollowerProgress | None:
         if voter == self._state.robot:
             return None
-        p = self.progress[voter]
-        return _NOBODY if p.lost else p
+        peer = self.progress[voter]
+        return _LOST_VOTER if peer.lost else peer
 
     def append(self, kind: EntryKind, data: bytes) -> int:
         """Append an entry of this term and return its index."""
@@ -224,7 +224,7 @@ class LogReplicator:
         """Return whether a quorum, including this robot, responded within the election timeout."""
         state = self._state
         since = state.now - self._config.election_ticks - grace_ticks
-        heard = {p.robot for p in self.followers if p.heard_at > since and not p.lost}
+        heard = {peer.robot for peer in self.followers if peer.heard_at > since and not peer.lost}
         heard.add(state.robot)
         return has_quorum(state.membership, heard)
 
@@ -232,7 +232,7 @@ class LogReplicator:
         """Return the latest heartbeat round that a majority of each half has answered."""
         own = self.round
         return min(
-            majority_value([own if p is None else p.round for p in half])
+            majority_value([own if peer is None else peer.round for peer in half])
             for half in self._voter_groups
         )
 
@@ -242,7 +242,9 @@ class LogReplicator:
         own = log.persisted
         index = NUMBER_MAX
         for group in self._voter_groups:
-            half = sorted([own if p is None else p.match for p in group])[(len(group) - 1) // 2]
+            half = sorted([own if peer is None else peer.match for peer in group])[
+                (len(group) - 1) // 2
+            ]
             if half < index:
                 index = half
         # Terms never decrease, so all entries from term_start on are of this term.
@@ -256,7 +258,7 @@ class LogReplicator:
         """Record a durable write, which may complete a quorum."""
         if self._log.on_persisted(index, term) and self._state.role is _LEADER:
             if self._log.persisted >= self.term_start:
-                self._send_queue = self._state.send_now
+                self._send_queue = self._state.effects.send_now
             self._advance_commit()
 
     # -- sending ------------------------------------------------------------------------------
@@ -285,14 +287,16 @@ class LogReplicator:
             return True
         commit = self._log.commit
         behind = [
-            p
-            for p in self.followers
-            if p.sent_commit < commit and p.flow is _REPLICATE and p.sent_commit < p.next - 1
+            peer
+            for peer in self.followers
+            if peer.sent_commit < commit
+            and peer.flow is _REPLICATE
+            and peer.sent_commit < peer.next - 1
         ]
         if behind:
             self._send_heartbeat(self.recipients(behind), commit, 0)
-            for p in behind:
-                p.sent_commit = commit
+            for peer in behind:
+                peer.sent_commit = commit
         return False
 
     def _send_heartbeat(self, to: tuple[str, ...], commit: int, round_: int) -> None:
@@ -312,32 +316,32 @@ class LogReplicator:
         """Send a heartbeat that requires a response and carries the commit index."""
         self.round += 1
         commit = self._log.commit
-        asked = [p for p in self.followers if p.robot not in self.learners.names]
+        asked = [peer for peer in self.followers if peer.robot not in self.learners.names]
         if asked:
             self._send_heartbeat(self.recipients(asked), commit, self.round)
-        for p in asked:
-            p.sent_commit = commit
+        for peer in asked:
+            peer.sent_commit = commit
         if self.heartbeat_due:
             self.heartbeat_due = False
             self._mark_send_positions(self.round)
 
     def _mark_send_positions(self, round_: int) -> None:
         """Record the send positions, so that responses to this round reveal losses."""
-        for p in self.followers:
-            if not self._has_queued_messages(p):
-                p.mark_send_position(round_)
+        for peer in self.followers:
+            if not self._has_queued_messages(peer):
+                peer.mark_send_position(round_)
 
-    def _has_queued_messages(self, p: FollowerProgress) -> bool:
+    def _has_queued_messages(self, peer: FollowerProgress) -> bool:
         """Return whether messages for a follower are still queued locally."""
-        snapshot = p.flow is Flow.SNAPSHOT
+        snapshot = peer.flow is Flow.SNAPSHOT
         paused = self._host.chunks_paused if snapshot else self._host.appends_paused
-        return paused or self._host.in_transit(p.robot, snapshot)
+        return paused or self._host.in_transit(peer.robot, snapshot)
 
     def recipients(self, group: list[FollowerProgress]) -> tuple[str, ...]:
         """Return the names of a group of followers."""
         if len(group) == len(self.followers):
             return self.names
-        return tuple([p.robot for p in group])
+        return tuple([peer.robot for peer in group])
 
     def _send_appends(self) -> list[FollowerProgress]:
         """Send appends to the followers; those with the same next index share a message."""
@@ -349,16 +353,16 @@ class LogReplicator:
             learners.release_batch(commit, self._state.now)
         # Followers grouped by the first and last entry that they may receive.
         groups: dict[tuple[int, int], list[FollowerProgress]] = {}
-        for p in self.followers:
+        for peer in self.followers:
             last = self._log.last_index
-            if p.flow is _REPLICATE:
-                if p.robot in learners.names:
-                    last = learners.last_sendable_index(p.robot, commit, self._state.now)
-                wants = p.next <= last and len(p.inflight) < window
+            if peer.flow is _REPLICATE:
+                if peer.robot in learners.names:
+                    last = learners.last_sendable_index(peer.robot, commit, self._state.now)
+                wants = peer.next <= last and len(peer.inflight) < window
             else:
-                wants = p.flow is _PROBE and not p.probe_sent
+                wants = peer.flow is _PROBE and not peer.probe_sent
             if wants:
-                groups.setdefault((p.next, last), []).append(p)
+                groups.setdefault((peer.next, last), []).append(peer)
         compacted: list[FollowerProgress] = []
         while groups:
             first, last = min(groups)
@@ -367,10 +371,10 @@ class LogReplicator:
                 compacted += group
                 continue
             end = self._send_append(first, last, group)
-            for p in group:
+            for peer in group:
                 # A group that advanced may merge with another group at the same index.
-                if p.flow is _REPLICATE and end < last and len(p.inflight) < window:
-                    groups.setdefault((p.next, last), []).append(p)
+                if peer.flow is _REPLICATE and end < last and len(peer.inflight) < window:
+                    groups.setdefault((peer.next, last), []).append(peer)
         return compacted
 
     def _send_append(self, first: int, last: int, group: list[FollowerProgress]) -> int:
@@ -385,13 +389,18 @@ class LogReplicator:
                 del entries[count:]
                 break
         message = AppendEntries(
-            state.term, state.robot, first - 1, log.term(first - 1), tuple(entries), log.commit
+            term=state.term,
+            leader=state.robot,
+            prev_index=first - 1,
+            prev_term=log.term(first - 1),
+            entries=tuple(entries),
+            commit=log.commit,
         )
         self._send_queue.append(Send(self.recipients(group), message))
         end = first - 1 + len(entries)
-        for p in group:
-            p.on_append_sent(end, log.commit)
-            p.sent_at = state.now
+        for peer in group:
+            peer.on_append_sent(end, log.commit)
+            peer.sent_at = state.now
         return end
 
     # -- responses ---------------------------------------------------------------------------------
@@ -399,11 +408,11 @@ class LogReplicator:
     def validate_response(self, term: int, follower: str, index: int) -> FollowerProgress | None:
         """Return the follower's progress if its response is valid; otherwise count a drop."""
         state = self._state
-        p = self.progress.get(follower)
-        if p is not None and term == state.term:
+        peer = self.progress.get(follower)
+        if peer is not None and term == state.term:
             if 0 <= index <= self._log.last_index:
-                p.heard_at = state.now
-                return p
+                peer.heard_at = state.now
+                return peer
             state.count_drop(Drop.OUT_OF_RANGE)
             return None
         if not state.is_peer(follower) or not state.is_valid_term(term):
@@ -417,10 +426,10 @@ class LogReplicator:
     def on_append_reply(self, message: AppendReply) -> None:
         """Update a follower's progress after it accepted or rejected an append."""
         index = message.index
-        p = self.validate_response(message.term, message.follower, index)
-        if p is None:
+        peer = self.validate_response(message.term, message.follower, index)
+        if peer is None:
             return
-        if message.lost != p.lost and not self._update_loss_token(p, message.lost):
+        if message.lost != peer.lost and not self._update_loss_token(peer, message.lost):
             return
         if message.rejected:
             log = self._log
@@ -431,13 +440,13 @@ class LogReplicator:
                 guess = log.last_index_of_term(hint, message.hint_term) + 1
             # Logs that share an entry are identical up to it (Log Matching, paper 5.3).
             gap = hint > 0 and log.term(hint) == message.hint_term
-            if p.on_rejected(index, guess, gap):
+            if peer.on_rejected(index, guess, gap):
                 self._appends_due = True
                 self._state.dirty = True
             return
-        self._advance_match(p, index)
+        self._advance_match(peer, index)
 
-    def _update_loss_token(self, p: FollowerProgress, token: str, round_: int = 0) -> bool:
+    def _update_loss_token(self, peer: FollowerProgress, token: str, round_: int = 0) -> bool:
         """
         Record that a follower lost its log or has recovered; see reconfiguration.py.
 
@@ -447,65 +456,67 @@ class LogReplicator:
         """
         state = self._state
         if token:
-            if robot_of_token(token) != p.robot or len(token) > TOKEN_BYTES_MAX:
+            if robot_of_token(token) != peer.robot or len(token) > TOKEN_BYTES_MAX:
                 state.count_drop(Drop.MALFORMED)
                 return False
-            p.on_log_lost(token, self.round)
+            peer.on_log_lost(token, self.round)
             self._appends_due = True
             state.dirty = True
-        elif round_ > p.lost_round:
+        elif round_ > peer.lost_round:
             # This answers a heartbeat that was sent after the loss was reported.
-            p.lost = ''
+            peer.lost = ''
         else:
             state.count_drop(Drop.STALE)
             return False
         self._group_voters()
         return True
 
-    def _advance_match(self, p: FollowerProgress, index: int) -> None:
-        moved = index > p.match
-        p.on_accepted(index)
-        if p.next <= self._log.last_index:
+    def _advance_match(self, peer: FollowerProgress, index: int) -> None:
+        moved = index > peer.match
+        peer.on_accepted(index)
+        if peer.next <= self._log.last_index:
             # The window opened, or a probe found the match.
             self._appends_due = True
             self._state.dirty = True
         if moved and index > self._log.commit:
             self._advance_commit()
-        if p.sent_commit < self._log.commit or p.robot == self._watched:
+        if peer.sent_commit < self._log.commit or peer.robot == self._watched:
             self._state.dirty = True
 
     def on_heartbeat_reply(self, message: HeartbeatReply) -> bool:
         """Update a follower's progress and detect losses; return whether the response is valid."""
         state = self._state
-        p = self.validate_response(message.term, message.follower, message.match)
-        if p is None:
+        peer = self.validate_response(message.term, message.follower, message.match)
+        if peer is None:
             return False
         if not 0 <= message.round <= self.round or not 0 <= message.priority <= NUMBER_MAX:
             state.count_drop(Drop.OUT_OF_RANGE)
             return False
-        if message.lost != p.lost and not self._update_loss_token(p, message.lost, message.round):
+        if message.lost != peer.lost and not self._update_loss_token(
+            peer, message.lost, message.round
+        ):
             return False
-        p.priority = message.priority
-        if message.match > p.match:
-            self._advance_match(p, message.match)
+        peer.priority = message.priority
+        if message.match > peer.match:
+            self._advance_match(peer, message.match)
         if message.round:
-            p.answered_at = state.now
-            if self._host.in_transit(p.robot, p.flow is Flow.SNAPSHOT):
-                p.mark_round = 0
-        elif self._reports_gap(p, message.match):
-            p.resend()
+            peer.answered_at = state.now
+            if self._host.in_transit(peer.robot, peer.flow is Flow.SNAPSHOT):
+                peer.mark_round = 0
+        elif self._reports_gap(peer, message.match):
+            peer.resend()
             self._appends_due = True
             state.dirty = True
-        if p.on_heartbeat_reply(message.round, message.match):
+        if peer.on_heartbeat_reply(message.round, message.match):
             self._appends_due = True
             state.dirty = True
         return True
 
-    def _reports_gap(self, p: FollowerProgress, match: int) -> bool:
+    def _reports_gap(self, peer: FollowerProgress, match: int) -> bool:
         """Return whether a learner's unsolicited response shows that appends were lost."""
-        if p.robot not in self.learners.names or p.flow is not _REPLICATE:
+        if peer.robot not in self.learners.names or peer.flow is not _REPLICATE:
             return False
-        return 0 < match == p.match < p.next - 1 and not self._has_queued_messages(p)
+        return 0 < match == peer.match < peer.next - 1 and not self._has_queued_messages(peer)
 
 
 def _size(entries: list[Entry]) -> int:

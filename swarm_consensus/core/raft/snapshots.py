@@ -78,7 +78,7 @@ class SnapshotSender:
         if index == log.snapshot_index:
             return
         if index < log.snapshot_index:
-            if state.installed is not None:
+            if state.effects.installed is not None:
                 # A leader's newer snapshot is installed but has not reached the caller yet.
                 return
             raise InvariantError(
@@ -99,14 +99,17 @@ class SnapshotSender:
         trailing = self._config.trailing_entries
         first = index + 1 - trailing
         source = self._source
-        if source is None or not any(self._is_receiving(p) for p in self._replicator.followers):
+        if source is None or not any(
+            self._is_receiving(peer) for peer in self._replicator.followers
+        ):
             return first
         # Keep the entries after the snapshot being sent, or its receivers would need another one.
         return max(min(first, source.index + 1), index + 1 - TRAILING_FACTOR_SENDING * trailing)
 
-    def _is_receiving(self, p: FollowerProgress) -> bool:
+    def _is_receiving(self, peer: FollowerProgress) -> bool:
         return (
-            p.flow is Flow.SNAPSHOT and self._state.now - p.heard_at < self._config.election_ticks
+            peer.flow is Flow.SNAPSHOT
+            and self._state.now - peer.heard_at < self._config.election_ticks
         )
 
     # -- sending --------------------------------------------------------------------------------
@@ -127,10 +130,15 @@ class SnapshotSender:
                 )
             # The in-memory log no longer follows on from the older snapshot.
             digest = self._digests.get(snapshot.mark.index, b'')
-            source = self._source = SnapshotSource(snapshot, digest)
-        for p in group:
-            if p.flow is not Flow.SNAPSHOT or p.outgoing is None or p.outgoing.source is not source:
-                p.become_snapshot(source)
+            source = SnapshotSource(snapshot, digest)
+            self._source = source
+        for peer in group:
+            if (
+                peer.flow is not Flow.SNAPSHOT
+                or peer.outgoing is None
+                or peer.outgoing.source is not source
+            ):
+                peer.become_snapshot(source)
         return source
 
     def tick(self) -> None:
@@ -146,11 +154,11 @@ class SnapshotSender:
             return
         self._flush_due = False
         receivers = []
-        for p in self._replicator.followers:
-            if p.flow is Flow.SNAPSHOT:
-                receivers.append(p)
+        for peer in self._replicator.followers:
+            if peer.flow is Flow.SNAPSHOT:
+                receivers.append(peer)
             else:
-                p.outgoing = None
+                peer.outgoing = None
         if receivers:
             self._send_chunks(self._assign_snapshot(receivers), receivers)
         else:
@@ -161,9 +169,9 @@ class SnapshotSender:
         size = self._config.snapshot_chunk_bytes
         groups: dict[int, list[FollowerProgress]] = {}
         while True:
-            for p in receivers:
-                if p.outgoing is not None and p.outgoing.can_send(size):
-                    groups.setdefault(p.outgoing.sent, []).append(p)
+            for peer in receivers:
+                if peer.outgoing is not None and peer.outgoing.can_send(size):
+                    groups.setdefault(peer.outgoing.sent, []).append(peer)
             if not groups:
                 return
             offset = min(groups)
@@ -176,29 +184,29 @@ class SnapshotSender:
         data = source.data[offset : offset + self._config.snapshot_chunk_bytes]
         mark = source.mark
         chunk = SnapshotChunk(
-            self._state.term,
-            self._state.robot,
-            mark.index,
-            mark.term,
-            mark.membership,
-            len(source.data),
-            source.digest,
-            offset,
-            data,
+            term=self._state.term,
+            leader=self._state.robot,
+            index=mark.index,
+            index_term=mark.term,
+            membership=mark.membership,
+            size=len(source.data),
+            digest=source.digest,
+            offset=offset,
+            data=data,
         )
         self._replicator.send(self._replicator.recipients(group), chunk)
-        for p in group:
-            if p.outgoing is not None:
-                p.outgoing.on_chunk_sent(len(data))
+        for peer in group:
+            if peer.outgoing is not None:
+                peer.outgoing.on_chunk_sent(len(data))
 
     def on_reply(self, message: SnapshotReply) -> None:
         """Record how much of the snapshot a follower has."""
         state = self._state
-        p = self._replicator.validate_response(message.term, message.follower, message.index)
-        if p is None:
+        peer = self._replicator.validate_response(message.term, message.follower, message.index)
+        if peer is None:
             return
-        outgoing = p.outgoing
-        if p.flow is not Flow.SNAPSHOT or outgoing is None:
+        outgoing = peer.outgoing
+        if peer.flow is not Flow.SNAPSHOT or outgoing is None:
             state.count_drop(Drop.STALE)
             return
         source = outgoing.source
@@ -304,7 +312,8 @@ class SnapshotReceiver:
             if not is_valid_membership(message.membership):
                 state.count_drop(Drop.MALFORMED)
                 return
-            incoming = self._incoming = IncomingSnapshot(message, self._config.snapshot_window)
+            incoming = IncomingSnapshot(message, self._config.snapshot_window)
+            self._incoming = incoming
         incoming.term = message.term
         incoming.add_chunk(message.offset, message.data)
         received = incoming.received
@@ -336,5 +345,5 @@ class SnapshotReceiver:
             self._incoming = None
             self._ack = None
         if self._ack is not None:
-            self._state.send_after.append(Send((self._state.leader,), self._ack))
+            self._state.effects.send_after.append(Send((self._state.leader,), self._ack))
             self._ack = None

@@ -2,8 +2,7 @@
 The state that all components of Raft share: term, role, log, membership, clock and effects.
 
 Components read its fields directly and change them through its methods, which notify the listeners
-that `Raft` has connected. The exceptions are `dirty`, `timer_reset_at` and the lists of pending
-effects.
+that `Raft` has connected. The exceptions are `dirty`, `timer_reset_at` and the lists of `effects`.
 """
 
 from __future__ import annotations
@@ -13,14 +12,7 @@ from dataclasses import dataclass
 
 from swarm_consensus.core.raft.changes import decode_membership
 from swarm_consensus.core.raft.config import NUMBER_MAX, TERM_JUMP_MAX, RaftConfig
-from swarm_consensus.core.raft.effects import (
-    ChangeResult,
-    Effects,
-    ProposalResult,
-    ReadResult,
-    Send,
-    TransferResult,
-)
+from swarm_consensus.core.raft.effects_buffer import EffectsBuffer
 from swarm_consensus.core.raft.entry import Entry, EntryKind, HardState, Restored, Snapshot
 from swarm_consensus.core.raft.errors import InvariantError
 from swarm_consensus.core.raft.log import RaftLog
@@ -33,7 +25,7 @@ _Listeners = Sequence[Callable[[], None]]
 @dataclass(slots=True, eq=False, repr=False)
 class RaftHost:
     """
-    What Raft asks its caller, and what the caller has reported through `pause` and `set_direct`.
+    What Raft asks its caller, and what the caller has set with `set_backpressure` and `set_direct`.
 
     :ivar in_transit: returns whether the link to a robot is still delivering appends (or, with
         True, snapshot chunks). These are not resent.
@@ -61,6 +53,24 @@ class RaftHost:
     usual_voters: Collection[str] = ()
     on_voters_chosen: Callable[[tuple[str, ...]], None] = lambda voters: None
     objection: Callable[[bytes], str] = lambda data: ''
+
+
+@dataclass(frozen=True, slots=True, eq=False, repr=False)
+class RaftListeners:
+    """
+    The components' handlers for each change of the shared state, in calling order.
+
+    :ivar on_role_ending: called before the role or term changes, even if the role stays the same.
+    :ivar on_leader_known: called when the term's leader becomes known; `on_elected` follows if it
+        is this robot.
+    """
+
+    on_role_ending: _Listeners = ()
+    on_leader_known: _Listeners = ()
+    on_elected: _Listeners = ()
+    on_membership: _Listeners = ()
+    on_committed: Sequence[Callable[[list[Entry]], None]] = ()
+    on_installed: _Listeners = ()
 
 
 class RaftState:
@@ -91,7 +101,7 @@ class RaftState:
         self.lost = restored.hard_state.lost
         if self.term < 0 or self.term > NUMBER_MAX:
             raise InvariantError('restored term is out of range', hard_state=restored.hard_state)
-        self._hard_state_changed = False
+        self.hard_state_changed = False
         self.role = Role.FOLLOWER
         self.leader = ''
         self.now = 0
@@ -99,22 +109,8 @@ class RaftState:
         self.drops: dict[Drop, int] = {}
 
         self.dirty = False
-        self.send_now: list[Send] = []
-        self.send_after: list[Send] = []
-        self.read_results: list[ReadResult] = []
-        self.proposal_results: list[ProposalResult] = []
-        self.transfer_results: list[TransferResult] = []
-        self.change_results: list[ChangeResult] = []
-        self.installed: Snapshot | None = None
-
-        # Called before the role or term changes, even if the same role is entered again.
-        self.on_role_ending: _Listeners = ()
-        # Called when the term's leader becomes known; `on_elected` follows if it is this robot.
-        self.on_leader_known: _Listeners = ()
-        self.on_elected: _Listeners = ()
-        self.on_membership: _Listeners = ()
-        self.on_committed: Sequence[Callable[[list[Entry]], None]] = ()
-        self.on_installed: _Listeners = ()
+        self.effects = EffectsBuffer(self.log)
+        self.listeners = RaftListeners()
 
         mark = None if restored.snapshot is None else restored.snapshot.mark
         self.membership = config.membership if mark is None else mark.membership
@@ -138,7 +134,7 @@ class RaftState:
         """Assume a role in a term, clearing the vote if the term is new."""
         if term < self.term:
             raise InvariantError('the term must not decrease', term=self.term, to=term)
-        _notify(self.on_role_ending)
+        _notify(self.listeners.on_role_ending)
         if term > self.term:
             self.term = term
             self.vote_for('')
@@ -147,9 +143,9 @@ class RaftState:
         self.timer_reset_at = self.now
         self.dirty = True
         if leader:
-            _notify(self.on_leader_known)
+            _notify(self.listeners.on_leader_known)
         if role is Role.LEADER:
-            _notify(self.on_elected)
+            _notify(self.listeners.on_elected)
 
     def become_follower(self, term: int, leader: str = '') -> None:
         """Become a follower in `term` (at least the current one); `leader` is '' if unknown."""
@@ -158,12 +154,17 @@ class RaftState:
     def vote_for(self, candidate: str) -> None:
         """Set this term's vote."""
         self.vote = candidate
-        self._hard_state_changed = True
+        self.hard_state_changed = True
 
     def clear_loss_token(self) -> None:
         """Clear the token for the loss of this robot's log."""
         self.lost = ''
-        self._hard_state_changed = True
+        self.hard_state_changed = True
+
+    def take_hard_state(self) -> HardState:
+        """Return the state to persist, and clear `hard_state_changed`."""
+        self.hard_state_changed = False
+        return HardState(self.term, self.vote, self.lost)
 
     @property
     def has_leader_contact(self) -> bool:
@@ -178,7 +179,7 @@ class RaftState:
         """Advance the commit index and return the newly committed entries."""
         entries = self.log.commit_to(index)
         self.dirty = True
-        for listener in self.on_committed:
+        for listener in self.listeners.on_committed:
             listener(entries)
         return entries
 
@@ -187,14 +188,14 @@ class RaftState:
         self.log.install(snapshot)
         self.memberships.reset(snapshot.mark.index, snapshot.mark.membership)
         self.adopt_membership()
-        self.installed = snapshot
-        _notify(self.on_installed)
+        self.effects.installed = snapshot
+        _notify(self.listeners.on_installed)
 
     def adopt_membership(self) -> None:
         """Adopt the log's latest membership after an append, truncation or snapshot install."""
         self.membership = self.memberships.latest
         self.known_robots |= frozenset(self.membership.robots)
-        _notify(self.on_membership)
+        _notify(self.listeners.on_membership)
 
     @property
     def is_voter(self) -> bool:
@@ -223,44 +224,6 @@ class RaftState:
             return True
         self.count_drop(Drop.OUT_OF_RANGE)
         return False
-
-    # -- effects ------------------------------------------------------------------------------
-
-    def take_effects(self) -> Effects | None:
-        """Return and clear the pending effects, or None if there are none."""
-        log = self.log
-        install = self.installed
-        self.installed = None
-        persist = log.take_unsaved(self._take_hard_state() if self._hard_state_changed else None)
-        committed = log.take_committed() if log.delivered < log.commit else ()
-        send_now = self.send_now
-        send_after = self.send_after
-        results = self.proposal_results
-        reads = self.read_results
-        transfers = self.transfer_results
-        changes = self.change_results
-        rare = reads or transfers or changes
-        if not (send_now or persist or send_after or committed or results or rare):
-            return None
-        effects = Effects(
-            tuple(send_now),
-            persist,
-            tuple(send_after),
-            committed,
-            tuple(reads),
-            tuple(results),
-            tuple(transfers),
-            tuple(changes),
-            install,
-        )
-        for pending in (send_now, send_after, reads, results, transfers, changes):
-            if pending:
-                pending.clear()
-        return effects
-
-    def _take_hard_state(self) -> HardState:
-        self._hard_state_changed = False
-        return HardState(self.term, self.vote, self.lost)
 
 
 def _notify(listeners: _Listeners) -> None:

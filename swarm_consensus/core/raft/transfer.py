@@ -74,14 +74,14 @@ class LeaderTransfer:
         state = self._state
         state.dirty = True
         if state.role is not Role.LEADER:
-            state.transfer_results.append(TransferResult(target, TransferEnd.NOT_LEADER))
+            state.effects.transfer_results.append(TransferResult(target, TransferEnd.NOT_LEADER))
             return
         if self.active and target in ('', self.target):
             self._requested = True
             return
         target = target or self.best_target()
         if not self._can_lead(target):
-            state.transfer_results.append(TransferResult(target, TransferEnd.NO_TARGET))
+            state.effects.transfer_results.append(TransferResult(target, TransferEnd.NO_TARGET))
             return
         if self.active:
             self._finish(TransferEnd.REPLACED)
@@ -91,9 +91,9 @@ class LeaderTransfer:
 
     def _can_lead(self, target: str) -> bool:
         """Return whether a robot is a voter that has not lost its log."""
-        p = self._replicator.progress.get(target)
+        peer = self._replicator.progress.get(target)
         return any(target in half for half in voter_groups(self._state.membership)) and not (
-            p and p.lost
+            peer and peer.lost
         )
 
     def check_target(self) -> None:
@@ -111,20 +111,24 @@ class LeaderTransfer:
 
     def best_target(self) -> str:
         """Return the most up-to-date reachable voter, or '' if there is none."""
-        fit = self._active_voters()
-        return max(fit, key=lambda p: (p.match, p.priority)).robot if fit else ''
+        eligible = self._active_voters()
+        return max(eligible, key=lambda peer: (peer.match, peer.priority)).robot if eligible else ''
 
     def _active_voters(self) -> list[FollowerProgress]:
         since = self._state.now - self._config.election_ticks
         followers = self._replicator.followers
-        return [p for p in followers if p.heard_at > since and self._can_lead(p.robot)]
+        return [peer for peer in followers if peer.heard_at > since and self._can_lead(peer.robot)]
 
     def candidates(self) -> list[FollowerProgress]:
         """Return the reachable voters that have all committed entries."""
         commit = self._log.commit
         if commit < self._replicator.term_start:
             return []
-        return [p for p in self._active_voters() if p.flow is Flow.REPLICATE and p.match >= commit]
+        return [
+            peer
+            for peer in self._active_voters()
+            if peer.flow is Flow.REPLICATE and peer.match >= commit
+        ]
 
     def on_elected(self) -> None:
         """Restart the wait for a priority handover."""
@@ -138,16 +142,20 @@ class LeaderTransfer:
         """Start a transfer to the eligible voter with the highest priority above this robot's."""
         if self.active or self._state.now < self._handover_at:
             return
-        fit = [p for p in self.candidates() if p.priority > self._config.priority]
-        fit.sort(key=lambda p: (p.priority, p.match), reverse=True)
-        heir = next((p.robot for p in fit if self._host.may_succeed(p.robot)), '')
-        if heir:
-            self._start(heir, asked=False)
+        eligible = [peer for peer in self.candidates() if peer.priority > self._config.priority]
+        eligible.sort(key=lambda peer: (peer.priority, peer.match), reverse=True)
+        successor = next(
+            (peer.robot for peer in eligible if self._host.may_succeed(peer.robot)), ''
+        )
+        if successor:
+            self._start(successor, asked=False)
             self._handover_timeouts = min(2 * self._handover_timeouts, HANDOVER_TIMEOUTS_MAX)
             self._postpone_handover()
 
     def _finish(self, end: TransferEnd) -> None:
-        self._state.transfer_results.append(TransferResult(self.target, end, self._requested))
+        self._state.effects.transfer_results.append(
+            TransferResult(self.target, end, self._requested)
+        )
         self.target = ''
         self._replicator.watch_follower('')
         self.active = False
@@ -162,8 +170,8 @@ class LeaderTransfer:
     def flush(self) -> None:
         """Send TimeoutNow to the target once its log has caught up."""
         state = self._state
-        p = self._replicator.progress.get(self.target)
-        if p is None or p.match < self._log.last_index:
+        peer = self._replicator.progress.get(self.target)
+        if peer is None or peer.match < self._log.last_index:
             return
         if state.now - self._timeout_now_at >= self._config.heartbeat_ticks:
             self._timeout_now_at = state.now

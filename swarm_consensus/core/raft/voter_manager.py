@@ -114,9 +114,17 @@ def _after_departures(
 ) -> list[str]:
     """Return the voters, with a learner for each one that shuts down."""
     leaving = [name for name in membership.voters if healths[name].leaving]
-    heirs = [healths[name] for name in membership.learners if healths[name].current]
-    heirs.sort(key=lambda x: (not x.fit, x.robot not in usual, -x.priority, -x.match, x.robot))
-    return _swap_voters(membership.voters, leaving, [each.robot for each in heirs])
+    successors = [healths[name] for name in membership.learners if healths[name].current]
+    successors.sort(
+        key=lambda health: (
+            not health.fit,
+            health.robot not in usual,
+            -health.priority,
+            -health.match,
+            health.robot,
+        )
+    )
+    return _swap_voters(membership.voters, leaving, [health.robot for health in successors])
 
 
 def _after_returns(
@@ -181,53 +189,55 @@ class VoterManager:
     def on_elected(self) -> None:
         """Wait two election timeouts to learn which members respond."""
         self._change_at = self._state.now + 2 * self._config.election_ticks
-        self._old_commit = self._next_commit = self._log.commit
+        self._old_commit = self._log.commit
+        self._next_commit = self._log.commit
         self._sample_at = self._state.now
 
     def check_voters(self) -> None:
         """Update the members' health and start a change if one is needed and possible."""
         state = self._state
         ticks = self._config.election_ticks
-        for p in self._replicator.followers:
-            if state.now - p.heard_at > self._replicator.timeout_ticks(p):
-                p.steady_since = state.now
+        for peer in self._replicator.followers:
+            if state.now - peer.heard_at > self._replicator.timeout_ticks(peer):
+                peer.steady_since = state.now
         if state.now >= self._sample_at:
-            self._old_commit, self._next_commit = self._next_commit, self._log.commit
+            self._old_commit = self._next_commit
+            self._next_commit = self._log.commit
             self._sample_at = state.now + ticks
         if self._changes.pending_index or state.membership.joint or self._transfer.active:
             return
-        healths = {p.robot: self._health(p) for p in self._replicator.followers}
+        healths = {peer.robot: self._health(peer) for peer in self._replicator.followers}
         healths[state.robot] = Health(
             state.robot, priority=self._config.priority, leaving=state.robot in self._host.leaving
         )
         urgent_only = state.now < self._change_at
         planned = plan_voter_change(
-            state.membership,
-            healths,
-            state.robot,
-            self._config.voters_max,
-            urgent_only,
-            self._host.usual_voters,
+            membership=state.membership,
+            healths=healths,
+            leader=state.robot,
+            voters_max=self._config.voters_max,
+            urgent_only=urgent_only,
+            usual=self._host.usual_voters,
         )
         if planned is not None:
             self._change_at = state.now + self._config.replace_after_ticks
             self._changes.append_change(*planned)
 
-    def _health(self, p: FollowerProgress) -> Health:
+    def _health(self, peer: FollowerProgress) -> Health:
         state = self._state
         config = self._config
-        live = self._replicator.is_live(p)
-        steady_ticks = state.now - p.steady_since
-        leaving = p.robot in self._host.leaving
-        level = p.flow is Flow.REPLICATE and p.match >= self._old_commit
+        live = self._replicator.is_live(peer)
+        steady_ticks = state.now - peer.steady_since
+        leaving = peer.robot in self._host.leaving
+        level = peer.flow is Flow.REPLICATE and peer.match >= self._old_commit
         current = live and level and not leaving
         return Health(
-            p.robot,
-            p.match,
-            p.priority,
+            peer.robot,
+            peer.match,
+            peer.priority,
             live=live,
-            silent=state.now - p.heard_at >= config.replace_after_ticks,
-            lost=bool(p.lost) and p.lost not in state.membership.readmitted,
+            silent=state.now - peer.heard_at >= config.replace_after_ticks,
+            lost=bool(peer.lost) and peer.lost not in state.membership.readmitted,
             fit=current and steady_ticks >= config.replace_after_ticks,
             current=current,
             stable=current and steady_ticks >= 2 * config.replace_after_ticks,

@@ -11,8 +11,9 @@ from swarm_consensus.core.base.behaviour import Behaviour
 from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.membership.admission import NotNamed
+from swarm_consensus.core.membership.name_claim import Presence
 from swarm_consensus.core.membership.overlay import SMALL_SWARM, Overlay
-from swarm_consensus.core.membership.peer_tracker import PeerTracker, Presence
+from swarm_consensus.core.membership.peer_tracker import PeerTracker
 from swarm_consensus.core.membership.ring import ring_neighbours
 from swarm_consensus.core.raft.effects import Send
 from swarm_consensus.core.raft.learners import WaitingLearners
@@ -295,8 +296,8 @@ class Sender:
             return
         overlay = self.overlay
         to_all, reachability = overlay.start_heartbeat(self.now_ns)
-        if to_all or self._peers.must_broadcast:
-            self._peers.must_broadcast = False
+        if to_all or self._peers.name_claim.must_broadcast:
+            self._peers.name_claim.must_broadcast = False
             self.offer(presence)
         near = overlay.audience or overlay.ring
         audience = overlay.audience

@@ -30,8 +30,8 @@ from swarm_consensus.core.membership.messages import (
     Leaving,
     Resync,
 )
+from swarm_consensus.core.membership.name_claim import NameInUse, Presence
 from swarm_consensus.core.membership.overlay import Reachability
-from swarm_consensus.core.membership.peer_tracker import NameInUse, Presence
 from swarm_consensus.core.membership.protocol import messages as swim
 from swarm_consensus.core.raft import messages as raft
 from swarm_consensus.core.runtime.formats import KnownFormat

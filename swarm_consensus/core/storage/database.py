@@ -199,14 +199,15 @@ def check_identity(connection: sqlite3.Connection, path: Path, swarm: str, robot
             'join again with an empty directory',
         )
     with report_row_damage(path, 'table identity'):
-        found = read_identity(connection.execute('SELECT * FROM identity').fetchall())
-    if found[:2] != (swarm, robot):
+        rows = connection.execute('SELECT * FROM identity').fetchall()
+        its_swarm, its_robot, content_version = read_identity(rows)
+    if (its_swarm, its_robot) != (swarm, robot):
         raise StorageForeign(
             path,
-            f"the log of robot '{found[1]}' of swarm '{found[0]}', not of robot '{robot}' of "
+            f"the log of robot '{its_robot}' of swarm '{its_swarm}', not of robot '{robot}' of "
             f"swarm '{swarm}'; specify another storage directory",
         )
-    return found[2]
+    return content_version
 
 
 def _content_version(connection: sqlite3.Connection) -> int:

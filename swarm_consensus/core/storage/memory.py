@@ -251,7 +251,8 @@ class MemoryDisk:
         """
         if self._owner is not None:
             raise StorageError(PLACE, 'a storage is open on this disk')
-        self._durable, self._current = copy.image.copy(), copy.image.copy()
+        self._durable = copy.image.copy()
+        self._current = copy.image.copy()
         self._unsynced.clear()
         self._torn = False
         self.replaced += 1
@@ -424,13 +425,15 @@ class MemoryStorage:
                 raise StorageDamaged(PLACE, place, 'injected by the simulation')
         records = image.records
         return Recovered(
-            image.incarnation,
-            image.hard_state,
-            tuple(image.entries),
-            image.snapshot,
-            tuple(Record(key, records[key]) for key in sorted(records) if key != RECORDS_LOST_KEY),
-            RECORDS_LOST_KEY in records,
-            image.committed,
+            incarnation=image.incarnation,
+            hard_state=image.hard_state,
+            entries=tuple(image.entries),
+            snapshot=image.snapshot,
+            records=tuple(
+                Record(key, records[key]) for key in sorted(records) if key != RECORDS_LOST_KEY
+            ),
+            records_lost=RECORDS_LOST_KEY in records,
+            committed=image.committed,
         )
 
     def copy_records(self) -> RecordsCopy:

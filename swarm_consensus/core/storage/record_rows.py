@@ -102,7 +102,15 @@ class RecordRows:
         emptied = [(slot,) for slot in free[kept:]]
         count = len(slots) - len(removed) + len(added)
         whole = _table_checksum(count, checksums)
-        return RecordChange(rows, emptied, whole, added, removed, free, checksums)
+        return RecordChange(
+            rows=rows,
+            emptied=emptied,
+            checksum=whole,
+            added=added,
+            removed=removed,
+            free=free,
+            checksums=checksums,
+        )
 
     def apply(self, change: RecordChange) -> None:
         """Apply a change after it has become durable."""

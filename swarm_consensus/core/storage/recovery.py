@@ -184,13 +184,13 @@ def _load(place: StorageLocation) -> tuple[Storage, Recovered]:
 
 def _opened(storage: Storage, recovered: Recovered, notice: str, before: int = 0) -> Opened:
     return Opened(
-        storage,
-        recovered.incarnation,
-        recovered.restored,
-        notice,
-        recovered.records,
-        recovered.records_lost,
-        before,
+        storage=storage,
+        incarnation=recovered.incarnation,
+        restored=recovered.restored,
+        notice=notice,
+        records=recovered.records,
+        records_lost=recovered.records_lost,
+        before=before,
     )
 
 

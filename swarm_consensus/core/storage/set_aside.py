@@ -46,14 +46,30 @@ def replace_damaged(folder: Path, *, swarm: str, robot: str, incarnation: int, l
     :raises StorageError: the replacement failed; the damaged files were not moved.
     """
     records = (Record(RECORDS_LOST_KEY, lost.encode()),) if lost else ()
-    return _replace(folder, _LOST, swarm, robot, incarnation, lost, records)
+    return _replace(
+        folder=folder,
+        prefix=_LOST,
+        swarm=swarm,
+        robot=robot,
+        incarnation=incarnation,
+        lost=lost,
+        records=records,
+    )
 
 
 def replace_outdated(
     folder: Path, *, swarm: str, robot: str, incarnation: int, lost: str, records: Sequence[Record]
 ) -> Path:
     """Replace the database with one that has only these records; see `replace_damaged`."""
-    return _replace(folder, _NEXT, swarm, robot, incarnation, lost, records)
+    return _replace(
+        folder=folder,
+        prefix=_NEXT,
+        swarm=swarm,
+        robot=robot,
+        incarnation=incarnation,
+        lost=lost,
+        records=records,
+    )
 
 
 def _replace(

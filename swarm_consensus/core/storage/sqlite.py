@@ -154,13 +154,13 @@ class SqliteStorage:
             entries = (*self._read_entries(), *self._tail.entries)
             self._committed = max(self._committed, self._read_committed())
             return Recovered(
-                self._read_boot(),
-                self._state.hard_state,
-                entries,
-                snapshot,
-                tuple(record for record in records if record.key != RECORDS_LOST_KEY),
-                lost,
-                self._committed,
+                incarnation=self._read_boot(),
+                hard_state=self._state.hard_state,
+                entries=entries,
+                snapshot=snapshot,
+                records=tuple(record for record in records if record.key != RECORDS_LOST_KEY),
+                records_lost=lost,
+                committed=self._committed,
             )
 
     def copy_records(self) -> RecordsCopy:
@@ -369,7 +369,9 @@ class SqliteStorage:
         ):
             if index != expected:
                 raise StorageDamaged(self._path, f'log entry {expected}', 'the entry is missing')
-            entry, chain = self._verify_row(chain, index, term, kind, data, stored)
+            entry, chain = self._verify_row(
+                chain, index, term=term, kind=kind, data=data, stored=stored
+            )
             yield entry
             expected += 1
         if expected - 1 != state.last_index or chain != state.chain:

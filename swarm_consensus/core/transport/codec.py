@@ -83,7 +83,8 @@ class Codec(Generic[MessageT]):
     def __init__(
         self, table: Mapping[int, type[MessageT] | str], limits: Limits | None = None
     ) -> None:
-        self.limits = limits = limits or Limits()
+        limits = limits or Limits()
+        self.limits = limits
         if not table:
             raise ValueError('the table of message types is empty')
         kinds: dict[str, int] = {}
@@ -314,7 +315,8 @@ class Codec(Generic[MessageT]):
         if type(item) is Unknown:
             return item  # type: ignore[return-value]
         try:
-            return self._incoming[type(item)][1](item.body)
+            _, restore = self._incoming[type(item)]
+            return restore(item.body)
         except TypeError as error:
             # A __post_init__ may raise this for inconsistent fields.
             raise ValueError(str(error)) from error

@@ -84,5 +84,12 @@ class Framer:
 
     def _header(self, kind: int, to: str, sequence: int) -> FrameHeader:
         return FrameHeader(
-            VERSION, kind, self.swarm, self.robot, to, self.incarnation, self.nonce, sequence
+            version=VERSION,
+            traffic_class=kind,
+            swarm=self.swarm,
+            sender=self.robot,
+            to=to,
+            incarnation=self.incarnation,
+            nonce=self.nonce,
+            sequence=sequence,
         )

@@ -421,7 +421,8 @@ class Guard(Generic[MessageT]):
         contact = _SAME
         if peer is None or header.incarnation > peer.incarnation:
             contact = Contact.FIRST if peer is None else Contact.REBOOTED
-            peer = self._peers[header.sender] = BootWindows(header.incarnation, header.nonce)
+            peer = BootWindows(header.incarnation, header.nonce)
+            self._peers[header.sender] = peer
         peer.windows[header.traffic_class].mark_used(header.sequence)
         self.counters.accepted += 1
         return Receipt(

@@ -167,7 +167,8 @@ class Links:
     def _link(self, robot: str) -> _Link:
         link = self._links.get(robot)
         if link is None:
-            link = self._links[robot] = _Link(LinkMeter(self._outage_ns))
+            link = _Link(LinkMeter(self._outage_ns))
+            self._links[robot] = link
         return link
 
     # -- sending --------------------------------------------------------------------------------

@@ -69,7 +69,9 @@ class EnqueueResult(Enum):
 
 
 # Cached because Enum member lookup is slow and this runs for every message.
-_TAKEN = _QUEUED, _REPLACED = EnqueueResult.QUEUED, EnqueueResult.REPLACED
+_QUEUED = EnqueueResult.QUEUED
+_REPLACED = EnqueueResult.REPLACED
+_TAKEN = (_QUEUED, _REPLACED)
 
 
 @dataclass(slots=True)
@@ -356,7 +358,8 @@ class Outbox(Generic[MessageT]):
         """Prepare the next frame of a class and return its size on the network."""
         pack = self._ready.get(traffic_class)
         if pack is None:
-            pack = self._ready[traffic_class] = self._prepare_pack(traffic_class)
+            pack = self._prepare_pack(traffic_class)
+            self._ready[traffic_class] = pack
         return wire_bytes(
             len(self.framer.robot.encode()),
             len(pack.to.encode()),

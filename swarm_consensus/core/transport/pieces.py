@@ -336,14 +336,15 @@ class OutgoingLane:
     def _mark_lost(self, before_us: int, now_ns: int) -> None:
         """Schedule the unacknowledged pieces that were sent before a time for resending."""
         for transfer in islice(self._transfers, BATCHES_MAX):
-            flights = [each for each in transfer.flights if each[0] & transfer.unacked]
-            transfer.flights = [each for each in flights if each[1] >= before_us]
+            flights = [(mask, at_us) for mask, at_us in transfer.flights if mask & transfer.unacked]
+            transfer.flights = [(mask, at_us) for mask, at_us in flights if at_us >= before_us]
             for mask, stamp_us in flights:
                 if stamp_us < before_us:
                     transfer.unsent |= mask & transfer.unacked
                     self._grow_from_ns = now_ns + self._hold_ns
                     if self._run > 1:
-                        self._run, self._hold_ns = 1, min(2 * self._hold_ns, HOLD_NS_MAX)
+                        self._run = 1
+                        self._hold_ns = min(2 * self._hold_ns, HOLD_NS_MAX)
 
     def _fill_window(self, transfers: list[_Transfer], now_ns: int) -> list[BatchPiece]:
         silent = self._timeouts >= BACKOFF_TIMEOUTS
@@ -367,7 +368,15 @@ class OutgoingLane:
         transfer.flights.append((mask, stamp_us))
         data = transfer.data[index * size : (index + count) * size]
         number = self._first + place
-        return BatchPiece(number, place, len(transfer.data), size, index, stamp_us, data)
+        return BatchPiece(
+            number=number,
+            behind=place,
+            size=len(transfer.data),
+            piece_bytes=size,
+            index=index,
+            stamp_us=stamp_us,
+            data=data,
+        )
 
 
 @dataclass(slots=True)

@@ -87,13 +87,14 @@ class StationWindows:
 
     def get_or_create(self, header: FrameHeader) -> BootWindows:
         """Return the windows for an accepted frame, and mark them as the most recently used."""
-        processes = self._names[header.sender] = self._names.pop(header.sender, {})
-        found = processes.pop(header.nonce, None) or BootWindows(header.incarnation, header.nonce)
-        processes[header.nonce] = found
+        processes = self._names.pop(header.sender, {})
+        self._names[header.sender] = processes
+        windows = processes.pop(header.nonce, None) or BootWindows(header.incarnation, header.nonce)
+        processes[header.nonce] = windows
         if len(processes) > STATION_PROCESSES_MAX:
             del processes[next(iter(processes))]
         if len(self._names) > self._names_max:
             oldest = next(iter(self._names))
             del self._names[oldest]
             self._discarded(oldest)
-        return found
+        return windows

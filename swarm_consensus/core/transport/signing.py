@@ -70,30 +70,30 @@ class SignedFrame:
         """Convert a frame to its embedded form."""
         header = frame.header
         return cls(
-            header.version,
-            header.traffic_class,
-            header.swarm,
-            header.sender,
-            header.to,
-            header.incarnation,
-            header.nonce,
-            header.sequence,
-            frame.batch,
-            frame.signature,
+            version=header.version,
+            traffic_class=header.traffic_class,
+            swarm=header.swarm,
+            sender=header.sender,
+            to=header.to,
+            incarnation=header.incarnation,
+            nonce=header.nonce,
+            sequence=header.sequence,
+            batch=frame.batch,
+            signature=frame.signature,
         )
 
     @property
     def frame(self) -> Frame:
         """Return the frame as it was sent."""
         header = FrameHeader(
-            self.version,
-            self.traffic_class,
-            self.swarm,
-            self.sender,
-            self.to,
-            self.incarnation,
-            self.nonce,
-            self.sequence,
+            version=self.version,
+            traffic_class=self.traffic_class,
+            swarm=self.swarm,
+            sender=self.sender,
+            to=self.to,
+            incarnation=self.incarnation,
+            nonce=self.nonce,
+            sequence=self.sequence,
         )
         return Frame(header, self.batch, self.signature)
 

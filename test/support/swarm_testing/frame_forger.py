@@ -13,7 +13,7 @@ from pathlib import Path
 from random import Random
 import sys
 
-from swarm_consensus.core.membership.peer_tracker import NameInUse, Presence
+from swarm_consensus.core.membership.name_claim import NameInUse, Presence
 from swarm_consensus.core.ros.convert import frame_from_message
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.transport.dealing import deal

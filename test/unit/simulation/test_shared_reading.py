@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from swarm_consensus.core.membership.peer_tracker import Presence
+from swarm_consensus.core.membership.name_claim import Presence
 from swarm_consensus.core.raft.messages import Heartbeat
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.transport.errors import MalformedError

@@ -19,7 +19,7 @@ import zstandard
 from fuzz.robot import KEYS, ROBOT, SIGNERS, STATION, Robot, Station, scene
 from fuzz.trees import mutate as mutate
 from swarm_consensus.cli.echo import Lanes, describe
-from swarm_consensus.core.membership.peer_tracker import Presence
+from swarm_consensus.core.membership.name_claim import Presence
 from swarm_consensus.core.ros.serialized import frame_from_serialized, frame_to_serialized
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.runtime_types.events import FrameArrived, StatusReport

@@ -7,7 +7,8 @@ Failure Detection (DSN-W 2018).
 
     swim = Swim(config, random)
     loop:
-        swim.pass_time(ticks) / swim.receive(...) / swim.heard(...) / swim.leave()   # any number
+        # Any number of:
+        swim.pass_time(ticks) / swim.receive(...) / swim.record_contact(...) / swim.leave()
         while (effects := swim.take_effects()) is not None:
             ...  # send what it says, tell what it says
 

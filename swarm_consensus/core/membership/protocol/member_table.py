@@ -159,12 +159,12 @@ class MemberTable:
             # Round up, or two robots could keep refreshing each other's entry forever.
             age_s = min(-((member.since - self.now) // self._config.ticks_per_second), AGE_S_MAX)
         return Claim(
-            member.robot,
-            member.incarnation,
-            member.refutations,
-            member.state,
-            member.accuser,
-            age_s,
+            robot=member.robot,
+            incarnation=member.incarnation,
+            refutations=member.refutations,
+            state=member.state,
+            accuser=member.accuser,
+            age_s=age_s,
         )
 
     @property

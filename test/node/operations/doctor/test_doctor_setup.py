@@ -37,7 +37,7 @@ import time, zstandard
 from swarm_consensus.core.node.frame_topics import FrameTopics
 from swarm_consensus.core.transport.frame import TrafficClass
 from swarm_consensus.core.transport.framer import Framer
-from swarm_consensus.core.membership.peer_tracker import Presence
+from swarm_consensus.core.membership.name_claim import Presence
 from swarm_consensus.core.runtime.wire import MESSAGES
 batch = zstandard.compress(MESSAGES.encode_batch([Presence(probing=False)] * 1024))
 frame, send, framer, due_s = Framer.frame, FrameTopics.send, None, 0.0

@@ -12,7 +12,7 @@ import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm, policy
 
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.membership.peer_tracker import Presence
+from swarm_consensus.core.membership.name_claim import Presence
 from swarm_consensus.core.raft.messages import AppendEntries, SnapshotChunk
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import FlowNotification, StatusReport

@@ -8,7 +8,7 @@ from types import SimpleNamespace
 import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
-from swarm_consensus.core.membership.peer_tracker import Presence
+from swarm_consensus.core.membership.name_claim import Presence
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.runtime_types.events import FrameArrived, FrameUnreadable, NameTaken
 from swarm_consensus.core.subjects.messages import BeliefUnreadable

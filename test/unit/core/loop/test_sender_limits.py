@@ -12,7 +12,7 @@ from swarm_testing.virtual_swarm import VirtualSwarm, names
 import zstandard
 
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.membership.peer_tracker import Presence
+from swarm_consensus.core.membership.name_claim import Presence
 from swarm_consensus.core.node.consensus_diagnostics import diagnosis
 from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 from swarm_consensus.core.runtime.wire import MESSAGES

@@ -11,7 +11,7 @@ from swarm_testing.virtual_swarm import VirtualSwarm, names
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.membership.peer_tracker import NameInUse, Presence
+from swarm_consensus.core.membership.name_claim import NameInUse, Presence
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import FrameArrived, NameTaken

@@ -11,6 +11,8 @@ from collections.abc import Callable
 from dataclasses import replace
 
 import pytest
+from swarm_testing import raft_bugs
+from swarm_testing.raft_bugs import Mutation
 import test_elections
 from test_faults import storm
 import test_log
@@ -21,109 +23,20 @@ import test_snapshots
 import test_transfer
 
 from swarm_consensus.core.raft.chunks import OutgoingSnapshot, SnapshotSource
-from swarm_consensus.core.raft.effects import Effects, ProposalOutcome
+from swarm_consensus.core.raft.effects import ProposalOutcome
 from swarm_consensus.core.raft.election import Elector
-from swarm_consensus.core.raft.entry import HardState, Snapshot
+from swarm_consensus.core.raft.entry import Snapshot
 from swarm_consensus.core.raft.following import LogFollower
 from swarm_consensus.core.raft.log import RaftLog
-from swarm_consensus.core.raft.messages import AppendReply
 from swarm_consensus.core.raft.progress import Flow, FollowerProgress
 from swarm_consensus.core.raft.proposals import ProposalTracker
 from swarm_consensus.core.raft.raft import Raft
-from swarm_consensus.core.raft.reads import ReadTracker
 from swarm_consensus.core.raft.replication import LogReplicator
 from swarm_consensus.core.raft.snapshots import SnapshotSender
 from swarm_consensus.core.raft.state import RaftState
 from swarm_consensus.core.raft.status import Role
-from swarm_consensus.core.raft.transfer import LeaderTransfer
 
 SEEDS_MAX = 500
-
-
-def commit_by_counting_an_old_term(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = LogReplicator._advance_commit
-
-    def advance(replicator: LogReplicator) -> None:
-        start, replicator.term_start = replicator.term_start, 0
-        original(replicator)
-        replicator.term_start = start
-
-    monkeypatch.setattr(LogReplicator, '_advance_commit', advance)
-
-
-def vote_is_not_durable(monkeypatch: pytest.MonkeyPatch) -> None:
-    def take(state: RaftState) -> HardState | None:
-        changed, state._hard_state_changed = state._hard_state_changed, False
-        return HardState(state.term, '') if changed else None
-
-    monkeypatch.setattr(RaftState, '_take_hard_state', take)
-
-
-def two_votes_in_a_term(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = Elector._would_vote
-
-    def would_vote(elector: Elector, message: object) -> bool:
-        vote, elector._state.vote = elector._state.vote, ''
-        granted = original(elector, message)
-        elector._state.vote = vote
-        return granted
-
-    monkeypatch.setattr(Elector, '_would_vote', would_vote)
-
-
-def truncation_without_conflict(monkeypatch: pytest.MonkeyPatch) -> None:
-    def merge(log: RaftLog, entries: tuple) -> int:
-        if entries[0].index <= log.last_index:
-            log._truncate(entries[0].index)
-        log._entries.extend(entries)
-        log.last_index = entries[-1].index
-        return entries[0].index
-
-    monkeypatch.setattr(RaftLog, 'merge', merge)
-
-
-def no_log_check_on_vote(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(RaftLog, 'is_up_to_date', lambda log, index, term: True)
-
-
-def no_match_check_on_append(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = LogFollower.on_append
-
-    def on_append(follower: LogFollower, message: object) -> None:
-        if message.prev_index <= follower._log.last_index:
-            message = replace(message, prev_term=max(0, follower._log.term(message.prev_index)))
-        original(follower, message)
-
-    monkeypatch.setattr(LogFollower, 'on_append', on_append)
-
-
-def read_without_a_round(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(LogReplicator, 'confirmed_round', lambda replicator: replicator.round)
-
-
-def read_before_a_commit_of_the_term(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = ReadTracker.flush_leader
-
-    def flush(reads: ReadTracker) -> None:
-        start, reads._replicator.term_start = reads._replicator.term_start, 0
-        original(reads)
-        reads._replicator.term_start = start
-
-    monkeypatch.setattr(ReadTracker, 'flush_leader', flush)
-
-
-def acknowledgement_before_sync(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = Raft.take_effects
-
-    def take(raft: Raft) -> Effects | None:
-        effects = original(raft)
-        if effects is None:
-            return None
-        early = tuple(s for s in effects.send_after if isinstance(s.message, AppendReply))
-        late = tuple(s for s in effects.send_after if not isinstance(s.message, AppendReply))
-        return replace(effects, send_now=effects.send_now + early, send_after=late)
-
-    monkeypatch.setattr(Raft, 'take_effects', take)
 
 
 def leader_counts_itself_before_sync(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -135,15 +48,6 @@ def leader_counts_itself_before_sync(monkeypatch: pytest.MonkeyPatch) -> None:
         replicator._log.persisted = persisted
 
     monkeypatch.setattr(LogReplicator, '_advance_commit', advance)
-
-
-def heartbeat_commits_what_may_not_match(monkeypatch: pytest.MonkeyPatch) -> None:
-    def follow_commit(follower: LogFollower) -> None:
-        index = min(follower.leader_commit, follower._log.last_index)
-        if index > follower._log.commit:
-            follower._state.commit_to(index)
-
-    monkeypatch.setattr(LogFollower, '_advance_commit', follow_commit)
 
 
 def committed_while_the_place_went_to_another(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -162,10 +66,6 @@ def learners_count_for_commits(monkeypatch: pytest.MonkeyPatch) -> None:
         replicator._voter_groups = ((None, *replicator.followers),)
 
     monkeypatch.setattr(LogReplicator, 'track_members', follow_all)
-
-
-def a_transfer_never_aborts(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(LeaderTransfer, 'tick', lambda transfer: None)
 
 
 def what_a_voter_asks_never_falls(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -192,7 +92,7 @@ def an_install_is_not_handed_out(monkeypatch: pytest.MonkeyPatch) -> None:
 
     def install(state: RaftState, snapshot: Snapshot) -> None:
         original(state, snapshot)
-        state.installed = None
+        state.effects.installed = None
 
     monkeypatch.setattr(RaftState, 'install_snapshot', install)
 
@@ -217,12 +117,6 @@ def a_compaction_takes_more_than_the_snapshot_has(monkeypatch: pytest.MonkeyPatc
         log.base_index = log.commit
 
     monkeypatch.setattr(RaftLog, 'compact', compact)
-
-
-def an_empty_log_over_a_snapshot_seems_new(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(
-        RaftLog, 'last_term', property(lambda log: log._entries[-1].term if log._entries else 0)
-    )
 
 
 def pieces_are_never_sent_again(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -258,13 +152,6 @@ def the_mark_has_the_membership_of_the_settings(monkeypatch: pytest.MonkeyPatch)
     monkeypatch.setattr(SnapshotSender, 'compact', compact)
 
 
-def what_a_lost_robot_acknowledges_counts(monkeypatch: pytest.MonkeyPatch) -> None:
-    def counted(replicator: LogReplicator, voter: str) -> object:
-        return None if voter == replicator._state.robot else replicator.progress[voter]
-
-    monkeypatch.setattr(LogReplicator, '_voter_progress', counted)
-
-
 def a_cut_off_membership_stays_in_force(monkeypatch: pytest.MonkeyPatch) -> None:
     original = LogFollower._merge_memberships
 
@@ -287,7 +174,8 @@ def a_membership_counts_once_it_is_committed(monkeypatch: pytest.MonkeyPatch) ->
             if state.role is Role.LEADER:
                 raft._replicator._group_voters()
 
-        state.on_membership = (*state.on_membership, fall_back)
+        on_membership = (*state.listeners.on_membership, fall_back)
+        state.listeners = replace(state.listeners, on_membership=on_membership)
         fall_back()
 
     monkeypatch.setattr(Raft, '__init__', init)
@@ -304,41 +192,44 @@ def a_rebooted_robot_votes_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 # Mutations that random faults catch within SEEDS_MAX seeds.
-BY_STORM: list[Callable[[pytest.MonkeyPatch], None]] = [
-    two_votes_in_a_term,
-    truncation_without_conflict,
-    no_log_check_on_vote,
-    no_match_check_on_append,
-    read_without_a_round,
-    read_before_a_commit_of_the_term,
-    acknowledgement_before_sync,
+BY_STORM: list[Mutation] = [
+    raft_bugs.two_votes_in_a_term,
+    raft_bugs.truncation_without_conflict,
+    raft_bugs.no_log_check_on_vote,
+    raft_bugs.no_match_check_on_append,
+    raft_bugs.read_without_a_round,
+    raft_bugs.read_before_a_commit_of_the_term,
+    raft_bugs.acknowledgement_before_sync,
     leader_counts_itself_before_sync,
-    heartbeat_commits_what_may_not_match,
+    raft_bugs.heartbeat_commits_what_may_not_match,
     committed_while_the_place_went_to_another,
     learners_count_for_commits,
     an_install_is_not_handed_out,
     an_install_is_not_stored,
     a_compaction_takes_more_than_the_snapshot_has,
-    an_empty_log_over_a_snapshot_seems_new,
+    raft_bugs.an_empty_log_over_a_snapshot_seems_new,
     pieces_are_never_sent_again,
     each_follower_is_sent_a_snapshot_of_its_own,
-    what_a_lost_robot_acknowledges_counts,
+    raft_bugs.what_a_lost_robot_acknowledges_counts,
     a_cut_off_membership_stays_in_force,
     a_membership_counts_once_it_is_committed,
 ]
 # These mutations need thousands of seeds or do not affect safety, so each has its own scenario.
-BY_SCENARIO: list[tuple[Callable[[pytest.MonkeyPatch], None], Callable[[], None]]] = [
+BY_SCENARIO: list[tuple[Mutation, Callable[[], None]]] = [
     (
-        commit_by_counting_an_old_term,
+        raft_bugs.commit_by_counting_an_old_term,
         test_replication.test_figure_8_old_term_entry_is_not_committed_by_counting_replicas,
     ),
-    (vote_is_not_durable, test_elections.test_vote_is_persisted_before_sending_and_survives_reboot),
+    (
+        raft_bugs.vote_not_durable,
+        test_elections.test_vote_is_persisted_before_sending_and_survives_reboot,
+    ),
     (
         a_rebooted_robot_votes_at_once,
         test_reads.test_with_leases_a_rebooted_robot_votes_only_after_an_election_timeout,
     ),
     (
-        a_transfer_never_aborts,
+        raft_bugs.a_transfer_never_aborts,
         test_transfer.test_a_transfer_to_a_dead_robot_aborts_and_proposals_resume,
     ),
     (
@@ -365,7 +256,7 @@ BY_SCENARIO: list[tuple[Callable[[pytest.MonkeyPatch], None], Callable[[], None]
 @pytest.mark.rotate(5)
 @pytest.mark.parametrize('mutation', BY_STORM, ids=lambda mutation: mutation.__name__)
 def test_fault_simulation_catches_injected_bug(
-    mutation: Callable[[pytest.MonkeyPatch], None], monkeypatch: pytest.MonkeyPatch
+    mutation: Mutation, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     mutation(monkeypatch)
     for seed in range(1, SEEDS_MAX + 1):
@@ -384,9 +275,7 @@ def test_fault_simulation_catches_injected_bug(
     ('mutation', 'scenario'), BY_SCENARIO, ids=[mutation.__name__ for mutation, _ in BY_SCENARIO]
 )
 def test_scenario_catches_injected_bug(
-    mutation: Callable[[pytest.MonkeyPatch], None],
-    scenario: Callable[[], None],
-    monkeypatch: pytest.MonkeyPatch,
+    mutation: Mutation, scenario: Callable[[], None], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     scenario()
     mutation(monkeypatch)

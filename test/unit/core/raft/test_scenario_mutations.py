@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from pathlib import Path
 
 import pytest
 from scenario_play import play
 from scenario_text import ScenarioFailure
-import test_raft_mutations as known
+from swarm_testing import raft_bugs
+from swarm_testing.raft_bugs import Mutation
 
 from swarm_consensus.core.raft import election, quorum, reconfiguration, replication
 from swarm_consensus.core.raft.chunks import IncomingSnapshot
@@ -25,8 +25,6 @@ from swarm_consensus.core.raft.replication import LogReplicator
 from swarm_consensus.core.raft.snapshots import SnapshotSender
 from swarm_consensus.core.raft.state import RaftState
 from swarm_consensus.core.raft.transfer import LeaderTransfer
-
-Mutation = Callable[[pytest.MonkeyPatch], None]
 
 
 def no_check_of_the_quorum(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -142,12 +140,6 @@ def a_write_that_a_snapshot_replaced_counts(monkeypatch: pytest.MonkeyPatch) -> 
     monkeypatch.setattr(RaftLog, '_invalidate_writes_after', lambda log, index: None)
 
 
-def a_log_under_a_snapshot_has_no_term(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(
-        RaftLog, 'last_term', property(lambda log: log._entries[-1].term if log._entries else 0)
-    )
-
-
 def pieces_that_come_early_are_dropped(monkeypatch: pytest.MonkeyPatch) -> None:
     original = IncomingSnapshot.add_chunk
 
@@ -219,12 +211,6 @@ def only_members_are_listened_to(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(RaftState, 'is_peer', is_peer)
 
 
-def a_lost_log_counts(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(
-        LogReplicator, '_voter_progress', lambda replicator, voter: replicator.progress.get(voter)
-    )
-
-
 def any_membership_frees_a_lost_robot(monkeypatch: pytest.MonkeyPatch) -> None:
     original = LogFollower._clear_loss_if_readmitted
 
@@ -293,7 +279,7 @@ CASES: list[tuple[str, Mutation]] = [
     ('lease_transfer', a_lease_outlives_the_word_to_campaign),
     ('lost_old_answer', a_loss_is_forgotten_by_any_answer),
     ('lost_old_membership', any_membership_frees_a_lost_robot),
-    ('lost_voter_counts_not', a_lost_log_counts),
+    ('lost_voter_counts_not', raft_bugs.what_a_lost_robot_acknowledges_counts),
     ('removed_leader', a_removed_leader_stays),
     ('removed_leader_crashes', only_voters_of_the_latest_membership_campaign),
     ('removed_robot', a_heard_leader_does_not_matter),
@@ -304,10 +290,10 @@ CASES: list[tuple[str, Mutation]] = [
     ('transfer_removed', a_transfer_to_no_voter_goes_on),
     ('unknown_leader', only_members_are_listened_to),
     ('conflict_hint', a_hint_is_ignored),
-    ('figure_7', known.no_match_check_on_append),
-    ('figure_8', known.commit_by_counting_an_old_term),
+    ('figure_7', raft_bugs.no_match_check_on_append),
+    ('figure_8', raft_bugs.commit_by_counting_an_old_term),
     ('forwarded_twice', forwards_are_not_remembered),
-    ('lagging_pre_candidate', known.no_log_check_on_vote),
+    ('lagging_pre_candidate', raft_bugs.no_log_check_on_vote),
     ('late_reject', a_late_reject_is_believed),
     ('leader_heard', a_heard_leader_does_not_matter),
     ('leader_without_quorum', no_check_of_the_quorum),
@@ -317,20 +303,20 @@ CASES: list[tuple[str, Mutation]] = [
     ('overwritten_write', an_overwritten_write_counts),
     ('older_snapshot', a_follower_in_need_of_a_snapshot_is_forgotten),
     ('priority', rank_does_not_matter),
-    ('read_own_term', known.read_before_a_commit_of_the_term),
-    ('repeated_append', known.truncation_without_conflict),
-    ('snapshot_durable', known.acknowledgement_before_sync),
+    ('read_own_term', raft_bugs.read_before_a_commit_of_the_term),
+    ('repeated_append', raft_bugs.truncation_without_conflict),
+    ('snapshot_durable', raft_bugs.acknowledgement_before_sync),
     ('snapshot_overtaken', a_pending_snapshot_is_waited_for),
     ('snapshot_overwrites_write', a_write_that_a_snapshot_replaced_counts),
     ('snapshot_pieces', pieces_that_come_early_are_dropped),
-    ('snapshot_votes', a_log_under_a_snapshot_has_no_term),
+    ('snapshot_votes', raft_bugs.an_empty_log_over_a_snapshot_seems_new),
     ('stuck_candidate', an_old_leader_gets_no_answer),
     ('throttled_follower', a_follower_in_need_of_a_snapshot_is_forgotten),
-    ('transfer_dead', known.a_transfer_never_aborts),
+    ('transfer_dead', raft_bugs.a_transfer_never_aborts),
     ('uncommitted_bytes', uncommitted_bytes_are_not_counted),
-    ('vote_once', known.two_votes_in_a_term),
-    ('vote_once', known.vote_is_not_durable),
-    ('votes', known.no_log_check_on_vote),
+    ('vote_once', raft_bugs.two_votes_in_a_term),
+    ('vote_once', raft_bugs.vote_not_durable),
+    ('votes', raft_bugs.no_log_check_on_vote),
 ]
 
 

@@ -11,7 +11,7 @@ from swarm_testing.virtual_swarm import VirtualSwarm
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.manifest import Manifest, MessageKind
-from swarm_consensus.core.membership.peer_tracker import Presence
+from swarm_consensus.core.membership.name_claim import Presence
 from swarm_consensus.core.runtime.formats import (
     NEWEST_FORMAT,
     SILENT_NS,

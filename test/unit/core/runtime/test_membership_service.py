@@ -12,7 +12,7 @@ from swarm_testing.virtual_swarm import LABELS, VirtualSwarm, policy
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decisions.types import Gossip, Level, Status
 from swarm_consensus.core.membership.messages import MemberChanged
-from swarm_consensus.core.membership.peer_tracker import Presence
+from swarm_consensus.core.membership.name_claim import Presence
 from swarm_consensus.core.membership.protocol.effects import News
 from swarm_consensus.core.membership.protocol.messages import (
     MESSAGE_TYPES,

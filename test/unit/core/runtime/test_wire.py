@@ -18,7 +18,7 @@ from swarm_consensus.core.manifest import (
     RecordKind,
     manifests,
 )
-from swarm_consensus.core.membership.peer_tracker import Presence
+from swarm_consensus.core.membership.name_claim import Presence
 from swarm_consensus.core.runtime.wire import (
     KINDS,
     MESSAGES,

@@ -11,7 +11,7 @@ from swarm_testing.keyed_swarm import OBSERVER, OPERATOR, stranger_keys, swarm_k
 import zstandard
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.membership.peer_tracker import Presence
+from swarm_consensus.core.membership.name_claim import Presence
 from swarm_consensus.core.raft.entry import Entry, EntryKind
 from swarm_consensus.core.raft.messages import AppendEntries
 from swarm_consensus.core.runtime.wire import MESSAGES

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from swarm_testing.keyed_swarm import holder, stranger_keys, swarm_keys
 
-from swarm_consensus.core.membership.peer_tracker import Presence
+from swarm_consensus.core.membership.name_claim import Presence
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.transport.frame import (
     MAC_BYTES,

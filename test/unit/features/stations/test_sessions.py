@@ -12,7 +12,7 @@ from swarm_testing.virtual_stations import StationDriver
 from swarm_testing.virtual_swarm import VirtualSwarm, names
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.membership.peer_tracker import NameInUse, Presence
+from swarm_consensus.core.membership.name_claim import NameInUse, Presence
 from swarm_consensus.core.raft.messages import Heartbeat
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.runtime_types.events import Notice
