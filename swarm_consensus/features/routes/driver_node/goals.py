@@ -176,7 +176,7 @@ class ClientGoals:
         self._driver.occupy(busy, 0.0 if self.work_s is None else self.work_s)
 
     def _on_drive_end(self, end: CallEnd, reason: str) -> None:
-        self._end(end, self._driver.error_code, reason)
+        self._end(end, self._driver.drives.error_code, reason)
 
     def _end(self, end: CallEnd, code: int, text: str) -> None:
         on_end = self._on_end

@@ -15,12 +15,11 @@ import sys
 import time
 from typing import Any
 
-from diagnostic_msgs.msg import DiagnosticStatus
 from nav2_msgs.action import NavigateToPose
 from rclpy.callback_groups import CallbackGroup, MutuallyExclusiveCallbackGroup
 from rclpy.clock import Clock, ClockType
 from rclpy.duration import Duration
-from std_msgs.msg import Float64, UInt64
+from std_msgs.msg import Float64
 from std_srvs.srv import Trigger
 
 from swarm_consensus import msg
@@ -37,29 +36,20 @@ from swarm_consensus.features.driving.node.navigator import LATCHED, stamped_pos
 from swarm_consensus.features.driving.protocol.calls import CallEnd
 from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.driving.protocol.nav2_codes import Nav2Code
-from swarm_consensus.features.driving.protocol.nav2_driver import (
-    WORKER_GOAL,
-    WORKER_GOAL_ANY_YAW,
-    DriveStatus,
-)
+from swarm_consensus.features.driving.protocol.nav2_driver import WORKER_GOAL, WORKER_GOAL_ANY_YAW
 from swarm_consensus.features.routes import wire
 from swarm_consensus.features.routes.driver_node.covariance import PoseCovariance
 from swarm_consensus.features.routes.driver_node.follower import PathFollower
 from swarm_consensus.features.routes.driver_node.goals import ClientGoals, GoalEnded
 from swarm_consensus.features.routes.driver_node.health import DriverHealth
 from swarm_consensus.features.routes.driver_node.lidar import Lidar
+from swarm_consensus.features.routes.driver_node.publishers import DriverPublishers
 from swarm_consensus.features.routes.driver_node.server import RouteActionServer
 from swarm_consensus.features.routes.driver_node.settings import ROUTE_DRIVER_PARAMETERS
 from swarm_consensus.features.routes.driving.driver import RouteDriver
 from swarm_consensus.features.routes.driving.scan import ObstacleFinder
 from swarm_consensus.features.routes.manifest import ROUTE_DRIVER
-from swarm_consensus.features.routes.messages import (
-    DriverRequest,
-    ObstacleReport,
-    PathConfirmation,
-    PlaceDemand,
-    RouteGoal,
-)
+from swarm_consensus.features.routes.messages import PlaceDemand
 from swarm_consensus.features.routes.nav2_check.sections import DrivingSettings
 from swarm_consensus.features.routes.protocol.agent_position import dock_lines
 from swarm_consensus.features.site.graph.lanes import PLAIN_LANE
@@ -89,27 +79,26 @@ class RouteDriverNode(ManagedNode):
         self._settings.warn_of_unknown()
         # When the newest goal began.
         self._begun_ns = 0
-        self._published_status: DriveStatus | None = None
 
     def configure(self) -> None:
         values: Any = self._settings.values
         try:
-            site = SiteSettings.from_values(values).loaded(robot=self._robot(values)).site
+            site = SiteSettings.from_values(values).loaded(robot=self._robot_name(values)).site
         except ValueError as error:
             raise StartError(str(error)) from None
         if site is None or not values['site_right_of_way']:
             raise StartError('route_driver needs site_map and site_right_of_way')
         self._site = site
-        self._published_status = None
         simulated = self.get_parameter('use_sim_time').value
         self._now_ns = SimulatedClock(self.get_clock()).now_ns if simulated else time.monotonic_ns
         group = MutuallyExclusiveCallbackGroup()
+        self._outputs = DriverPublishers(self)
+        self._entities.append(self._outputs.destroy)
         self._create_driver(group, values)
-        self._create_publishers()
         self._create_inputs(group)
         self._create_timers(group, simulated)
 
-    def _robot(self, values: Mapping[str, Any]) -> str:
+    def _robot_name(self, values: Mapping[str, Any]) -> str:
         return str(values['robot'] or self.get_namespace().rpartition('/')[2])
 
     def _create_driver(self, group: CallbackGroup, values: Mapping[str, Any]) -> None:
@@ -150,7 +139,7 @@ class RouteDriverNode(ManagedNode):
         roadmap = self._site.roadmap
         obstacles = ObstacleFinder(roadmap.floor, roadmap.shape.half_width_m, lidar.scan)
         self._driver = RouteDriver(
-            self._put,
+            self._outputs.publish_request,
             self._follower,
             values['speed'],
             obstacles,
@@ -160,18 +149,8 @@ class RouteDriverNode(ManagedNode):
         )
         self._follower.ended = self._driver.controller.ended
         self._goals = ClientGoals(self._driver, values['stay'], values['has_worker'])
-        self._server = RouteActionServer(self, group, self._begin)
+        self._server = RouteActionServer(self, group, self._begin_goal)
         self._entities.append(self._server.destroy)
-
-    def _create_publishers(self) -> None:
-        self._poses = self.create_publisher(msg.RoutePose, 'route_pose', wire.QOS)
-        self._requests = self.create_publisher(msg.RouteGoal, 'route_goal', wire.QOS)
-        self._reports = self.create_publisher(msg.FloorObstacle, 'obstacle_report', wire.QOS)
-        self._status = self.create_publisher(DiagnosticStatus, 'drive_status', LATCHED)
-        self._confirmations = self.create_publisher(UInt64, 'path_confirmation', wire.QOS)
-        publishers = self._poses, self._requests, self._reports, self._status, self._confirmations
-        for publisher in publishers:
-            self._entities.append(partial(self.destroy_publisher, publisher))
 
     def _create_inputs(self, group: CallbackGroup) -> None:
         """Create the subscriptions and the service `park`."""
@@ -188,7 +167,7 @@ class RouteDriverNode(ManagedNode):
         subscribe(msg.HeldPath, 'held_path', self._on_path, wire.QOS)
         subscribe(msg.PlaceDemand, 'place_demand', self._on_demand, LATCHED)
         subscribe(msg.StopState, 'stop_state', self._on_stop, LATCHED)
-        subscribe(Float64, 'keep_place', self._on_keep, LATCHED)
+        subscribe(Float64, 'keep_place', self._on_keep_place, LATCHED)
         park = self.create_service(Trigger, 'park', self._on_park, callback_group=group)
         self._entities.append(partial(self.destroy_service, park))
 
@@ -203,7 +182,7 @@ class RouteDriverNode(ManagedNode):
             step_timer = self.create_timer(STEP_S / 4, self._step_if_due, group, steady)
         else:
             step_timer = self.create_timer(STEP_S, self._step, group, steady)
-        poll_timer = self.create_timer(POLL_S, self._poll, group, steady)
+        poll_timer = self.create_timer(POLL_S, self._poll_nav2, group, steady)
         for timer in (step_timer, poll_timer):
             self._entities.append(partial(self.destroy_timer, timer))
 
@@ -254,7 +233,7 @@ class RouteDriverNode(ManagedNode):
     def _on_stop(self, message: msg.StopState) -> None:
         self._goals.gate_held = message.held
 
-    def _on_keep(self, message: Float64) -> None:
+    def _on_keep_place(self, message: Float64) -> None:
         if not math.isfinite(message.data):
             # An invalid value keeps the robot in place.
             self._goals.work_s = 0.0
@@ -268,7 +247,7 @@ class RouteDriverNode(ManagedNode):
         response.message = '' if response.success else 'the robot has a goal; cancel it first'
         return response
 
-    def _begin(self, goal: NavigateToPose.Goal, ended: GoalEnded) -> bool:
+    def _begin_goal(self, goal: NavigateToPose.Goal, ended: GoalEnded) -> bool:
         """Start a goal. An invalid one is aborted, and the previous goal continues."""
         try:
             x, y, yaw = self._locator.on_map(goal.pose)
@@ -287,17 +266,7 @@ class RouteDriverNode(ManagedNode):
         )
         return True
 
-    def _put(self, request: DriverRequest) -> None:
-        if isinstance(request, RouteGoal):
-            self._requests.publish(wire.goal_message(request))
-        elif isinstance(request, PathConfirmation):
-            self._confirmations.publish(UInt64(data=request.goal))
-        elif isinstance(request, ObstacleReport):
-            self._reports.publish(wire.obstacle_message(request))
-        else:
-            self._poses.publish(wire.pose_message(request))
-
-    def _poll(self) -> None:
+    def _poll_nav2(self) -> None:
         self._follower.look()
         self._inputs.poll(navigator_available=self._follower.driver.available)
 
@@ -328,10 +297,7 @@ class RouteDriverNode(ManagedNode):
             elif not isinstance(located, str):
                 handle.publish_feedback(self._feedback(now_ns, located))
         self._goals.step(now_ns, located, deviation_m, self._locator.age_ns / SECOND)
-        status = self._goals.status(now_ns)
-        if status != self._published_status:
-            self._published_status = status
-            self._status.publish(DiagnosticStatus(name=status.code, message=status.text))
+        self._outputs.publish_status(self._goals.status(now_ns))
 
     def _feedback(self, now_ns: int, at: RobotLocation) -> NavigateToPose.Feedback:
         values: Any = self._settings.values

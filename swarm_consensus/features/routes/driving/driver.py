@@ -8,35 +8,35 @@ holds. The robot drives only on that path, and only while its pose is known and 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from enum import Enum, auto
 from itertools import pairwise
 import math
 
-from swarm_consensus.core.base.units import SECOND, to_mm
-from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Point, Point3, Pose, point_to_metres, point_to_mm
+from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.geometry.types import Point, Point3, Pose
 from swarm_consensus.features.driving.protocol.calls import CallEnd, EndCallback
 from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.driving.protocol.nav2_codes import Nav2Code
 from swarm_consensus.features.driving.protocol.refusal import TaskRefusal
 from swarm_consensus.features.routes.driving.controller import ControllerPort, PathController
+from swarm_consensus.features.routes.driving.drives import DriveLifecycle
 from swarm_consensus.features.routes.driving.lookout import CorrectedPosition, Lookout
 from swarm_consensus.features.routes.driving.progress import StallCounter
-from swarm_consensus.features.routes.driving.requests import GoalSender, PoseSender
+from swarm_consensus.features.routes.driving.requests import (
+    ConfirmationSender,
+    GoalSender,
+    PoseSender,
+)
 from swarm_consensus.features.routes.driving.scan import ObstacleFinder, PathView
 from swarm_consensus.features.routes.messages import (
     DriverRequest,
     HeldPath,
     ObstacleQuery,
-    PathConfirmation,
     RoutePose,
 )
-from swarm_consensus.features.routes.protocol.agent_position import DockLine, DockLines
+from swarm_consensus.features.routes.protocol.agent_position import DockLine
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.site.graph.roadmap import Roadmap
 
-# The robot stands this long after a drive or a task, since the next step of a transport follows.
-LINGER_NS = 2 * SECOND
 # A robot that does not move for this long reports the passage as blocked.
 BLOCKED_NS = 8 * SECOND
 # After this time without progress, the driver clears the costmap or sidesteps a wall.
@@ -57,26 +57,6 @@ MISSING = "no server for the action 'follow_path': is Nav2 running, in this name
 STANDS = 'the robot does not move'
 # MPPI reports no obstacle, so only a scan tells one from a fault of the robot.
 STANDS_UNSEEN = f'{STANDS}, or an obstacle is in its way; a laser scan on `scan` would tell'
-TAKEN_OVER = "another client has sent a goal to Nav2's controller"
-
-
-class _Activity(Enum):
-    """What the robot is used for."""
-
-    # A drive is active.
-    DRIVING = auto()
-    # The robot is occupied, or was less than LINGER_NS ago. It stands, even if it holds a path.
-    WORKING = auto()
-    # The robot follows the paths on which the runtime lets it park or make way.
-    IDLE = auto()
-
-
-@value
-class _Drive:
-    """A drive that has not ended: the heading at its goal, if any, and the callback for its end."""
-
-    yaw: float | None
-    on_end: EndCallback
 
 
 class RouteDriver:
@@ -93,7 +73,6 @@ class RouteDriver:
     :ivar stopped: whether a stop or the gate holds the robot; set by the caller.
     :ivar input_refusal: why the inputs of Nav2 do not allow a drive; set by the caller.
     :ivar waiting: whether the robot may not drive, or waits for an obstacle to leave.
-    :ivar error_code: Nav2's code for the end of the last drive.
     :ivar recoveries: how often the way of this drive was blocked.
     """
 
@@ -111,13 +90,11 @@ class RouteDriver:
     ) -> None:
         self.controller = PathController(port, speed, self._may_turn)
         self._roadmap = roadmap
-        self._docks = DockLines(docks)
         self._speed_mps = speed
         self.held = HeldPath()
         self.stopped = False
         self.input_refusal: TaskRefusal | None = None
         self.waiting = False
-        self.error_code = 0
         self.recoveries = 0
         # The attributes of `RobotDriver`. Each step copies the last two from the controller.
         self.recovered_ns = 0
@@ -125,34 +102,23 @@ class RouteDriver:
         self.taken_over = False
         self.available = True
 
-        self._put = put
-        # The goal and the phase at the last `PathConfirmation`.
-        self._path_confirmed: tuple[int, RoutePhase | None] = 0, None
-        self._goals = GoalSender(put, speed, number)
+        self.drives = DriveLifecycle(GoalSender(put, speed, number), docks)
+        self._confirmations = ConfirmationSender(put, self.controller)
         self._poses = PoseSender(put, pose_ns)
         self._lookout = Lookout(put, obstacles)
         self._stalls = StallCounter()
         # The controller's `moved_ns` at the last remedies.
         self._remedied_ns: int | None = None
-        # While a drive is active, the newest goal is its place.
-        self._drive: _Drive | None = None
-        # The next step ends the drive, unless a new drive begins first.
-        self._cancel_requested = False
-        # The arguments of the last `occupy`.
-        self._busy = False
-        self._work_s = 0.0
-        # The last step at which the robot was occupied or had a drive.
-        self._busy_ns = -LINGER_NS
 
     @property
     def has_goal(self) -> bool:
         """Whether a drive is active."""
-        return self._drive is not None
+        return self.drives.active is not None
 
     @property
     def goal(self) -> Point | None:
         """The place of the active drive."""
-        return self._goals.goal.point if self.has_goal else None
+        return self.drives.goal if self.has_goal else None
 
     def refusal(self, now_ns: int, busy: bool) -> TaskRefusal | None:
         if not self.controller.available:
@@ -172,22 +138,18 @@ class RouteDriver:
         return TaskRefusal('no_right_of_way', f'it has no right of way: {reason}')
 
     def occupy(self, busy: bool, work_s: float) -> None:
-        self._busy = busy
-        self._work_s = work_s
+        self.drives.set_busy(busy, work_s)
 
     def drive(
         self, now_ns: int, place: Point3, yaw: float, on_end: EndCallback, *, any_yaw: bool = False
     ) -> None:
-        self._drive = _Drive(None if any_yaw else yaw, on_end)
-        self._cancel_requested = False
-        self.error_code = 0
         self.recoveries = 0
         self._stalls.reset()
         x_m, y_m, _ = place
-        self._goals.send((x_m, y_m), self._work_s)
+        self.drives.begin_drive((x_m, y_m), None if any_yaw else yaw, on_end)
 
     def cancel(self) -> None:
-        self._cancel_requested = True
+        self.drives.request_cancel()
 
     def look_for(self, query: ObstacleQuery) -> None:
         """Answer a query of the runtime at the next step."""
@@ -204,9 +166,7 @@ class RouteDriver:
         held = self.held
         self.available = self.controller.available
         self.taken_over = self.controller.taken_over
-        self._end_if_interrupted()
-        self._park_if_idle(now_ns)
-        self._goals.repeat(now_ns, confirmed=held.goal)
+        self.drives.step(now_ns, held, self.taken_over)
         if isinstance(at, str):
             self.controller.stop(now_ns)
             self.waiting = False
@@ -218,87 +178,20 @@ class RouteDriver:
         self._try_remedies(now_ns)
         self.controller.offset = lookout.sidestep
         here, uncertainty_m = self.corrected((at.x_m, at.y_m), uncertainty_m)
-        self._keep_dock_line(here)
+        self.drives.keep_dock_line(here, held.leeway)
         blocked = False
         if self._follow_held_path(now_ns, here, at.yaw):
-            blocked = self._judge_stall(now_ns)
+            blocked = self._handle_stall(now_ns)
         if self.waiting:
             self.waited_ns = now_ns
         pose = RoutePose(here, blocked=blocked, yaw=at.yaw, uncertainty=uncertainty_m, age=age_s)
         self._poses.update(now_ns, pose)
-        self._confirm_path(held)
-
-    def _confirm_path(self, held: HeldPath) -> None:
-        """
-        Confirm the goal once in each phase, when the controller has dropped all other paths.
-
-        A runtime that is starting ignores a confirmation, and it shortens no path until it has one.
-        """
-        state = held.goal, held.phase
-        if state != self._path_confirmed and self.controller.stays_on(held.floor):
-            self._path_confirmed = state
-            self._put(PathConfirmation(held.goal))
-
-    # -- the goal ----------------------------------------------------------------------------------
-
-    def _activity(self, now_ns: int) -> _Activity:
-        if self._drive is not None:
-            return _Activity.DRIVING
-        if now_ns - self._busy_ns < LINGER_NS:
-            return _Activity.WORKING
-        return _Activity.IDLE
-
-    def _confirmed_drive(self) -> _Drive | None:
-        """Return the active drive, if the held path is for its goal and not for an earlier one."""
-        return self._drive if self.held.goal == self._goals.goal.number else None
-
-    def _end_if_interrupted(self) -> None:
-        """End a drive that is cancelled, has lost the controller, or has an unreachable goal."""
-        if self._cancel_requested:
-            self._cancel_requested = False
-            self._end(CallEnd.CANCELLED)
-        elif self.taken_over:
-            self._end(CallEnd.ABORTED, TAKEN_OVER)
-        elif self._confirmed_drive() is not None and self.held.phase is RoutePhase.UNREACHABLE:
-            self._end(CallEnd.ABORTED, self.held.reason, Nav2Code.PLAN_NO_VALID_PATH)
-
-    def _park_if_idle(self, now_ns: int) -> None:
-        """Withdraw the goal of a robot that is no longer used, so that the runtime parks it."""
-        if self._busy or self._drive is not None:
-            self._busy_ns = now_ns
-        elif self._goals.goal.point is not None and self._activity(now_ns) is _Activity.IDLE:
-            self._goals.send(None, self._work_s)
-
-    def _keep_dock_line(self, here: Point) -> None:
-        """
-        Make the charger the goal of a robot in its dock, after a restart or a cancelled goal.
-
-        A route to park would release the line as the robot backs out, but a docking server may
-        drive in again.
-        """
-        if not self._busy or self._goals.goal.point is not None:
-            return
-        if line := self._docks.under(point_to_mm(here), to_mm(self.held.leeway)):
-            self._goals.send(point_to_metres(line.charger), self._work_s)
-
-    def _end(self, end: CallEnd, reason: str = '', code: int = 0) -> None:
-        """End the drive, if there is one. After a success the goal stays, so the robot does."""
-        drive = self._drive
-        if drive is None:
-            return
-        self._drive = None
-        self.error_code = int(code)
-        if end is not CallEnd.SUCCEEDED:
-            self._goals.send(None, self._work_s)
-        # The callback may begin the next drive.
-        drive.on_end(end, reason)
-
-    # -- the motion --------------------------------------------------------------------------------
+        self._confirmations.confirm_path(held)
 
     def _follow_held_path(self, now_ns: int, here: Point, yaw: float) -> bool:
         """Steer or stop the robot, set `waiting`, and return whether it has stalled."""
         held = self.held
-        drive = self._confirmed_drive()
+        drive = self.drives.confirmed_drive(held)
         arrived = drive is not None and held.phase is RoutePhase.ARRIVED
         line = self._line_to_follow(arrived)
         has_way = bool(held.points) or (arrived and bool(line))
@@ -314,7 +207,7 @@ class RouteDriver:
             self.controller.stop(now_ns)
             # At a charger, the robot waits until it also holds the line to the dock.
             if to_goal and held.phase is not RoutePhase.WAITING:
-                self._end(CallEnd.SUCCEEDED)
+                self.drives.end_drive(CallEnd.SUCCEEDED)
             return False
         return self._has_stalled(now_ns)
 
@@ -340,7 +233,7 @@ class RouteDriver:
             return False
         if self.taken_over or not self.available or self.input_refusal:
             return False
-        return self._activity(now_ns) is not _Activity.WORKING
+        return not self.drives.is_working(now_ns)
 
     def _line_to_follow(self, arrived: bool) -> Sequence[Point]:
         """Return the points to drive along; none if the robot must stand."""
@@ -354,7 +247,7 @@ class RouteDriver:
 
     def ends_at_goal(self, line: Sequence[Point]) -> bool:
         """Return whether a path ends at the newest goal."""
-        goal = self._goals.goal.point
+        goal = self.drives.goal
         return goal is not None and math.dist(line[-1], goal) < AT_GOAL_M
 
     def _try_remedies(self, now_ns: int) -> None:
@@ -386,7 +279,7 @@ class RouteDriver:
             return False
         return now_ns - self.controller.moved_ns > BLOCKED_NS
 
-    def _judge_stall(self, now_ns: int) -> bool:
+    def _handle_stall(self, now_ns: int) -> bool:
         """
         Stop a stalled robot. End its drive if it is at fault, or report the obstacle in its way.
 
@@ -397,7 +290,7 @@ class RouteDriver:
         code = Nav2Code.NONE if failure is None else failure.code
         if failure is not None and code not in BLOCKED_CODES:
             reason = f'follow_path fails: {failure.text} (error_code {code})'
-            self._end(CallEnd.ROBOT_FAULT, reason, code)
+            self.drives.end_drive(CallEnd.ROBOT_FAULT, reason, code)
             return False
 
         # Only a blocked step can be closed; a turn at the goal that fails ends the drive.
@@ -411,7 +304,7 @@ class RouteDriver:
             self._stalls.add()
         if self._stalls.count >= STALLS_MAX:
             code = code or Nav2Code.FOLLOW_FAILED_TO_MAKE_PROGRESS
-            self._end(CallEnd.ROBOT_FAULT, _fault_text(seen), code)
+            self.drives.end_drive(CallEnd.ROBOT_FAULT, _fault_text(seen), code)
             return False
 
         controller_lost = failure is not None and failure.end is CallEnd.LOST

@@ -1,4 +1,4 @@
-"""The requests of a driver to its robot's runtime: the goal, and the pose."""
+"""The requests of a driver to its robot's runtime: the goal, the pose, and path confirmations."""
 
 from __future__ import annotations
 
@@ -7,7 +7,14 @@ import math
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.geometry.types import Point
-from swarm_consensus.features.routes.messages import RouteGoal, RoutePose
+from swarm_consensus.features.routes.driving.controller import PathController
+from swarm_consensus.features.routes.messages import (
+    HeldPath,
+    PathConfirmation,
+    RouteGoal,
+    RoutePose,
+)
+from swarm_consensus.features.routes.protocol.phase import RoutePhase
 
 # A goal that the runtime has not confirmed is repeated at this interval.
 REPEAT_NS = SECOND
@@ -56,3 +63,24 @@ class PoseSender:
             self._sent = pose.point
             self._sent_ns = now_ns
             self._put(pose)
+
+
+class ConfirmationSender:
+    """Tells the runtime that the controller follows no path of an earlier goal."""
+
+    def __init__(self, put: Callable[[PathConfirmation], None], controller: PathController) -> None:
+        self._put = put
+        self._controller = controller
+        # The goal and the phase at the last confirmation.
+        self._confirmed: tuple[int, RoutePhase | None] = 0, None
+
+    def confirm_path(self, held: HeldPath) -> None:
+        """
+        Confirm the goal once in each phase, when the controller has dropped all other paths.
+
+        A runtime that is starting ignores a confirmation, and it shortens no path until it has one.
+        """
+        state = held.goal, held.phase
+        if state != self._confirmed and self._controller.stays_on(held.floor):
+            self._confirmed = state
+            self._put(PathConfirmation(held.goal))

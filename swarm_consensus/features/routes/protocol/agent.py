@@ -1,5 +1,5 @@
 """
-All decisions of one robot about its route. Times are seconds of a local clock.
+Decides where one robot may drive. Times are seconds of a local clock.
 
 A *claim* is a route that only holds the floor under a robot at rest; each route begins with one.
 `reached` counts from the robot's own position here, so the table's value may be behind it.
@@ -43,7 +43,7 @@ The agent leaves its route, and needs a new claim before the robot drives again,
 - it is driven by hand;
 - it is at rest, and must or may change its clearance (`_should_claim_again`);
 - it is at rest on the line to its charger's dock, and can claim the line or must make others
-  leave it (`_await_line`);
+  leave it (agent_claims.py);
 - or the runtime reports an obstacle while there is a path, or calls `leave_route`.
 
 A claim waits until the robot is at rest, unless it is driven by hand. Until it is committed, the
@@ -66,51 +66,39 @@ from random import Random
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.behaviour import CURRENT, Behaviour
-from swarm_consensus.core.base.units import MM_PER_M, to_metres, to_mm
-from swarm_consensus.core.geometry.segments import Segment
+from swarm_consensus.core.base.units import MM_PER_M
 from swarm_consensus.core.geometry.types import Point, PointMm, point_to_metres
-from swarm_consensus.core.geometry.uncertainty import error_m
 from swarm_consensus.features.routes.protocol import operations as ops
+from swarm_consensus.features.routes.protocol.agent_claims import FloorClaims
 from swarm_consensus.features.routes.protocol.agent_effects import (
     AgentEffect,
     AgentStatus,
-    PlanWanted,
     Propose,
     SendProgress,
 )
+from swarm_consensus.features.routes.protocol.agent_planning import RoutePlanning
 from swarm_consensus.features.routes.protocol.agent_position import (
     DockLine,
-    DockLines,
     DockStage,
     RobotPosition,
 )
 from swarm_consensus.features.routes.protocol.agent_shortening import PathShortening
 from swarm_consensus.features.routes.protocol.agent_state import (
-    IMPROVE_S,
-    REFUSALS_MAX,
     ActiveRoute,
     AgentGoal,
-    ImprovementTimer,
     PendingProposal,
     PendingRequests,
-    PreparedLeg,
     RouteKind,
-    RouteRetries,
-    SeenTable,
+    StepInput,
+    status_with_goal,
+    status_without_goal,
 )
-from swarm_consensus.features.routes.protocol.agent_tracker import PathTracker, nearest
-from swarm_consensus.features.routes.protocol.agent_width import CRAMPED, CRAMPED_S, FloorWidth
+from swarm_consensus.features.routes.protocol.agent_tracker import PathTracker
+from swarm_consensus.features.routes.protocol.agent_width import CRAMPED, FloorWidth
 from swarm_consensus.features.routes.protocol.clearance import ClearanceRule
-from swarm_consensus.features.routes.protocol.parking import can_claim, in_the_way
+from swarm_consensus.features.routes.protocol.parking import in_the_way
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
-from swarm_consensus.features.routes.protocol.plans import (
-    FoundRoute,
-    NearestSpotQuery,
-    NoRoute,
-    NoRouteReason,
-    RoomQuery,
-    RouteQuery,
-)
+from swarm_consensus.features.routes.protocol.plans import FoundRoute, NoRoute
 
 if TYPE_CHECKING:
     from swarm_consensus.features.routes.protocol.planner import RoutePlanner
@@ -122,28 +110,10 @@ HEARTBEAT_S = 1.0
 LINGER_S = 1.0
 # A new goal halts the old route for at most this long, since other robots may wait behind it.
 REPLAN_S = 3.0
-# A robot without a goal stays this long on a poor spot before it looks for a better spot.
-CORRIDOR_S = 20.0
-# A waiting robot switches to a new route only if that saves at least this much time.
-GAIN_S = 2.0
-# After this many refusals, a proposal accepts the last place in the order.
-LAST_AFTER_REFUSALS = 2
 # A step on which the robot makes no progress stays closed for this long.
 BLOCKED_MS = 30_000
-# A robot holds what it drives in this time, and one step, since the table counts from the last
-# point passed. MPPI slows down 2.8 s before the end of its path, and the rest is for the commit.
-# More floor would delay others when the robot stalls.
-HORIZON_S = 3.5
-HORIZON_STEP_M = 0.45
-HORIZON_MIN_M = 1.4
-# The recordings of release 0.4 replay only with its horizon, and with its search for a faster
-# route when a robot holds fewer steps than this.
-OLDER_HORIZON_S = 2.0
-OLDER_AHEAD_STEPS = 2
 # Others keep this much further from a robot that is driven by hand, since its claim lags behind.
 MANUAL_MM = 1000
-# A goal that is nearer than this to a charger's location is that charger.
-SAME_POINT_MM = 10
 # The tolerance of a narrow route is its leeway, but at least this.
 TOLERANCE_MIN_MM = 100
 
@@ -173,7 +143,6 @@ class RouteAgent:
         behaviour: Behaviour = CURRENT,
     ) -> None:
         self.robot = robot
-        self.speed_mps = speed_mps
         # The points from `reached` to `offered`, also if that is only one. It is empty unless the
         # conditions 1 to 3 above are true.
         self.floor: tuple[Point, ...] = ()
@@ -181,27 +150,39 @@ class RouteAgent:
         self.path: tuple[Point, ...] = ()
         # The time at which `step` must be called again, if no input comes earlier.
         self.due_s = 0.0
-        # Whether an operator wants the robot on the nearest parking spot; set by the caller.
-        self.must_park = False
 
-        self._planner = planner
         self._width = FloorWidth(robot, rule)
-        self._graph = graph
         self._behaviour = behaviour
 
-        self._now_s = 0.0
         self._heartbeat_due_s = 0.0
         self._effects: list[AgentEffect] = []
-        self._table = SeenTable()
+        self._input = StepInput()
         self._position = RobotPosition(tolerance_m * MM_PER_M)
-        self._docks = DockLines(docks)
-        self._goal = AgentGoal(number=1)
+        self._goal = AgentGoal(number=1, speed_mps=speed_mps)
         # None until a claim of this agent is in the table; again after `leave_route`, and when the
         # table has cleared the route or has one that this agent did not propose.
         self._route: ActiveRoute | None = None
-        self._pending = PendingRequests(random)
-        self._retries = RouteRetries(random)
-        self._improvement = ImprovementTimer()
+        # The id of the robot's route in the table, whether or not the agent follows that route.
+        self._route_id: int | None = None
+        self._pending = PendingRequests(random, self._effects)
+        self.planning = RoutePlanning(
+            robot,
+            planner,
+            random,
+            pending=self._pending,
+            step_input=self._input,
+            behaviour=behaviour,
+        )
+        self._claims = FloorClaims(
+            robot,
+            planner,
+            pending=self._pending,
+            position=self._position,
+            width=self._width,
+            graph=graph,
+            docks=docks,
+            behaviour=behaviour,
+        )
         self._shortening = PathShortening()
 
     def set_pose(self, point: Point | None, deviation_m: float = 0.0) -> None:
@@ -210,11 +191,15 @@ class RouteAgent:
         if at := self._position.point:
             self._width.clearance.observe(at, deviation_m)
 
-    def go_to(self, point: Point | None, work_s: float = 0.0) -> None:
+    def go_to(
+        self, point: Point | None, work_s: float = 0.0, speed_mps: float | None = None
+    ) -> None:
         """Go to a point, where work of `work_s` is expected, and stay until the next call."""
-        self._goal = AgentGoal(self._goal.number + 1, point, work_s)
+        if speed_mps is None:
+            speed_mps = self._goal.speed_mps
+        self._goal = AgentGoal(self._goal.number + 1, speed_mps, point, work_s)
         self._shortening.on_goal()
-        self._retries.reset()
+        self.planning.retries.reset()
         if self._pending.search:
             self._pending.stop_waiting()
 
@@ -238,7 +223,7 @@ class RouteAgent:
         """Empty the path at the next `step`, and claim the floor anew."""
         self._route = None
         self._pending.stop_waiting()
-        self._retries.allow_now()
+        self.planning.retries.allow_now()
         if self.path:
             # The robot may be moving, even if it has not yet left the place where it stood.
             self._position.restart_rest()
@@ -263,81 +248,32 @@ class RouteAgent:
 
     def on_plan(self, ticket: int, plan: FoundRoute | NoRoute) -> None:
         """Take the result of a search."""
-        query = self._pending.search
-        route = self._route
-        view = self._table.view
-        if ticket != self._pending.awaited or not (query and route and view):
-            return
-        self._pending.stop_waiting()
-        start = query.start or 0
-        keep = query.keep or 0
-        if route.tracker.offered > start + keep:
-            # The path grew during the search, so the plan would give up floor that is in use.
-            return
-        if query.goal and query.goal != self._goal.point:
-            # Without a route to the expected goal, the search is repeated when that goal comes.
-            if isinstance(plan, FoundRoute):
-                leg = PreparedLeg(query.goal, plan.operation.goal)
-                proposal = PendingProposal(start, self._goal.number, prepared=leg)
-                self._propose(plan.operation, proposal)
-        elif isinstance(plan, FoundRoute):
-            if query.goal:
-                proposal = PendingProposal(start, self._goal.number, plan.operation.goal)
-            elif isinstance(query, RoomQuery):
-                proposal = PendingProposal(start, kind=RouteKind.TO_ROOM)
-            else:
-                proposal = PendingProposal(start)
-            self._propose(plan.operation, proposal)
-        elif query.gain_s:
-            self._improvement.on_failure(self._now_s, robots=len(view.routes))
-        elif query.goal and not route.leads_to(self._goal):
-            self._goal.fail(plan)
-        else:
-            self._retries.back_off(self._now_s)
-            # The path to a goal without a route stays wanted, unless the robot cannot even park.
-            if plan.wanted or not self._goal.failure:
-                self._goal.wanted = plan.wanted
-            if self._must_yield(plan, view.routes[self.robot], route, last_kept=start + keep):
-                give_up = ops.YieldFloor(self.robot, view.version, ticket, start=start, keep=keep)
-                self._propose(give_up, PendingProposal(start))
+        if self._route:
+            self.planning.on_plan(ticket, plan, self._route, self._goal)
 
     def on_result(self, ticket: int | None, result: ops.RouteOutcome | None) -> None:
         """Take the outcome of a proposal, or None if it is unknown."""
-        if ticket is None or ticket != self._pending.awaited:
-            return
-        self._pending.stop_waiting()
-        if result is None or result.status == ops.RouteStatus.SESSION_EXPIRED:
-            return
-        if result.status == ops.RouteStatus.DONE:
-            # The id of a route is the version of the table that added it.
-            self._pending.committed_version = result.route
-            return
-        # A stale proposal can be the duplicate of one that was committed, so it stays pending.
-        if result.status != ops.RouteStatus.STALE:
-            del self._pending.proposals[ticket]
-        self._retries.refusals += 1
-        if result.status == ops.RouteStatus.INVALID or self._retries.refusals > REFUSALS_MAX:
-            self._retries.back_off(self._now_s)
-        elif view := self._table.view:
-            # All robots without a route to a goal may be proposing at once.
-            rivals = [row for row in view.routes.values() if not row.paused]
-            self._retries.avoid_rivals(self._now_s, len(rivals))
+        self.planning.on_result(ticket, result)
 
     def step(self, now_s: float, view: RouteView) -> list[AgentEffect]:
         """Act on the inputs so far and on this robot's replica of the table."""
-        self._now_s = now_s
+        self._input.update(now_s, view)
         if self._goal.since_s is None:
             self._goal.since_s = now_s
-        row = self._read_table(view)
+        row = view.routes.get(self.robot)
+        route_id = row.id if row else None
+        if route_id != self._route_id:
+            self._route_id = route_id
+            self._adopt_route(row)
 
         floor: tuple[Point, ...] = ()
         if self.robot in view.manual:
-            self._follow_person(view, row)
+            self._track_manual_driving(view, row)
         elif at := self._position.point:
             floor = self._follow_or_claim(view, row, at)
         if floor != self.floor:
             self.floor = floor
-        is_docked = self._docks.stage is DockStage.DOCKED
+        is_docked = self._claims.dock_stage is DockStage.DOCKED
         must_stop = self._width.must_stop(self._route, self._goal)
         if must_stop and self.path:
             # A slow robot counts as at rest, but the next claim must be where it ends up.
@@ -348,16 +284,16 @@ class RouteAgent:
         if self._is_heartbeat_due():
             self._heartbeat_due_s = now_s + HEARTBEAT_S
         self.due_s = self._heartbeat_due_s
-        if self._retries.not_before_s > now_s:
-            self.due_s = min(self.due_s, self._retries.not_before_s)
-        effects = self._effects
-        self._effects = []
+        if self.planning.retries.not_before_s > now_s:
+            self.due_s = min(self.due_s, self.planning.retries.not_before_s)
+        effects = self._effects.copy()
+        self._effects.clear()
         return effects
 
     @property
     def status(self) -> AgentStatus:
         """The state of the robot; read it after `step`."""
-        view = self._table.view
+        view = self._input.view
         if not self._position.point:
             return AgentStatus(RoutePhase.NO_POSE)
         if not (view and self._route):
@@ -366,9 +302,9 @@ class RouteAgent:
             # A robot that is driven by hand only passes by, so that conflict is no fault.
             passing = set(conflicts) <= set(view.manual)
             return AgentStatus(RoutePhase.WAITING if passing else RoutePhase.CONFLICT, conflicts)
-        if self._docks.stage is DockStage.DOCKED:
+        if self._claims.dock_stage is DockStage.DOCKED:
             return AgentStatus(RoutePhase.ARRIVED)
-        if self._docks.stage is DockStage.WAITING:
+        if self._claims.dock_stage is DockStage.WAITING:
             return AgentStatus(RoutePhase.WAITING)
         stands = not self.path and not self._route.is_at(self._goal)
         if stands and self._width.is_too_narrow(self._route):
@@ -376,8 +312,8 @@ class RouteAgent:
                 return AgentStatus(RoutePhase.CLAIMING)
             return AgentStatus(RoutePhase.WAITING, self._width.too_near(view), CRAMPED)
         if self._goal.point:
-            return self._status_with_goal(view, self._route)
-        return self._status_without_goal(view, self._route)
+            return status_with_goal(view, self.robot, self._route, self._goal, bool(self.path))
+        return status_without_goal(view, self.robot, self._route, bool(self.path))
 
     def has_proposed(self, view: RouteView) -> bool:
         """Return whether a view has committed a pending proposal; ask before `step` takes it."""
@@ -397,63 +333,16 @@ class RouteAgent:
     @property
     def remaining_m(self) -> float:
         """The length of the route from the last point reached to the goal; 0 without a route."""
-        route = self._route
-        if not (route and route.leads_to(self._goal)):
-            return 0.0
-        ahead = route.tracker.points[route.tracker.reached : route.goal_index + 1]
-        return to_metres(sum(map(math.dist, ahead, ahead[1:])))
+        return self._route.remaining_m(self._goal) if self._route else 0.0
 
-    def _status_with_goal(self, view: RouteView, route: ActiveRoute) -> AgentStatus:
-        if not route.leads_to(self._goal):
-            failure = self._goal.failure
-            if failure is None:
-                return AgentStatus(RoutePhase.PLANNING)
-            phase = RoutePhase.UNREACHABLE if self._goal.is_unreachable else RoutePhase.WAITING
-            return AgentStatus(phase, failure.blockers, failure.reason.value)
-        if route.tracker.reached == route.goal_index:
-            return AgentStatus(RoutePhase.ARRIVED)
-        if self.path:
-            return AgentStatus(RoutePhase.DRIVING)
-        return AgentStatus(RoutePhase.WAITING, view.waiting_for(self.robot))
-
-    def _status_without_goal(self, view: RouteView, route: ActiveRoute) -> AgentStatus:
-        if self.path:
-            return AgentStatus(RoutePhase.PARKING)
-        if route.has_ended:
-            return AgentStatus(RoutePhase.PARKED)
-        return AgentStatus(RoutePhase.PARKING, view.waiting_for(self.robot))
-
-    def _read_table(self, view: RouteView) -> RobotRoute | None:
-        """Take a view, and return the robot's row in it."""
-        if view is not self._table.view:
-            self._table.view = view
-            self._table.since_s = self._now_s
-        row = view.routes.get(self.robot)
-        route_id = row.id if row else None
-        if route_id != self._table.route_id:
-            self._table.route_id = route_id
-            self._adopt(row)
-        return row
-
-    def _adopt(self, row: RobotRoute | None) -> None:
-        """Continue on a new route if it is this agent's. All other proposals are now stale."""
+    def _adopt_route(self, row: RobotRoute | None) -> None:
+        """Continue on a new route if it is this agent's."""
         proposal = self._pending.proposals.get(row.tag) if row else None
-        self._route = self._activated(row, proposal) if row and proposal else None
-        self._pending.proposals.clear()
-        self._pending.stop_waiting()
-        self._retries.refusals = 0
-        self._improvement.interval_s = IMPROVE_S
-        self._heartbeat_due_s = self._now_s
-        if proposal is None:
-            return
-        if proposal.is_claim or proposal.goal_number == self._goal.number:
-            self._goal.forget_failure()
-            self._retries.reset()
-            self._improvement.due_s = self._now_s + IMPROVE_S
-        elif self._goal.failure:
-            self._retries.back_off(self._now_s)
+        self._route = self._route_of_proposal(row, proposal) if row and proposal else None
+        self._heartbeat_due_s = self._input.now_s
+        self.planning.on_route_changed(proposal, self._goal)
 
-    def _activated(self, row: RobotRoute, proposal: PendingProposal) -> ActiveRoute | None:
+    def _route_of_proposal(self, row: RobotRoute, proposal: PendingProposal) -> ActiveRoute | None:
         """Return the route of a committed proposal; None if the robot has left its predecessor."""
         if proposal.kind is RouteKind.CLAIM_BY_HAND:
             return None
@@ -471,7 +360,7 @@ class RouteAgent:
             PathTracker(row.points, tolerance_mm, reached, offered),
             proposal.kind,
             clearance_mm=row.clearance,
-            since_s=self._now_s,
+            since_s=self._input.now_s,
             goal_number=proposal.goal_number,
             goal_index=proposal.goal_index,
             prepared=proposal.prepared,
@@ -481,28 +370,32 @@ class RouteAgent:
         self, view: RouteView, row: RobotRoute | None, at: PointMm
     ) -> tuple[Point, ...]:
         """Follow the active route, or claim floor if there is none. Return the new `floor`."""
-        at_rest = self._position.observe_rest(self._now_s)
-        free_line = self._dock(view, row, at, at_rest)
+        at_rest = self._position.observe_rest(self._input.now_s)
+        free_line, should_leave = self._claims.update_docking(view, self._route, self._goal, at)
+        if at_rest and should_leave:
+            self.leave_route()
 
         def claim_points() -> tuple[PointMm, ...]:
-            return free_line.points if free_line else (self._claim_point(row, at),)
+            return free_line.points if free_line else (self._claims.choose_point(row, at),)
 
         def fitting_mm() -> int:
             return self._width.fitting_mm(view, claim_points())
 
         if self._route and row:
             # A docked robot makes no progress along its line, since that would release it.
-            docked = self._docks.stage is DockStage.DOCKED
+            docked = self._claims.dock_stage is DockStage.DOCKED
             on_path = docked or self._route.tracker.follow(at)
             if not on_path or (at_rest and self._should_claim_again(view, self._route, fitting_mm)):
                 self.leave_route()
         if self._route and row:
-            return self._drive(view, row, self._route, at)
+            return self._follow_route(view, row, self._route, at)
         if self._behaviour.replans_quickly:
             # Otherwise the robot would count as driving at full speed just after its claim.
-            self._shortening.observe_rest(self._now_s, at)
-        if at_rest and self._may_request(view):
-            self._claim(view, claim_points(), fitting_mm(), RouteKind.CLAIM)
+            self._shortening.observe_rest(self._input.now_s, at)
+        if at_rest and self.planning.may_request(view):
+            self._claims.propose_claim(
+                view, claim_points(), fitting_mm(), RouteKind.CLAIM, self._goal.speed_mps
+            )
         return ()
 
     def _should_claim_again(
@@ -517,11 +410,11 @@ class RouteAgent:
         if row.conflicts:
             # A conflict may be on floor ahead or aside, which a new claim gives up.
             return len(row.points) > 1 or fitting_mm() < row.clearance
-        if self.path or self._docks.stage is not DockStage.AWAY:
+        if self.path or self._claims.dock_stage is not DockStage.AWAY:
             return False
         return self._width.should_change(view, route, self._goal, fitting_mm)
 
-    def _follow_person(self, view: RouteView, row: RobotRoute | None) -> None:
+    def _track_manual_driving(self, view: RouteView, row: RobotRoute | None) -> None:
         """Keep the claim under a robot that is driven by hand, or report it as lost."""
         if self._route:
             self.leave_route()
@@ -533,96 +426,16 @@ class RouteAgent:
         wide_mm = min(self._width.clearance.wanted_mm + MANUAL_MM, ops.CLEARANCE_MAX_MM)
         claim = row if row and row.clearance == wide_mm and not row.unconfirmed else None
         is_current = claim is not None and self._position.is_near(claim.points[0])
-        if not is_current and self._may_request(view):
-            self._claim(view, (self._claim_point(row, at),), wide_mm, RouteKind.CLAIM_BY_HAND)
+        if not is_current and self.planning.may_request(view):
+            point = self._claims.choose_point(row, at)
+            self._claims.propose_claim(
+                view, (point,), wide_mm, RouteKind.CLAIM_BY_HAND, self._goal.speed_mps
+            )
         # Without a heartbeat, a robot that has outrun its claim becomes lost, and the others wait.
         if claim and self._is_heartbeat_due() and math.dist(at, claim.points[0]) <= MANUAL_MM:
             self._effects.append(SendProgress(ops.RouteProgress(self.robot, claim.id, reached=0)))
 
-    def _dock(
-        self, view: RouteView, row: RobotRoute | None, at: PointMm, at_rest: bool
-    ) -> DockLine | None:
-        """Update the stage of docking. Return the line that the robot is on, if it is free."""
-        self._docks.stage = DockStage.AWAY
-        line = self._docks.under(at, self._position.tolerance_mm)
-        if line is None:
-            return None
-        # The dock guides the robot along the line, so the least clearance is enough there.
-        least_mm = self._width.parting_mm(view, line.points)
-        is_free = can_claim(view, self.robot, Segment.between(*line.points), least_mm)
-        if row and self._route and self._is_goal(line.charger):
-            if self._holds_line(row, self._route, line):
-                self._docks.stage = DockStage.DOCKED
-                self._goal.wanted = ()
-            else:
-                self._await_line(row, line, at_rest=at_rest, is_free=is_free)
-        return line if is_free else None
-
-    def _is_goal(self, point: PointMm) -> bool:
-        if self._goal.point is None:
-            return False
-        x_m, y_m = self._goal.point
-        return math.dist((x_m * MM_PER_M, y_m * MM_PER_M), point) < SAME_POINT_MM
-
-    def _holds_line(self, row: RobotRoute, route: ActiveRoute, line: DockLine) -> bool:
-        """Return whether the route is the claim of a line, and none of it is being given up."""
-        is_whole = row.points == line.points and route.tracker.reached == 0
-        return is_whole and not self._pending.proposals
-
-    def _await_line(self, row: RobotRoute, line: DockLine, *, at_rest: bool, is_free: bool) -> None:
-        """Ask other robots to leave the line to the dock, and end the route to claim it."""
-        arrived = self._position.is_near(line.charger)
-        if arrived:
-            self._docks.stage = DockStage.WAITING
-            self._goal.wanted = line.points
-        # Ending the route also sends away the robots that queue behind it.
-        may_have_queue = arrived and len(row.points) > 1
-        if at_rest and (is_free or may_have_queue):
-            self.leave_route()
-
-    def _claim_point(self, row: RobotRoute | None, at: PointMm) -> PointMm:
-        """
-        Return the point to claim for a position: a waypoint or a held point if one is near.
-
-        Lanes and parking spots have no slack, so a localization error would cause a conflict.
-        """
-        roadmap = self._planner.roadmap
-        clearance = self._width.clearance
-        # The true centre must stay within the leeway of the point.
-        leeway_mm = clearance.needed_mm / 2 - roadmap.radius * MM_PER_M
-        error_mm = error_m(clearance.deviation_m) * MM_PER_M
-        slack_mm = min(self._position.tolerance_mm, leeway_mm - error_mm)
-        waypoints = roadmap.entries(point_to_metres(at))
-        candidates = [self._planner.graph.points[each] for each in waypoints[:1]]
-        if row:
-            held = nearest(at, row.held_points)
-            held_slack_mm = min(slack_mm, to_mm(clearance.rule.leeway_m(row.clearance)))
-            # A wider margin moves the waypoints, perhaps towards a neighbour.
-            if row.clearance < clearance.least_mm and math.dist(held, at) <= held_slack_mm:
-                return held
-            candidates.append(held)
-        return next((each for each in candidates if math.dist(each, at) <= slack_mm), at)
-
-    def _claim(
-        self, view: RouteView, points: tuple[PointMm, ...], clearance_mm: int, kind: RouteKind
-    ) -> None:
-        """Claim one point, or the line from a dock."""
-        horizon_m = HORIZON_S * self.speed_mps + HORIZON_STEP_M
-        if not self._behaviour.holds_floor_by_horizon:
-            horizon_m = OLDER_HORIZON_S * self.speed_mps
-        claim = ops.ClaimFloor(
-            robot=self.robot,
-            base=view.version,
-            tag=self._pending.new_ticket(),
-            at=points[-1],
-            clearance=clearance_mm,
-            horizon=to_mm(max(HORIZON_MIN_M, horizon_m)),
-            graph=self._graph,
-            dock=points[:-1],
-        )
-        self._propose(claim, PendingProposal(start=None, kind=kind))
-
-    def _drive(
+    def _follow_route(
         self, view: RouteView, row: RobotRoute, route: ActiveRoute, at: PointMm
     ) -> tuple[Point, ...]:
         """Extend the path, plan and report as needed, and return the new `floor`."""
@@ -635,19 +448,19 @@ class RouteAgent:
             tracker.extend(row.held)
         if route.kind is not RouteKind.ORDINARY or route.leads_to(self._goal):
             self._shortening.abandon()
-        self._shortening.step(self._now_s, tracker, at, self.speed_mps)
+        self._shortening.step(self._input.now_s, tracker, at, self._goal.speed_mps)
         shortened_end = self._shortening.end
-        if self._is_heartbeat_due() or self._retries.askers:
-            self._retries.set_askers(in_the_way(view, self.robot))
-        may_plan = not (row.conflicts or row.lost) and self._docks.stage is DockStage.AWAY
-        if may_plan and shortened_end is None and self._may_request(view):
+        if self._is_heartbeat_due() or self.planning.retries.askers:
+            self.planning.retries.set_askers(in_the_way(view, self.robot))
+        may_plan = not (row.conflicts or row.lost) and self._claims.dock_stage is DockStage.AWAY
+        if may_plan and shortened_end is None and self.planning.may_request(view):
             if not self._width.is_too_narrow(route):
-                self._plan_if_needed(view, row, route)
+                self.planning.plan_if_needed(view, row, route, self._goal)
             elif route.prepared:
-                self._give_up_leg(view, route)
+                self.planning.give_up_leg(view, route)
             else:
-                self._look_for_room(route)
-        self._publish_wanted(view, row)
+                self.planning.search_for_room(route, self._goal, self._width.clearance.needed_mm)
+        self._propose_wanted_floor(view, row)
         self._report_progress(row, route)
         if row.conflicts:
             return ()
@@ -657,11 +470,11 @@ class RouteAgent:
     def _is_outdated(self, route: ActiveRoute) -> bool:
         """Return whether the route to a new goal is about to replace this one."""
         goal = self._goal
-        if goal.point is None or goal.failure or goal.has_lasted(REPLAN_S, self._now_s):
+        if goal.point is None or goal.failure or goal.has_lasted(REPLAN_S, self._input.now_s):
             return False
         return route.kind is RouteKind.ORDINARY and route.goal_number != goal.number
 
-    def _publish_wanted(self, view: RouteView, row: RobotRoute) -> None:
+    def _propose_wanted_floor(self, view: RouteView, row: RobotRoute) -> None:
         wanted = self._goal.wanted
         if self._is_heartbeat_due() and row.wanted != wanted and self._pending.awaited is None:
             self._effects.append(Propose(ops.WantFloor(self.robot, view.version, wanted)))
@@ -671,7 +484,7 @@ class RouteAgent:
         if row.paused and route.goal_number != goal.number:
             # The route pauses at an earlier goal. The robot uses the rest of it to park, unless
             # the route to a new goal may soon replace it.
-            is_idle = goal.point is None and goal.has_lasted(LINGER_S, self._now_s)
+            is_idle = goal.point is None and goal.has_lasted(LINGER_S, self._input.now_s)
             if goal.failure or is_idle:
                 route.onward = True
         report = ops.RouteProgress(self.robot, row.id, route.tracker.reached, route.onward)
@@ -679,133 +492,5 @@ class RouteAgent:
             route.reported = report
             self._effects.append(SendProgress(report))
 
-    def _give_up_leg(self, view: RouteView, route: ActiveRoute) -> None:
-        """Free a prepared leg that has become too narrow. The robot stays at its goal."""
-        give_up = ops.YieldFloor(
-            self.robot, view.version, self._pending.new_ticket(), start=0, keep=0
-        )
-        self._propose(give_up, PendingProposal(start=0, goal_number=route.goal_number))
-
-    def _look_for_room(self, route: ActiveRoute) -> None:
-        """Start the search of a cramped robot, once the others have had time to pass."""
-        if route.kind is RouteKind.CLAIM and self._now_s >= route.since_s + CRAMPED_S:
-            tracker = route.tracker
-            query = RoomQuery(
-                self.robot,
-                speed=self.speed_mps,
-                start=tracker.reached,
-                keep=tracker.offered - tracker.reached,
-                tag=self._pending.new_ticket(),
-                age_s=self._now_s - self._table.since_s,
-                room_mm=self._width.clearance.needed_mm,
-            )
-            self._pending.await_search(query)
-            self._effects.append(PlanWanted(query.tag, query))
-
-    def _plan_if_needed(self, view: RouteView, row: RobotRoute, route: ActiveRoute) -> None:
-        """Start a search for a parking spot, for a route to the goal, or for a faster route."""
-        goal = self._goal
-        # Only a new route makes the pending proposals stale, makes way, or replaces what was cut.
-        must_replace = bool(self._pending.proposals or self._retries.askers or row.cut)
-        if route.prepared and route.prepared.point != goal.next_point:
-            # Other robots must not wait for a leg that is no longer expected.
-            must_replace = True
-        if goal.point is None or goal.park_next or goal.is_unreachable:
-            goal.park_next = False
-            self._park_if_needed(row, route, must_replace)
-        elif must_replace or not route.leads_to(goal):
-            self._search(route, goal.point)
-        elif goal.prepare_next and route.is_at(goal):
-            goal.prepare_next = False
-            self._search(route, goal.next_point)
-        elif self._now_s >= self._improvement.due_s and self._is_held_up(view, route):
-            self._improvement.due_s = self._now_s + IMPROVE_S
-            self._search(route, goal.point, gain_s=GAIN_S)
-
-    def _is_held_up(self, view: RouteView, route: ActiveRoute) -> bool:
-        """Return whether the held floor ends before the goal, because of another robot."""
-        row = view.routes[self.robot]
-        if row.held >= route.goal_index:
-            return False
-        if not self._behaviour.holds_floor_by_horizon:
-            return row.held < row.reached + OLDER_AHEAD_STEPS
-        return bool(view.waiting_for(self.robot))
-
-    def _park_if_needed(self, row: RobotRoute, route: ActiveRoute, must_replace: bool) -> None:
-        goal = self._goal
-        end = row.points[-1]
-        long_idle = goal.point is None and goal.has_lasted(CORRIDOR_S, self._now_s)
-        may_improve = long_idle and self._now_s >= self._improvement.due_s
-        leads_to_old_goal = route.tracker.reached < route.goal_index
-        if self.must_park:
-            is_due = self._now_s >= self._improvement.due_s or not goal.has_sought_spot
-            is_well_placed = self._planner.is_clear_spot(end) and (
-                goal.has_sought_spot or route.has_ended
-            )
-            wants_other_spot = is_due and not is_well_placed
-        else:
-            wants_other_spot = may_improve and self._planner.is_poor_spot(end)
-        if wants_other_spot:
-            goal.has_sought_spot = self.must_park
-            self._improvement.due_s = self._now_s + CORRIDOR_S
-            self._search(route, None, stays_long=True)
-        elif must_replace or leads_to_old_goal or not self._planner.is_parking_spot(end):
-            self._search(route, None)
-        elif goal.failure:
-            # The route already ends on a parking spot, so only the goal is left to retry.
-            self._retries.back_off(self._now_s)
-
-    def _search(
-        self, route: ActiveRoute, goal: Point | None, gain_s: float = 0.0, stays_long: bool = False
-    ) -> None:
-        """Ask for a route that begins with the points that the driver already has."""
-        tracker = route.tracker
-        work_s = self._goal.work_s if goal == self._goal.point else self._goal.next_work_s
-        kind = NearestSpotQuery if self.must_park and goal is None else RouteQuery
-        query = kind(
-            self.robot,
-            goal,
-            work_s=work_s if goal else 0.0,
-            speed=self.speed_mps,
-            start=tracker.reached,
-            keep=tracker.offered - tracker.reached,
-            tag=self._pending.new_ticket(),
-            gain_s=gain_s,
-            age_s=self._now_s - self._table.since_s,
-            last=self._retries.refusals >= LAST_AFTER_REFUSALS and not gain_s,
-            stays_long=stays_long,
-        )
-        self._pending.await_search(query)
-        self._effects.append(PlanWanted(query.tag, query))
-
-    def _must_yield(
-        self, failure: NoRoute, row: RobotRoute, route: ActiveRoute, last_kept: int
-    ) -> bool:
-        """Return whether the route must be replaced by its kept part, since there is no new one."""
-        if self._pending.proposals:
-            # They freeze the path until a committed operation makes them stale.
-            return True
-        if route.prepared:
-            # The robot does not drive that leg, so others would wait for ever.
-            return True
-        ends_where_kept = last_kept >= len(route.tracker.points) - 1 and not row.cut
-        return failure.reason == NoRouteReason.STAY and not ends_where_kept
-
-    def _propose(
-        self,
-        operation: ops.ClaimFloor | ops.ProposeRoute | ops.YieldFloor,
-        proposal: PendingProposal,
-    ) -> None:
-        self._pending.await_proposal(operation.tag, proposal)
-        self._effects.append(Propose(operation, operation.tag))
-
-    def _may_request(self, view: RouteView) -> bool:
-        """Return whether the agent may start a search or a claim."""
-        return (
-            self._pending.awaited is None
-            and self._now_s >= self._retries.not_before_s
-            and view.version >= self._pending.committed_version
-        )
-
     def _is_heartbeat_due(self) -> bool:
-        return self._now_s >= self._heartbeat_due_s
+        return self._input.now_s >= self._heartbeat_due_s

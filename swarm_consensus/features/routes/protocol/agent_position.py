@@ -84,12 +84,10 @@ class DockStage(Enum):
 
 
 class DockLines:
-    """The lines of the site's docks, and the robot's stage on them."""
+    """The lines of the site's docks."""
 
     def __init__(self, lines: tuple[DockLine, ...]) -> None:
         self._lines = lines
-        # The stage of the last step in which the robot had a position and was not driven by hand.
-        self.stage = DockStage.AWAY
 
     def under(self, at: PointMm, tolerance_mm: float) -> DockLine | None:
         """Return the line that a point is on."""

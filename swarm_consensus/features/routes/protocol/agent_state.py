@@ -1,5 +1,5 @@
 """
-The state of a route agent, with one class for each owner. agent.py makes the decisions.
+The state of a route agent, with one class for each owner, and the status that it implies.
 
 Times are seconds of the agent's clock, which never runs backwards and is never negative.
 """
@@ -8,12 +8,26 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from enum import Enum, auto
+import math
 from random import Random
 
+from swarm_consensus.core.base.units import to_metres
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.geometry.types import Point, PointMm
+from swarm_consensus.features.routes.protocol.agent_effects import (
+    AgentEffect,
+    AgentStatus,
+    PlanWanted,
+    Propose,
+)
 from swarm_consensus.features.routes.protocol.agent_tracker import PathTracker
-from swarm_consensus.features.routes.protocol.operations import RouteProgress
+from swarm_consensus.features.routes.protocol.operations import (
+    ClaimFloor,
+    ProposeRoute,
+    RouteProgress,
+    YieldFloor,
+)
+from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.routes.protocol.plans import NoRoute, NoRouteReason, RouteQuery
 from swarm_consensus.features.routes.protocol.view import RouteView
 
@@ -39,6 +53,7 @@ class AgentGoal:
 
     # Increases with each request, so that a route can name the request that it serves.
     number: int
+    speed_mps: float
     # None is a request to park.
     point: Point | None = None
     # The time for which the robot expects to stay at the point.
@@ -141,6 +156,13 @@ class ActiveRoute:
             self.goal_index = self.prepared.index
             self.prepared = None
 
+    def remaining_m(self, goal: AgentGoal) -> float:
+        """Return the length up to the point of a request; 0 if the route does not lead there."""
+        if not self.leads_to(goal):
+            return 0.0
+        ahead = self.tracker.points[self.tracker.reached : self.goal_index + 1]
+        return to_metres(sum(map(math.dist, ahead, ahead[1:])))
+
     def is_at(self, goal: AgentGoal) -> bool:
         """Return whether the robot has arrived at the point of a request."""
         return self.leads_to(goal) and self.tracker.reached == self.goal_index
@@ -172,7 +194,8 @@ class PendingProposal:
 class PendingRequests:
     """The agent's searches and proposals. It waits for the answer to at most one at a time."""
 
-    def __init__(self, random: Random) -> None:
+    def __init__(self, random: Random, effects: list[AgentEffect]) -> None:
+        self._effects = effects
         # Tickets are the tags of proposals. They start at random, so that a route of an earlier
         # boot is not taken for one of this boot.
         self._last_ticket = random.getrandbits(48)
@@ -202,15 +225,19 @@ class PendingRequests:
         self._last_ticket += 1
         return self._last_ticket
 
-    def await_search(self, query: RouteQuery) -> None:
-        """Wait for the result of a search, whose ticket is the tag of its query."""
+    def start_search(self, query: RouteQuery) -> None:
+        """Request a search, and wait for its result. Its ticket is the tag of the query."""
         self.awaited = query.tag
         self.search = query
+        self._effects.append(PlanWanted(query.tag, query))
 
-    def await_proposal(self, tag: int, proposal: PendingProposal) -> None:
-        """Wait for the outcome of a proposal."""
-        self.awaited = tag
-        self.proposals[tag] = proposal
+    def propose(
+        self, operation: ClaimFloor | ProposeRoute | YieldFloor, proposal: PendingProposal
+    ) -> None:
+        """Propose an operation, and wait for its outcome."""
+        self.awaited = operation.tag
+        self.proposals[operation.tag] = proposal
+        self._effects.append(Propose(operation, operation.tag))
 
     def stop_waiting(self) -> None:
         """Expect no answer. The proposals stay, because they may yet be committed."""
@@ -274,12 +301,51 @@ class ImprovementTimer:
 
 
 @dataclass(slots=True)
-class SeenTable:
-    """The robot's replica of the table, as of the agent's last step."""
+class StepInput:
+    """The time and the robot's replica of the table, as of the agent's latest step."""
 
+    now_s: float = 0.0
     # None before the first step.
     view: RouteView | None = None
     # The time of the first step with this view.
-    since_s: float = 0.0
-    # The id of the robot's route in it, whether or not the agent follows that route.
-    route_id: int | None = None
+    view_since_s: float = 0.0
+
+    @property
+    def view_age_s(self) -> float:
+        """How long the table has not changed."""
+        return self.now_s - self.view_since_s
+
+    def update(self, now_s: float, view: RouteView) -> None:
+        """Take the arguments of a step."""
+        self.now_s = now_s
+        if view is not self.view:
+            self.view = view
+            self.view_since_s = now_s
+
+
+def status_with_goal(
+    view: RouteView, robot: str, route: ActiveRoute, goal: AgentGoal, has_path: bool
+) -> AgentStatus:
+    """Return the status of a robot that has a goal, and an active route without a conflict."""
+    if not route.leads_to(goal):
+        failure = goal.failure
+        if failure is None:
+            return AgentStatus(RoutePhase.PLANNING)
+        phase = RoutePhase.UNREACHABLE if goal.is_unreachable else RoutePhase.WAITING
+        return AgentStatus(phase, failure.blockers, failure.reason.value)
+    if route.tracker.reached == route.goal_index:
+        return AgentStatus(RoutePhase.ARRIVED)
+    if has_path:
+        return AgentStatus(RoutePhase.DRIVING)
+    return AgentStatus(RoutePhase.WAITING, view.waiting_for(robot))
+
+
+def status_without_goal(
+    view: RouteView, robot: str, route: ActiveRoute, has_path: bool
+) -> AgentStatus:
+    """Return the status of a robot that parks on an active route without a conflict."""
+    if has_path:
+        return AgentStatus(RoutePhase.PARKING)
+    if route.has_ended:
+        return AgentStatus(RoutePhase.PARKED)
+    return AgentStatus(RoutePhase.PARKING, view.waiting_for(robot))

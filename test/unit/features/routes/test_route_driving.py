@@ -350,7 +350,7 @@ def test_a_robot_that_cannot_drive_ends_its_drive(fault, code, reports):
     robot.wheels, robot.controller_id = fault != 'wheels', 'other' * (fault == 'id')
     robot.run(60, lambda: robot.ended)
     assert robot.ended == [CallEnd.ROBOT_FAULT] and robot.goal.point is None
-    assert (robot.driver.error_code, robot.blocked) == (code, reports)
+    assert (robot.driver.drives.error_code, robot.blocked) == (code, reports)
 
 
 def test_a_robot_that_gave_up_reports_an_obstacle_on_its_way_to_park():
