@@ -12,6 +12,7 @@ from swarm_consensus.cli._support.verbs import GROUPS, summaries, verb_modules
 from swarm_consensus.core.cli.arguments import Parser
 from swarm_consensus.core.health.finding import FindingGroup, FindingKind
 from swarm_consensus.core.manifest import all_manifests, check_unique
+from swarm_consensus.core.patches.catalog import PATCHES
 from swarm_consensus.core.settings.default_yaml import default_yaml
 from swarm_consensus.core.settings.parameter_tables import replace_tables
 from swarm_consensus.core.settings.swarm_file import load_swarm
@@ -78,6 +79,17 @@ def _finding_buttons() -> str:
     )
 
 
+def _with_patch_table(page: str) -> str:
+    rows = []
+    for patch in PATCHES:
+        report = f' ([report](https://github.com/{patch.report}))' if patch.report else ''
+        defect = patch.defect + report
+        rows.append((f'`{patch.name}`', defect, patch.change, patch.when_off, patch.tested_on))
+    return _replace_table(
+        page, 'Patches', ('name', 'defect', 'change', 'when off', 'tested on'), rows
+    )
+
+
 def _with_verb_tables(page: str) -> str:
     verbs = summaries()
     for group, title in GROUPS.items():
@@ -111,6 +123,7 @@ GENERATORS: dict[str, Callable[[str], str]] = {
     'docs/commands.md': _with_verb_tables,
     'docs/doctor.md': _with_finding_tables,
     'docs/parameters.md': replace_tables,
+    'docs/patches.md': _with_patch_table,
     'swarm_consensus/views/live/page/finding_buttons.js': lambda _: _finding_buttons(),
 }
 

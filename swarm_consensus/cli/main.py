@@ -11,6 +11,7 @@ import sys
 from swarm_consensus.cli._support.verbs import summaries, verb_list, verb_modules
 from swarm_consensus.core.cli.arguments import Parser
 from swarm_consensus.core.cli.printing import escape_unencodable, escaped_output
+from swarm_consensus.core.patches.catalog import UnknownPatchError, check_patch_names
 from swarm_consensus.core.processes.ros_home import NoLogFolderError
 
 
@@ -66,6 +67,7 @@ def _run(given: list[str]) -> int:
     if getattr(parsed, 'station', '') and parsed.swarm_file is None:
         parser.error('--as needs the swarm.yaml: give it with --swarm-file')
     try:
+        check_patch_names()
         if getattr(parsed, 'swarm_file', None) is None:
             return int(module.run(parsed))
         from swarm_consensus.cli._support.swarm_file import run_with_file
@@ -73,6 +75,9 @@ def _run(given: list[str]) -> int:
         return run_with_file(module.run, parsed)
     except KeyboardInterrupt:
         return 130
+    except UnknownPatchError as error:
+        print(error, file=sys.stderr)
+        return 2
     except NoLogFolderError as error:
         print(error, file=sys.stderr)
         return 1

@@ -14,6 +14,7 @@ from swarm_consensus.core.decisions.independence import independence_warning
 from swarm_consensus.core.decisions.settings import SubjectSettings, serving
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.health.machine import KernelLimits, kernel_limits
+from swarm_consensus.core.patches.findings import patch_findings
 from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.processes.middleware import LOCALHOST_PARTICIPANTS_MAX, SEND_BUFFER_BYTES
 from swarm_consensus.core.runtime_types.config import heartbeat_rate
@@ -119,6 +120,7 @@ def check_findings(
             f'`export RMW_IMPLEMENTATION={theirs}`',
         )
     yield from cyclone_findings(swarm.network, environ)
+    yield from patch_findings(names_interface=middleware.link_names_interface(swarm.network))
     if swarm.network.certificates:
         # Imported late, since it loads the cryptography.
         from swarm_consensus.core.link.zenoh.checks import date_problems

@@ -1,14 +1,8 @@
-"""
-Includes a Nav2 launch file, and changes the command lines of its nodes. Requires `launch`.
-
-launch visits all actions of an include in one step of its event loop, and starts their processes in
-later steps. In between, the command lines are complete and can still be changed.
-"""
+"""Includes a Nav2 launch file, and changes the command lines of its nodes. Requires `launch`."""
 
 from __future__ import annotations
 
-import asyncio
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 import os
 import sys
 
@@ -21,11 +15,11 @@ from launch.actions import (
     OpaqueFunction,
     SetEnvironmentVariable,
 )
-from launch.launch_description_entity import LaunchDescriptionEntity
 from launch.launch_description_sources import AnyLaunchDescriptionSource
 from launch.logging import get_logger
 
 from swarm_consensus.cli._support.launch import launch_directory, warn
+from swarm_consensus.core.patches.launch_commands import CommandInterceptor
 from swarm_consensus.core.processes.parameter_file import tool_environment
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.operations.nav2_launch.adaptation import (
@@ -62,27 +56,6 @@ def _report(changes: Iterable[str]) -> None:
         get_logger('swarm_consensus').info(change)
 
 
-class _Watched(Action):
-    """Runs an entity, and reports the command line of each process in it."""
-
-    def __init__(
-        self, entity: LaunchDescriptionEntity, on_command: Callable[[list[str]], None]
-    ) -> None:
-        super().__init__()
-        self._entity = entity
-        self._on_command = on_command
-
-    def execute(self, context: LaunchContext) -> list[LaunchDescriptionEntity]:
-        children = self._entity.visit(context) or ()
-        # A process whose condition is false has no details.
-        if isinstance(self._entity, ExecuteProcess) and self._entity.process_details:
-            self._on_command(self._entity.process_details['cmd'])
-        return [_Watched(child, self._on_command) for child in children]
-
-    def get_asyncio_future(self) -> asyncio.Future[None] | None:
-        return self._entity.get_asyncio_future()
-
-
 class _HeldNodes:
     """The nodes of an include. They start only if `release` follows in the same step of launch."""
 
@@ -97,7 +70,7 @@ class _HeldNodes:
 
     def hold(self, include: Action) -> Action:
         """Return the action to run in place of `include`."""
-        return _Watched(include, self._take)
+        return CommandInterceptor(include, self._take)
 
     def release(self, context: LaunchContext) -> None:
         """Give the processes their changed command lines, and log the changes."""

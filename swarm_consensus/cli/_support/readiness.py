@@ -20,6 +20,7 @@ from rclpy.node import Node
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 
 from swarm_consensus.cli._support.run_plan import STATE_PREFIX, ReadinessState
+from swarm_consensus.core.patches.catalog import UnknownPatchError
 from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.core.processes.ros_home import NoLogFolderError
 from swarm_consensus.core.processes.supervision import EXIT_CONFIGURATION
@@ -116,7 +117,7 @@ def main() -> int:
     """Watch the nodes that the file on the command line names."""
     try:
         watch(**json.loads(Path(sys.argv[1]).read_bytes()))
-    except NoLogFolderError as error:
+    except (NoLogFolderError, UnknownPatchError) as error:
         print(f'cannot start: {error}', file=sys.stderr)
         return EXIT_CONFIGURATION
     return 0

@@ -14,6 +14,12 @@ NAME_CONFLICT = FindingKind(
     meaning='another swarm uses the same ROS names',
     fix='[use a separate domain](network.md#two-swarms-on-one-network)',
 )
+PATCH_SKIPPED = FindingKind(
+    'patch-skipped',
+    FindingGroup.NETWORK,
+    meaning='a [patch](patches.md) that the settings need does not fit this Fast DDS, and is off',
+    fix='for `machine-id`, [give each host its own id](network.md#cloned-sd-cards)',
+)
 SENDER_LIMITED = FindingKind(
     'sender-limited',
     FindingGroup.NETWORK,

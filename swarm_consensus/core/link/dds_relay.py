@@ -42,13 +42,13 @@ from swarm_consensus.core.link.relay_protocol import (
 )
 from swarm_consensus.core.link.settings import LinkSettings
 from swarm_consensus.core.patches.dds_writes import retry_writes
-from swarm_consensus.core.patches.machine_id import distinguish_host
 from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.processes.domains import link_domain
 from swarm_consensus.core.processes.named_peers import resolved_peers
 from swarm_consensus.core.processes.parameter_file import tool_environment
 from swarm_consensus.core.ros.host_addresses import (
     LOOK_S,
+    distinguish_host,
     host_addresses,
     loopback_too,
     reaches_out,

@@ -11,13 +11,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 import time
-from types import SimpleNamespace
 from typing import Any
 
 from rclpy.context import Context
 from rclpy.guard_condition import GuardCondition
 from rclpy.impl.implementation_singleton import rclpy_implementation as _rclpy
-from rclpy.node import Node
 from rclpy.parameter import Parameter
 from rclpy.qos import QoSProfile, ReliabilityPolicy
 
@@ -28,6 +26,7 @@ from swarm_consensus.core.link.inbox_topics import (
     inbox_topic,
 )
 from swarm_consensus.core.link.settings import LinkSettings
+from swarm_consensus.core.patches.node_internals import NodeWithoutParameterEvents
 from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.msg import Frame as FrameMessage
 
@@ -37,7 +36,7 @@ _ALL = f'{_PREFIX}control'
 _FOR_STATIONS = f'{_PREFIX}stations'
 
 
-class _BareNode(Node):
+class _BareNode(NodeWithoutParameterEvents):
     """A node without any endpoint of its own."""
 
     def __init__(self, context: Context) -> None:
@@ -49,12 +48,6 @@ class _BareNode(Node):
             start_parameter_services=False,
             parameter_overrides=[Parameter('start_type_description_service', value=False)],
         )
-
-    def create_publisher(self, kind: Any, topic: str, *arguments: Any, **options: Any) -> Any:
-        # rclpy has no option to leave this publisher out.
-        if topic.endswith('parameter_events'):
-            return SimpleNamespace(publish=lambda _event: None)
-        return super().create_publisher(kind, topic, *arguments, **options)
 
 
 class DdsTopics:

@@ -19,12 +19,15 @@ from swarm_consensus.core.loop.driver import Driver
 from swarm_consensus.core.node.consensus_diagnostics import correlation_values, diagnosis
 from swarm_consensus.core.node.consensus_settings import folder_from
 from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.patches.findings import patch_findings
+from swarm_consensus.core.processes.middleware import link_names_interface, names_interface
 from swarm_consensus.core.ros import convert
 from swarm_consensus.core.ros.host_addresses import AddressWatch
 from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
 from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.core.runtime_types.events import Misbehaved, RobotStatus, StatusReport
 from swarm_consensus.core.runtime_types.robot_findings import robot_findings
+from swarm_consensus.core.settings.network_parameters import network_from
 from swarm_consensus.msg import Misbehaviour, RadioStatus, SwarmStatus
 
 DIAGNOSTICS_DEPTH = 10
@@ -50,7 +53,10 @@ class StatusTopics(NodePart):
         self._values = context.values
         self._writes = context.disk_writes.recent
         self._version = f'{config.profile.version} {config.profile.commit}'.strip()
-        context.findings.append(lambda: self._machine.findings())
+        # On the shared link, the interface is only in the profile, and not in the parameters.
+        has_interface = names_interface() or link_names_interface(network_from(context.values))
+        skipped_patches = tuple(patch_findings(names_interface=has_interface))
+        context.findings.append(lambda: (*self._machine.findings(), *skipped_patches))
         self._logged: tuple[str, ...] = ()
         self._status: RobotStatus | None = None
         self._watch: AddressWatch | None = None

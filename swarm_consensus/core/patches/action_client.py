@@ -8,6 +8,8 @@ from typing import Any
 from action_msgs.msg import GoalInfo
 import rclpy.action
 
+from swarm_consensus.core.patches.catalog import ACTION_CLIENT
+
 
 def goal_id(data: bytes) -> Any:
     """Convert 16 bytes to a goal ID message."""
@@ -27,12 +29,13 @@ class ActionClient(rclpy.action.ActionClient):
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         # rclpy adds the client to the node before it creates this lock, so an executor in another
         # thread can find it missing. rclpy replaces the lock before any request can be sent.
-        self._lock = threading.Lock()
+        if ACTION_CLIENT.is_enabled:
+            self._lock = threading.Lock()
         super().__init__(*args, **kwargs)
 
     async def execute(self, taken_data: dict[str, Any]) -> None:
         """Handle the data that the executor has taken."""
-        if 'goal' in taken_data:
+        if 'goal' in taken_data and ACTION_CLIENT.is_enabled:
             try:
                 await super().execute({'goal': taken_data.pop('goal')})
             except RuntimeError as error:

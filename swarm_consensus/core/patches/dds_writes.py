@@ -2,7 +2,7 @@
 Retries for DDS writes that fail temporarily.
 
 A Fast DDS writer has one more buffer than its history depth. The thread that resends old messages
-to a late reader holds one briefly, so a write may find no free buffer until that thread is
+to a late reader holds them briefly, so a write may find no free buffer until that thread is
 scheduled again. Nothing is sent, and rclpy raises RCLError, which would stop the node.
 
 Most service and action writes happen inside rclpy, out of reach of arguments or subclasses, so the
@@ -17,6 +17,8 @@ import time
 from typing import Any
 
 from rclpy.impl.implementation_singleton import rclpy_implementation
+
+from swarm_consensus.core.patches.catalog import WRITE_RETRIES
 
 # Backoff between retries, which lets that thread run. A failure that lasts four seconds is
 # permanent.
@@ -40,6 +42,8 @@ _WRITES = {
 @cache
 def retry_writes() -> None:
     """Enable write retries for all publishers, services and actions of this process."""
+    if not WRITE_RETRIES.is_enabled:
+        return
     for name, methods in _WRITES.items():
         kind = getattr(rclpy_implementation, name)
         for method in methods:

@@ -16,6 +16,8 @@ import re
 import sys
 from types import ModuleType
 
+from swarm_consensus.core.patches.catalog import LAZY_INTERFACES
+
 # Large packages of which a node uses only some types.
 PACKAGES = (
     *('swarm_consensus.msg', 'swarm_consensus.srv', 'swarm_consensus.action'),
@@ -27,6 +29,8 @@ _GENERATOR = 'rosidl_generator_py.generate_py_impl'
 
 def import_types_on_use() -> None:
     """Make each of `PACKAGES` import a type when it is first named, unless it is imported."""
+    if not LAZY_INTERFACES.is_enabled:
+        return
     for name in PACKAGES:
         parent, _, child = name.partition('.')
         if name not in sys.modules and find_spec(parent) and (package := lazy_package(name)):
@@ -63,7 +67,7 @@ def _import_type(package: ModuleType, modules: dict[str, str], name: str) -> obj
 
 def import_type_support_alone() -> None:
     """Import the type support of `rosidl_generator_py`, but not its large code generator."""
-    if 'rosidl_generator_py' in sys.modules:
+    if 'rosidl_generator_py' in sys.modules or not LAZY_INTERFACES.is_enabled:
         return
     # With None in its place, importing a module raises ImportError.
     sys.modules[_GENERATOR] = None  # type: ignore[assignment]

@@ -24,6 +24,12 @@ from rclpy.exceptions import InvalidHandle
 from rclpy.impl.implementation_singleton import rclpy_implementation
 from rclpy.task import Future
 
+from swarm_consensus.core.patches.catalog import (
+    COROUTINE_PARKING,
+    EARLY_RESPONSES,
+    PLACEHOLDER_NODES,
+)
+
 if TYPE_CHECKING:
     from rclpy.client import Client
     from rclpy.context import Context
@@ -50,7 +56,7 @@ class ImmediateFuture(YieldingFuture[T]):
     """
     A future whose waiters resume immediately, in the thread that sets it.
 
-    That saves the way through the executor, for those who do little then, and may in any thread.
+    That skips the executor. Use it only if the rest of the coroutine is short and thread-safe.
     """
 
 
@@ -68,7 +74,7 @@ class ParkedTask(Future, Generic[T]):
     def __init__(self, coroutine: Coroutine[Any, None, T], executor: Executor) -> None:
         super().__init__(executor=executor)
         self._coroutine = coroutine
-        self._steps_by = weakref.ref(executor)
+        self._executor_ref = weakref.ref(executor)
         self._running = False
 
     def __call__(self) -> None:
@@ -89,16 +95,16 @@ class ParkedTask(Future, Generic[T]):
             # The next step may start before this one returns.
             self._running = False
             if isinstance(awaited, Future):
-                awaited.add_done_callback(self._go_on)
+                awaited.add_done_callback(self._resume)
             else:
-                self._go_on(None)
+                self._resume(None)
         finally:
             self._running = False
         if self.cancelled():
             self._coroutine.close()
 
-    def _go_on(self, awaited: object) -> None:
-        executor = self._steps_by()
+    def _resume(self, awaited: object) -> None:
+        executor = self._executor_ref()
         if executor is None or self.cancelled():
             return
         if not isinstance(awaited, ImmediateFuture):
@@ -143,7 +149,7 @@ class _Parking:
         cast('Executor', super()).create_task(task)
         return task
 
-    def begin(self, coroutine: Coroutine[Any, None, Any]) -> None:
+    def start_coroutine(self, coroutine: Coroutine[Any, None, Any]) -> None:
         """Start a coroutine and run its first step now; call from an executor callback."""
         task = ParkedTask(coroutine, cast('Executor', self))
         self._parked.add(task)
@@ -189,12 +195,13 @@ class _EarlyResponses:
     def wake(self) -> None:
         """Queue the update of the entities, and after it a check of each new client."""
         executor = cast('Executor', super())
-        clients = [each for node in executor.get_nodes() for each in tuple(node.clients)]
+        clients = [client for node in executor.get_nodes() for client in tuple(node.clients)]
         executor.wake()
         for client in clients:
             if client not in self._clients:
                 self._clients.add(client)
-                executor.create_task(_take_responses, client, self)
+                if EARLY_RESPONSES.is_enabled:
+                    executor.create_task(_take_responses, client, self)
 
 
 def _take_responses(client: Client, executor: Executor) -> None:
@@ -209,6 +216,17 @@ def _take_responses(client: Client, executor: Executor) -> None:
             future.set_result(taken[1])
 
 
+class _PlaceholderNode:
+    """A node without entities, for EventsExecutor."""
+
+    subscriptions = ()
+    timers = ()
+    clients = ()
+    services = ()
+    waitables = ()
+    guards = ()
+
+
 def parking_events_executor(context: Context) -> Executor:
     """Return a Kilted EventsExecutor that parks coroutines."""
 
@@ -221,6 +239,11 @@ def parking_events_executor(context: Context) -> Executor:
         faulthandler.enable()
     executor: Any = ParkingEventsExecutor(context=context)
     context.on_shutdown(executor.wake)
+    if PLACEHOLDER_NODES.is_enabled:
+        # With exactly one node, EventsExecutor crashes in native code when a task raises, losing
+        # the error. Add two placeholders, since some executors get no real node.
+        for _ in range(2):
+            executor.add_node(_PlaceholderNode())
     return cast('Executor', executor)
 
 
@@ -234,7 +257,7 @@ def parking_single_executor(context: Context | None) -> Executor:
     return ParkingSingleThreadedExecutor(context=context)
 
 
-class _Coming:
+class _PendingResponse:
     """
     Placeholder for a pending service response.
 
@@ -257,11 +280,13 @@ def park_service(service: Service, node: Node) -> None:
     :param service: service whose callback is a coroutine function.
     :param node: node that owns the service.
     """
+    if not COROUTINE_PARKING.is_enabled:
+        return
     callback: Callable[[Any, Any], Coroutine[Any, None, Any]] = service.callback
     send: Callable[[Any, Any], object] = service.send_response
 
-    async def answer(coming: _Coming, header: Any) -> None:
-        response = await coming.answer
+    async def answer(pending: _PendingResponse, header: Any) -> None:
+        response = await pending.answer
         try:
             send(response, header)
         except InvalidHandle:
@@ -269,11 +294,11 @@ def park_service(service: Service, node: Node) -> None:
             node.get_logger().debug(f'{service.srv_name} was destroyed before it responded')
 
     def respond(response: Any, header: Any) -> None:
-        assert isinstance(response, _Coming) and node.executor is not None
+        assert isinstance(response, _PendingResponse) and node.executor is not None
         if isinstance(node.executor, _Parking):
-            node.executor.begin(answer(response, header))
+            node.executor.start_coroutine(answer(response, header))
         else:
             node.executor.create_task(answer, response, header)
 
-    service.callback = lambda request, response: _Coming(callback(request, response))
+    service.callback = lambda request, response: _PendingResponse(callback(request, response))
     service.send_response = respond

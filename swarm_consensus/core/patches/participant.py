@@ -9,11 +9,20 @@ timeout works, so this module removes the listener that way first.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 import ctypes
 import os
+from typing import TYPE_CHECKING
 
-from rclpy.exceptions import InvalidHandle
-from rclpy.node import Node
+from swarm_consensus.core.patches.catalog import LISTENER_REMOVAL
+from swarm_consensus.core.patches.native import (
+    UnexpectedLibraryError,
+    checked_version,
+    symbol_address,
+)
+
+if TYPE_CHECKING:
+    from rclpy.node import Node
 
 # A callback takes microseconds; after this timeout the middleware's own wait takes over.
 CALLBACK_S_MAX = 60
@@ -31,7 +40,8 @@ _SET = ctypes.CFUNCTYPE(None, ctypes.c_void_p, ctypes.c_void_p, ctypes.c_long)
 
 def destroy_last_node(node: Node) -> None:
     """Destroy a node; other nodes in its context stop receiving graph updates."""
-    set_listener(node, None)
+    if LISTENER_REMOVAL.is_enabled:
+        set_listener(node, None)
     node.destroy_node()
 
 
@@ -40,20 +50,38 @@ def set_listener(node: Node, listener: int | None) -> bool:
     Replace the listener of a node's participant, once no callback runs.
 
     :param listener: address of a `DomainParticipantListener`; None removes the listener.
-    :return: False if the middleware is not Fast DDS or the node is already destroyed.
+    :return: False if the middleware is not a known Fast DDS, or the node is already destroyed.
+    """
+    # Imported late, because `swarm check` uses this module without loading ROS.
+    from rclpy.exceptions import InvalidHandle
+
+    try:
+        setter = load_listener_setter()
+        with node.handle:
+            return setter is not None and setter(node.handle.pointer, listener)
+    except (InvalidHandle, UnexpectedLibraryError):  # `patch_findings` reports the latter
+        return False
+
+
+def load_listener_setter() -> Callable[[int, int | None], bool] | None:
+    """
+    Return `set_listener` for the address of an rcl node; None if Fast DDS is not loaded.
+
+    :raises UnexpectedLibraryError: the version is unknown, or a symbol is missing.
     """
     try:
-        rcl = ctypes.CDLL('librcl.so', os.RTLD_NOLOAD)
         rmw = ctypes.CDLL('librmw_fastrtps_cpp.so', os.RTLD_NOLOAD)
-        get_participant, set_it = _GET((_GET_PARTICIPANT, rmw)), _SET((_SET_LISTENER, rmw))
-    except (OSError, AttributeError):
-        return False
-    try:
-        with node.handle:
-            rmw_node = _GET(('rcl_node_get_rmw_handle', rcl))(node.handle.pointer)
-            participant = get_participant(rmw_node)
-            if participant:
-                set_it(participant, listener, CALLBACK_S_MAX)
-    except InvalidHandle:
-        return False
-    return bool(participant)
+    except OSError:
+        return None
+    checked_version(rmw)
+    get_participant = _GET(symbol_address(rmw, _GET_PARTICIPANT))
+    set_participant_listener = _SET(symbol_address(rmw, _SET_LISTENER))
+    rcl = ctypes.CDLL('librcl.so')
+    get_rmw_node = _GET(symbol_address(rcl, 'rcl_node_get_rmw_handle'))
+
+    def set_node_listener(rcl_node: int, listener: int | None) -> bool:
+        if participant := get_participant(get_rmw_node(rcl_node)):
+            set_participant_listener(participant, listener, CALLBACK_S_MAX)
+        return bool(participant)
+
+    return set_node_listener

@@ -19,6 +19,8 @@ from rclpy.executors import Executor
 from rclpy.node import Node
 from rclpy.task import Future
 
+from swarm_consensus.core.patches.catalog import POLLING_SLEEP
+
 T = TypeVar('T')
 
 # Maximum sleep per round; it delays the executor's other work by the same amount.
@@ -110,6 +112,7 @@ class PollingFuture(Future, Generic[T]):
         return self.result()
 
     def _poll(self) -> Generator[Any, None, None]:
+        may_sleep = POLLING_SLEEP.is_enabled
         waiter = object()
         since_s = time.monotonic()
         wake_up = _turns.wake_up
@@ -117,7 +120,7 @@ class PollingFuture(Future, Generic[T]):
         self.add_done_callback(lambda _: wake_up.set())
         try:
             while not (self.done() or self.cancelled()):
-                if self._is_executor_busy_polling():
+                if may_sleep and self._is_executor_busy_polling():
                     _turns.sleep_in_turn(waiter, since_s)
                 yield self
         finally:

@@ -162,6 +162,14 @@ def names_interface() -> bool:
     return uses_fastdds and any(_AND_LOOPBACK.encode() in each for each in _profiles_in_use())
 
 
+def link_names_interface(network: NetworkSettings) -> bool:
+    """Return whether `names_interface` holds in the process that carries the frames."""
+    # The private link replaces rmw_zenoh by Fast DDS.
+    is_replaced = network.link == 'private' and in_use(network) == 'rmw_zenoh_cpp'
+    uses_fastdds = network.link != 'zenoh' and ('fastrtps' in in_use(network) or is_replaced)
+    return uses_fastdds and bool(network.interface) and not _is_loopback(network.interface)
+
+
 def _profiles_in_use() -> list[bytes]:
     named = (os.environ.get(name, '') for name in FASTDDS_PROFILES)
     # Fast DDS itself reports an unreadable profile.

@@ -9,11 +9,12 @@ from rclpy.context import Context
 from rclpy.impl.implementation_singleton import rclpy_implementation
 from rclpy.signals import SignalHandlerOptions
 
-from swarm_consensus.core.patches.machine_id import distinguish_host
+from swarm_consensus.core.patches.catalog import COROUTINE_PARKING, check_patch_names
 from swarm_consensus.core.patches.parking import parking_events_executor, parking_single_executor
 from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.processes.named_peers import resolved_peers
 from swarm_consensus.core.processes.ros_home import NoLogFolderError, use_home
+from swarm_consensus.core.ros.host_addresses import distinguish_host
 from swarm_consensus.core.settings.version import KILTED_RCLPY, rclpy_major
 
 if TYPE_CHECKING:
@@ -29,7 +30,9 @@ def init_ros(**options: Any) -> None:
     Prepare the environment and call rclpy.init with these options.
 
     :raises NoLogFolderError: there is no log directory; the message says what to set.
+    :raises UnknownPatchError: the environment switches an unknown patch off.
     """
+    check_patch_names()
     middleware.use_profile()
     use_home()
     distinguish_host()
@@ -65,21 +68,15 @@ def make_executor(context: Context | None = None) -> Executor:
     EventsExecutor costs about a sixth as much per message. It does not support guard conditions;
     use `create_task` to wake either kind from another thread. Jazzy has it since rclpy 7.1.5, but
     that version does not await service and subscription coroutines. Both kinds park coroutines
-    passed to `create_task` (parking.py).
+    passed to `create_task` (patches/parking.py).
 
     :param context: ROS context; None uses the default.
     """
+    if not COROUTINE_PARKING.is_enabled:
+        from rclpy.executors import SingleThreadedExecutor
+
+        # Without parking, EventsExecutor would take a whole core.
+        return SingleThreadedExecutor(context=context)
     if (rclpy_major() or 0) < KILTED_RCLPY:
         return parking_single_executor(context)
-    executor = parking_events_executor(rclpy.get_default_context() if context is None else context)
-    # With exactly one node, EventsExecutor crashes in native code when a task raises, losing the
-    # error. Add two placeholders, since some executors get no real node.
-    for _ in range(2):
-        executor.add_node(_NoNode())
-    return executor
-
-
-class _NoNode:
-    """Placeholder node for EventsExecutor, with no entities."""
-
-    subscriptions = timers = clients = services = waitables = guards = ()
+    return parking_events_executor(rclpy.get_default_context() if context is None else context)

@@ -27,6 +27,7 @@ from rclpy.signals import SignalHandlerOptions
 
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
 from swarm_consensus.core.base.parameter import Parameter
+from swarm_consensus.core.patches.catalog import UnknownPatchError
 from swarm_consensus.core.patches.interface_imports import import_type_support_alone
 from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.core.processes.descriptors import open_descriptors
@@ -49,7 +50,7 @@ if TYPE_CHECKING:
 # Polling period while a node finishes its pending work before exiting.
 LEAVE_PERIOD = 0.05  # s
 # Errors that a restart does not fix.
-NO_STARTS = (StartError, NameValidationException, NoLogFolderError)
+NO_STARTS = (StartError, NameValidationException, NoLogFolderError, UnknownPatchError)
 
 
 def begin(**options: Any) -> None:

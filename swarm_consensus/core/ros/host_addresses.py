@@ -18,7 +18,9 @@ from typing import Protocol
 from rclpy.clock import Clock, ClockType
 from rclpy.timer import Timer
 
+from swarm_consensus.core.patches.machine_id import replace_machine_id
 from swarm_consensus.core.processes import cyclone, middleware
+from swarm_consensus.core.processes.middleware import names_interface
 
 LOOK_S = 2.0
 # Consecutive checks that must find a new address and no peers: a DHCP client may still change the
@@ -59,6 +61,12 @@ def interface_addresses() -> dict[str, str]:
             if flags & _UP and flags & _RUNNING and not flags & _LOOPBACK:
                 found[name] = socket.inet_ntoa(answer[_ADDRESS])
     return found
+
+
+def distinguish_host() -> None:
+    """Let Fast DDS tell cloned hosts apart; call this before a participant exists."""
+    if names_interface():
+        replace_machine_id(host_addresses)
 
 
 def reaches_out() -> bool:

@@ -21,6 +21,7 @@ from rosgraph_msgs.msg import Clock
 
 from swarm_consensus.core.base.garbage import release_free_memory
 from swarm_consensus.core.patches.dds_writes import retry_writes
+from swarm_consensus.core.patches.node_internals import filter_clock
 from swarm_consensus.core.patches.parking import park_service
 from swarm_consensus.core.ros.host_addresses import AddressWatch, host_addresses, reaches_out
 from swarm_consensus.core.ros.qos import REQUESTS
@@ -33,8 +34,6 @@ ERROR = TransitionCallbackReturn.ERROR
 # Exit code for configuration errors, which a restart does not fix.
 EXIT_CONFIGURATION = 2
 _SWARM_STATUS = 'swarm_consensus/msg/SwarmStatus'
-# Stamp seconds have 32 bits. One day is reserved for stamps in the future.
-CLOCK_S_MAX = 2**31 - 86_400
 
 
 class Polled(MutuallyExclusiveCallbackGroup):
@@ -104,18 +103,8 @@ class ManagedNode(LifecycleNode):
     ) -> Any:
         """Create a subscription. rclpy also calls this, for /clock with `use_sim_time`."""
         if msg_type is Clock and not options.get('raw'):
-            callback = partial(self._take_clock, topic, callback)
+            callback = partial(filter_clock, self, topic, callback)
         return super().create_subscription(msg_type, topic, callback, *arguments, **options)
-
-    def _take_clock(self, topic: str, take: Callable[[Clock], object], message: Clock) -> None:
-        """Drop clock times that rclpy cannot represent and would raise on."""
-        seconds = message.clock.sec
-        if 0 <= seconds <= CLOCK_S_MAX:
-            take(message)
-        else:
-            self.get_logger().warning(
-                f'ignoring the invalid time {seconds} s on {topic}', throttle_duration_sec=10.0
-            )
 
     async def refusal(self) -> str:
         """Return why this node currently rejects goals, or '' if it accepts them."""

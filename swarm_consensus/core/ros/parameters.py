@@ -23,6 +23,7 @@ from rclpy.node import Node
 from rclpy.parameter import Parameter as RosParameter
 
 from swarm_consensus.core.base.parameter import Parameter, Value
+from swarm_consensus.core.patches.node_internals import set_empty_list
 from swarm_consensus.core.ros.managed import StartError
 from swarm_consensus.core.settings.given_parameters import GivenParameters
 from swarm_consensus.core.settings.value_check import check_value, describe_range, element_type
@@ -146,10 +147,8 @@ class NodeParameters:
             )
             if value == []:
                 # Declaring by type leaves the parameter unset, and a request that includes an unset
-                # parameter returns no values, so `ros2 param dump` would print nothing. rclpy has
-                # no public way to set a read-only parameter.
-                kind = LISTS[element_type(parameter)]
-                self._node._parameters[parameter.name] = RosParameter(parameter.name, kind, [])
+                # parameter returns no values, so `ros2 param dump` would print nothing.
+                set_empty_list(self._node, parameter.name, LISTS[element_type(parameter)])
         finally:
             self._declaring = False
         self._declared[parameter.name] = parameter

@@ -25,7 +25,7 @@ from swarm_consensus.operations.doctor.text import diagnosis_lines
 from swarm_consensus.operations.report.redaction import REMOVED, Redactor, known_secrets
 
 LOG_BYTES_MAX = 1_000_000
-_VARIABLES = re.compile(r'(ROS|RMW|RCUTILS|FASTDDS|FASTRTPS|CYCLONEDDS)_')
+_VARIABLES = re.compile(r'(ROS|RMW|RCUTILS|FASTDDS|FASTRTPS|CYCLONEDDS|SWARM_PATCHES)_')
 _LIBRARIES = re.compile(
     r'cryptography|cyclonedds|.*zenoh|msgspec|numpy|onnxruntime.*|pynacl|.*rclpy'
 )

@@ -16,6 +16,7 @@ import re
 import shlex
 import sys
 
+from swarm_consensus.core.patches.catalog import OFF_VARIABLE
 from swarm_consensus.core.processes.middleware import FASTDDS_PROFILES
 from swarm_consensus.core.processes.supervision import EXIT_CONFIGURATION, Patience
 
@@ -29,7 +30,7 @@ _SETTINGS = (
     *('ROS_DISTRO', 'ROS_DOMAIN_ID', 'ROS_AUTOMATIC_DISCOVERY_RANGE', 'ROS_STATIC_PEERS'),
     *('ROS_LOCALHOST_ONLY', 'ROS_DISCOVERY_SERVER', 'RMW_IMPLEMENTATION', 'CYCLONEDDS_URI'),
     *('ROS_SECURITY_ENABLE', 'ROS_SECURITY_STRATEGY', 'ROS_SECURITY_ENCLAVE_OVERRIDE'),
-    *('FASTDDS_BUILTIN_TRANSPORTS', 'ROS_SUPER_CLIENT'),
+    *('FASTDDS_BUILTIN_TRANSPORTS', 'ROS_SUPER_CLIENT', OFF_VARIABLE),
 )
 _NOT_UTF8 = re.compile('[\ud800-\udfff]')
 _CONTROLS = re.compile(r'[\x00-\x1f\x7f]')

@@ -88,6 +88,7 @@ def forget_launch_modules() -> None:
     support = 'swarm_consensus.cli._support'
     for name in (f'{support}.launch', f'{support}.launch_nav2', 'swarm_testing.dry_launch'):
         sys.modules.pop(name, None)
+    sys.modules.pop('swarm_consensus.core.patches.launch_commands', None)
 
 
 @pytest.fixture(scope='module', autouse=True)

@@ -11,6 +11,7 @@ from rclpy.node import Node
 from rclpy.qos import QoSProfile, ReliabilityPolicy
 
 from swarm_consensus.core.patches.action_client import goal_id
+from swarm_consensus.core.patches.node_internals import HiddenSubscription
 
 NEWEST = QoSProfile(depth=1, reliability=ReliabilityPolicy.BEST_EFFORT)
 # In a request to cancel, the zero id stands for the goals of all clients.
@@ -34,11 +35,9 @@ class GoalClient:
         self._result = client(kind.Impl.GetResultService, 'get_result')
         self._cancel = client(CancelGoal, 'cancel_goal')
         self._clients = (self._send, self._result, self._cancel)
-        self._feedback = node.create_subscription(
-            kind.Impl.FeedbackMessage, f'{prefix}/feedback', lambda _: None, NEWEST
+        self._feedback = HiddenSubscription(
+            node, kind.Impl.FeedbackMessage, f'{prefix}/feedback', NEWEST
         )
-        # rclpy has no public way to hide a subscription from the executor.
-        node._subscriptions.remove(self._feedback)
 
     def server_is_ready(self) -> bool:
         """Return whether the server has been discovered."""
@@ -60,17 +59,11 @@ class GoalClient:
 
     def take_feedback(self) -> Any:
         """Return the newest feedback message of any goal since the last call, or None."""
-        with self._feedback.handle:
-            taken = self._feedback.handle.take_message(self._types.FeedbackMessage, False)
-        if taken is None:
-            return None
-        message, _ = taken
-        return message
+        return self._feedback.take_message()
 
     def destroy(self) -> None:
         """Destroy the clients and the subscription."""
         self.destroyed = True
-        self._node._subscriptions.append(self._feedback)
-        self._node.destroy_subscription(self._feedback)
+        self._feedback.destroy()
         for client in self._clients:
             self._node.destroy_client(client)

@@ -17,9 +17,9 @@ from swarm_consensus.msg import RouteGoal, RoutePose
 def test_driver_neither_polls_its_goal_nor_stops_after_a_clock_backlog(
     ros_environment, repository, monkeypatch
 ):
-    awaited, go_on = [], ParkedTask._go_on
+    awaited, resume = [], ParkedTask._resume
     floor_plan = repository / 'worlds' / 'two_rooms' / 'map.yaml'
-    monkeypatch.setattr(ParkedTask, '_go_on', lambda task, x: awaited.append(x) or go_on(task, x))
+    monkeypatch.setattr(ParkedTask, '_resume', lambda task, x: awaited.append(x) or resume(task, x))
     values = {'site_map': str(floor_plan), 'site_right_of_way': True, 'use_sim_time': True}
     overrides = [Parameter(name, value=each) for name, each in values.items()]
     with NodeProbe('/robot_1') as probe:

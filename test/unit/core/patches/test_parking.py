@@ -364,7 +364,7 @@ def test_response_without_an_event_reaches_a_new_client(context: Any) -> None:
 
     spin_until(of_server, arrived)
     # The executor loses sight of the client before it listens, so there is no event.
-    holder = executors._NoNode()
+    holder = parking._PlaceholderNode()
     holder.clients = [client]
     ours.add_node(holder)
     holder.clients.clear()
