@@ -27,6 +27,6 @@ def import_statements(text: str) -> list[ast.Import | ast.ImportFrom]:
 
 
 def fleet_runtimes(modules: Iterable[str]) -> set[str]:
-    """Return the features of the fleet whose runtime, engine or worker is among the modules."""
-    pattern = r'\bfeatures\.(\w+)\.(?:runtime|engine|worker)\b'
+    """Return the features of the fleet whose runtime or engine is among the modules."""
+    pattern = r'\bfeatures\.(\w+)\.(?:runtime|engine)\b'
     return set(re.findall(pattern, ' '.join(modules))) & FLEET

@@ -12,30 +12,32 @@ from swarm_testing.imports import fleet_runtimes
 from swarm_consensus.cli.main import main
 from swarm_consensus.core.state.commands import REPLICATED_TYPES
 
-# Prints the modules after a decision, and again after a task was added.
+# Prints the modules after a decision, and again after a task was added. `VirtualSwarm` would
+# import the engine of missions itself.
 PROGRAM = """
 import sys
 from swarm_consensus.core.node.consensus_settings import robot_from
 from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.swarm_file import load_swarm
-from swarm_testing.virtual_swarm import VirtualSwarm
 from swarm_consensus.core.settings.consensus_parameters import with_defaults
+from swarm_consensus.core.subjects.messages import ProposeRequest
+from swarm_consensus.simulation.world import World
 
 specs = compose(load_swarm(sys.argv[1]))
-swarm = VirtualSwarm([robot_from(with_defaults(spec.parameters))[0] for spec in specs])
-swarm.elect()
-swarm.propose('robot_1', 'go')
-swarm.run(5.0)
-assert 'target' in swarm.world.runtime('robot_2').state.ledger.in_force
+world = World(1, [robot_from(with_defaults(spec.parameters))[0] for spec in specs])
+world.run(world.now_ns + 5 * 10**9)
+world.put('robot_1', ProposeRequest(1, 'target', 'go', b'', 0, '', 10**9))
+world.run(world.now_ns + 5 * 10**9)
+assert 'target' in world.runtime('robot_2').state.ledger.in_force
 print(*sys.modules)
 
 from swarm_consensus.features.tasks.messages import TaskRequest
 from swarm_consensus.features.tasks.protocol.allocation.values import Task
 from swarm_consensus.features.tasks.protocol.operations import AddTask
 
-swarm.world.put('robot_1', TaskRequest(99, AddTask(Task('dig', 1.0, 2.0)), '', 10**9))
-swarm.run(1.0)
-assert 'dig' in swarm.world.runtime('robot_2').state.tasks.live
+world.put('robot_1', TaskRequest(99, AddTask(Task('dig', 1.0, 2.0)), '', 10**9))
+world.run(world.now_ns + 10**9)
+assert 'dig' in world.runtime('robot_2').state.tasks.live
 print(*sys.modules)
 """
 
@@ -46,12 +48,10 @@ def test_snapshots_list_the_replicated_types_in_the_released_order() -> None:
 
 
 @pytest.mark.slow
-def test_new_swarm_imports_a_runtime_of_the_fleet_only_on_request(
-    tmp_path: Path, repository: Path
-) -> None:
+def test_new_swarm_imports_a_runtime_of_the_fleet_only_on_request(tmp_path: Path) -> None:
     assert main(['init', str(tmp_path), '--name', 'zoo']) == 0
     command = [sys.executable, '-c', PROGRAM, tmp_path / 'swarm.yaml']
-    printed = subprocess.check_output(command, text=True, cwd=repository / 'test' / 'support')
+    printed = subprocess.check_output(command, text=True)
     deciding, working = printed.splitlines()
     assert fleet_runtimes(deciding.split()) == set()
     assert fleet_runtimes(working.split()) == {'tasks'}
