@@ -46,9 +46,9 @@ class LoadedNode(ConsensusNode):
         self.load = Load(self._begin)
         threading.Thread(target=self._serve, daemon=True).start()
 
-    def storage_place(self, folder: Path) -> StorageLocation:
+    def storage_location(self, folder: Path) -> StorageLocation:
         """Return the in-memory or on-disk location of the log."""
-        return MemoryDisk() if self._in_memory else super().storage_place(folder)
+        return MemoryDisk() if self._in_memory else super().storage_location(folder)
 
     def _serve(self) -> None:
         serve(self.load, self._leads)

@@ -178,7 +178,7 @@ def run(arguments: argparse.Namespace) -> int:
     except ImportError:
         print('replay needs mcap: pip install mcap', file=sys.stderr)
         return 2
-    from swarm_consensus.core.node.recording import runtime_maker
+    from swarm_consensus.core.node.recording import runtime_factory
     from swarm_consensus.core.recording.replay import replay
     from swarm_consensus.core.recording.rounded import RoundingFilter
     from swarm_consensus.core.transport.errors import KeysError
@@ -190,7 +190,7 @@ def run(arguments: argparse.Namespace) -> int:
             _refuse_sensor_data(path)
             found = replay(
                 path,
-                lambda begun: runtime_maker(begun, arguments.keys),
+                lambda begun: runtime_factory(begun, arguments.keys),
                 pages_in,
                 rounding=RoundingFilter(),
             )

@@ -33,11 +33,11 @@ def silence_hint(swarm: Swarm | None = None) -> str:
 def _settings_hint(swarm: Swarm | None) -> str:
     if swarm is not None:
         # Imported late, so that `swarm --help` does not wait for it.
-        from swarm_consensus.core.link.search import described, described_reach
+        from swarm_consensus.core.link.search import describe_reach, described
 
         network = swarm.network
         return (
-            f'the robots must use {described(network)} with {described_reach(network)} too; '
+            f'the robots must use {described(network)} with {describe_reach(network)} too; '
             f'`swarm doctor {swarm.file}` looks for the cause'
         )
     reach = os.environ.get('ROS_AUTOMATIC_DISCOVERY_RANGE') or 'SUBNET'

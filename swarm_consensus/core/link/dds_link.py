@@ -60,7 +60,7 @@ class DdsLink:
         # The relay's ends stay open here, so the sockets outlast a relay.
         pairs = [_socket_pair(len(self._buffer)) for _ in range(1 + QUEUES)]
         self._outgoing, *self._queues = (ours for ours, _ in pairs)
-        self._theirs = [theirs for _, theirs in pairs]
+        self._relay_sockets = [theirs for _, theirs in pairs]
         # The queues that the next `take` reads: after a wait, only those with frames.
         self._readable = self._queues
         self._alarm = os.eventfd(0, os.EFD_NONBLOCK | os.EFD_CLOEXEC)
@@ -72,8 +72,10 @@ class DdsLink:
         self._started = threading.Event()
         self._closed = threading.Event()
         self._relay: subprocess.Popen[bytes] | None = None
-        self._keeper = threading.Thread(target=self._keep, name='link', daemon=True)
-        self._keeper.start()
+        self._supervisor_thread = threading.Thread(
+            target=self._supervise_relay, name='link', daemon=True
+        )
+        self._supervisor_thread.start()
         self._started.wait(START_S)
 
     def send(self, frames: Sequence[Frame]) -> None:
@@ -83,11 +85,11 @@ class DdsLink:
             try:
                 self._outgoing.send(receiver + SEPARATOR + frame_to_serialized(*frame))
             except BlockingIOError:
-                self._overflow()
+                self._record_overflow()
             else:
                 self._full_since_s = None
 
-    def _overflow(self) -> None:
+    def _record_overflow(self) -> None:
         now_s = time.monotonic()
         relay = self._relay
         if self._full_since_s is None or self._problem:
@@ -123,7 +125,7 @@ class DdsLink:
                 continue
         return arrivals(taken, self._reaches)
 
-    def forget(self) -> None:
+    def discard_received(self) -> None:
         """Drop the frames that have arrived so far."""
         for queue in self._queues:
             with suppress(BlockingIOError):
@@ -141,14 +143,14 @@ class DdsLink:
             self._closed.set()
             os.close(self._alarm)
         self._outgoing.shutdown(socket.SHUT_WR)
-        self._keeper.join(END_S)
+        self._supervisor_thread.join(END_S)
         if self._relay is not None:
             self._relay.kill()
-        self._keeper.join()
-        for each in (self._outgoing, *self._queues, *self._theirs):
+        self._supervisor_thread.join()
+        for each in (self._outgoing, *self._queues, *self._relay_sockets):
             each.close()
 
-    def _keep(self) -> None:
+    def _supervise_relay(self) -> None:
         """Run one relay after another until the link is closed."""
         retry_s = RETRY_S_MIN
         while not self._closed.is_set():
@@ -169,7 +171,7 @@ class DdsLink:
 
     def _run_relay(self) -> tuple[int, str]:
         """Return the exit code of a relay, and why it has ended."""
-        descriptors = [each.fileno() for each in self._theirs]
+        descriptors = [each.fileno() for each in self._relay_sockets]
         with subprocess.Popen(  # noqa: S603 -- this package's own module
             [sys.executable, '-P', '-m', _RELAY, *map(str, descriptors)],
             stdin=subprocess.PIPE,

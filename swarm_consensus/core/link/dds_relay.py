@@ -48,10 +48,10 @@ from swarm_consensus.core.processes.named_peers import resolved_peers
 from swarm_consensus.core.processes.parameter_file import tool_environment
 from swarm_consensus.core.ros.host_addresses import (
     LOOK_S,
+    cyclone_with_loopback,
     distinguish_host,
     host_addresses,
-    loopback_too,
-    reaches_out,
+    reaches_other_hosts,
 )
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 
@@ -59,9 +59,12 @@ from swarm_consensus.core.settings.network_parameters import NetworkSettings
 _FOLLOW_S = 0.25
 _END_S = 10
 # Environment variables that configure the robot's graph; the link must not inherit them.
-_OF_GRAPH = (
+_GRAPH_VARIABLES = (
     *middleware.FASTDDS_PROFILES,
-    *('FASTDDS_BUILTIN_TRANSPORTS', 'CYCLONEDDS_URI', 'ROS_DISCOVERY_SERVER', 'ROS_STATIC_PEERS'),
+    'FASTDDS_BUILTIN_TRANSPORTS',
+    'CYCLONEDDS_URI',
+    'ROS_DISCOVERY_SERVER',
+    'ROS_STATIC_PEERS',
 )
 
 
@@ -81,9 +84,9 @@ def _dds_network(network: NetworkSettings) -> NetworkSettings:
     )
 
 
-def _join(settings: LinkSettings, context: Context) -> DdsTopics:
+def _create_participant(settings: LinkSettings, context: Context) -> DdsTopics:
     """Create the participant."""
-    for name in _OF_GRAPH:
+    for name in _GRAPH_VARIABLES:
         os.environ.pop(name, None)
     with tempfile.TemporaryDirectory(prefix='swarm_link_') as folder:
         # Fast DDS would also load a profile from the working directory.
@@ -92,14 +95,16 @@ def _join(settings: LinkSettings, context: Context) -> DdsTopics:
         network = _dds_network(settings.network)
         os.environ |= tool_environment(network, Path(folder), hears_itself=False, robots=robots)
         distinguish_host()
-        with loopback_too(), resolved_peers():
+        with cyclone_with_loopback(), resolved_peers():
             context.init(args=[], initialize_logging=False)
             topics = DdsTopics(context, settings)
         os.chdir('/')
     return topics
 
 
-def _send(topics: DdsTopics, outgoing: socket.socket, size: int, closed: threading.Event) -> None:
+def _publish_frames(
+    topics: DdsTopics, outgoing: socket.socket, size: int, closed: threading.Event
+) -> None:
     """Publish the parent's frames until it closes the socket."""
     buffer = memoryview(bytearray(size))
     prune_at_s = 0.0
@@ -119,7 +124,7 @@ def _send(topics: DdsTopics, outgoing: socket.socket, size: int, closed: threadi
     topics.wake()
 
 
-def _receive(
+def _forward_received_frames(
     topics: DdsTopics, queues: list[socket.socket], known: frozenset[str], closed: threading.Event
 ) -> frozenset[str]:
     """
@@ -128,8 +133,10 @@ def _receive(
     :param known: the addresses of this host that DDS has read.
     :returns: the new addresses, if they are the reason.
     """
-    watches = reaches_out()
-    heard_at_s = follow_at_s = look_at_s = time.monotonic()
+    watches = reaches_other_hosts()
+    heard_at_s = time.monotonic()
+    follow_at_s = heard_at_s
+    address_check_at_s = heard_at_s
     seen = known
     while not closed.is_set():
         for data in topics.receive(_FOLLOW_S):
@@ -140,9 +147,9 @@ def _receive(
         now_s = time.monotonic()
         if now_s >= follow_at_s:
             follow_at_s = now_s + _FOLLOW_S
-            topics.follow()
-        if watches and now_s >= look_at_s:
-            look_at_s = now_s + LOOK_S
+            topics.subscribe_new_topics()
+        if watches and now_s >= address_check_at_s:
+            address_check_at_s = now_s + LOOK_S
             # A DHCP client may still change the address, so it must be seen twice.
             before = seen
             seen = host_addresses()
@@ -166,15 +173,15 @@ def main() -> int:
     known = host_addresses()
     context = Context()
     try:
-        topics = _join(settings, context)
+        topics = _create_participant(settings, context)
     except (_rclpy.RCLError, OSError) as error:
         print(*str(error).partition(', at ')[0].split(), flush=True)
         return 1
     print(READY, flush=True)
     closed = threading.Event()
     arguments = topics, outgoing, message_bytes_max(settings.frame_bytes_max), closed
-    threading.Thread(target=_send, args=arguments, daemon=True).start()
-    if new := _receive(topics, queues, known, closed):
+    threading.Thread(target=_publish_frames, args=arguments, daemon=True).start()
+    if new := _forward_received_frames(topics, queues, known, closed):
         print(f'this host has gained the address {", ".join(sorted(new))}', flush=True)
         # The sending thread still uses the participant, so it cannot be destroyed.
         os._exit(EXIT_NEW_ADDRESS)

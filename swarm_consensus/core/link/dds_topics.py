@@ -54,20 +54,20 @@ class DdsTopics:
     """
     The endpoints of one member.
 
-    One thread may call `send` and `prune`, and another `receive` and `follow`.
+    One thread may call `send` and `prune`, and another `receive` and `subscribe_new_topics`.
     """
 
     def __init__(self, context: Context, settings: LinkSettings) -> None:
         self._context = context
         self._node = _BareNode(context)
-        self._listens = settings.role == 'listener'
-        reliable = settings.reliable and not self._listens
+        self._is_listener = settings.role == 'listener'
+        reliable = settings.reliable and not self._is_listener
         self._qos = QoSProfile(
             depth=settings.depth + 2 * len(settings.robots),
             reliability=ReliabilityPolicy.RELIABLE if reliable else ReliabilityPolicy.BEST_EFFORT,
         )
         self._subscriptions: dict[str, Any] = {}
-        self._alarm = GuardCondition(None, None, context)
+        self._wake_condition = GuardCondition(None, None, context)
         self._wait_set: Any = None
         name = settings.name
         self._subscribe(
@@ -77,7 +77,7 @@ class DdsTopics:
                 'listener': (_ALL,),
             }[settings.role]
         )
-        if not self._listens:
+        if not self._is_listener:
             self._advertise(settings)
 
     def _advertise(self, settings: LinkSettings) -> None:
@@ -89,9 +89,11 @@ class DdsTopics:
             receivers = expected_receivers(settings.name, settings.robots, settings.voters_max)
         self._to_all = node.create_publisher(FrameMessage, _ALL, qos).handle.publish_raw
         self._to_stations = node.create_publisher(FrameMessage, _FOR_STATIONS, qos).handle
-        self._robots = InboxPublishers(node, _ALL, qos, receivers, others, time.monotonic)
-        self._stations = InboxPublishers(node, _FOR_STATIONS, qos, (), (), time.monotonic)
-        self._named = others
+        self._robots = InboxPublishers(node, _ALL, qos, receivers, others, clock=time.monotonic)
+        self._stations = InboxPublishers(
+            node, _FOR_STATIONS, qos, receivers=(), others=(), clock=time.monotonic
+        )
+        self._named_robots = others
 
     def _subscribe(self, *topics: str) -> None:
         for topic in topics:
@@ -101,14 +103,15 @@ class DdsTopics:
             self._subscriptions[topic] = subscription.handle
         with self._context.handle:
             count = len(self._subscriptions)
+            # The counts are: subscriptions, guard conditions, timers, clients, services and events.
             self._wait_set = _rclpy.WaitSet(count, 1, 0, 0, 0, 0, self._context.handle)
         self._by_pointer = {handle.pointer: handle for handle in self._subscriptions.values()}
 
     def destroy(self) -> None:
         """Destroy the participant, which tells the other members that it leaves."""
         self._wait_set.destroy_when_not_in_use()
-        self._alarm.destroy()
-        if not self._listens:
+        self._wake_condition.destroy()
+        if not self._is_listener:
             self._robots.destroy()
             self._stations.destroy()
         destroy_last_node(self._node)
@@ -117,16 +120,16 @@ class DdsTopics:
         """Publish a serialized frame for one member, or for all if `receiver` is empty."""
         if not receiver:
             self._to_all(data)
-        elif receiver in self._named or self._robots.knows(receiver):
+        elif receiver in self._named_robots or self._robots.has_inbox(receiver):
             self._robots.send(receiver, data, self._to_all)
-        elif self._to_stations.get_subscription_count() > 1 and self._stations.knows(receiver):
+        elif self._to_stations.get_subscription_count() > 1 and self._stations.has_inbox(receiver):
             self._stations.send(receiver, data, self._to_stations.publish_raw)
         else:
             self._to_stations.publish_raw(data)
 
     def prune(self) -> None:
         """Destroy the publishers for stations that have left."""
-        if not self._listens:
+        if not self._is_listener:
             self._stations.prune()
 
     def receive(self, timeout_s: float) -> Iterator[bytes]:
@@ -135,23 +138,23 @@ class DdsTopics:
         wait_set.clear_entities()
         for handle in self._by_pointer.values():
             wait_set.add_subscription(handle)
-        wait_set.add_guard_condition(self._alarm.handle)
+        wait_set.add_guard_condition(self._wake_condition.handle)
         wait_set.wait(int(timeout_s * 1e9))
         for pointer in wait_set.get_ready_entities('subscription'):
             # The limit keeps a flood on one topic from starving the others.
             for _ in range(self._qos.depth):
-                found = self._by_pointer[pointer].take_message(FrameMessage, True)
-                if found is None:
+                taken = self._by_pointer[pointer].take_message(FrameMessage, True)
+                if taken is None:
                     break
-                yield found[0]
+                yield taken[0]
 
     def wake(self) -> None:
         """Interrupt `receive`; thread-safe."""
-        self._alarm.trigger()
+        self._wake_condition.trigger()
 
-    def follow(self) -> None:
+    def subscribe_new_topics(self) -> None:
         """Subscribe a listener to the frame topics that have appeared."""
-        if self._listens:
+        if self._is_listener:
             new = [
                 topic
                 for topic, kinds in self._node.get_topic_names_and_types()

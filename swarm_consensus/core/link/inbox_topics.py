@@ -100,9 +100,11 @@ class InboxPublishers:
         self._clock = clock
         self._handles: dict[str, Any] = {}
         self._detours: dict[str, _Detour] = {}
-        self._ready = {robot: self._create(inbox_topic(topic, robot)) for robot in receivers}
+        self._ready = {
+            robot: self._create_publisher(inbox_topic(topic, robot)) for robot in receivers
+        }
         groups = {group_topic(topic, robot) for robot in others if robot not in self._ready}
-        self._groups = {group: self._create(group) for group in sorted(groups)}
+        self._groups = {group: self._create_publisher(group) for group in sorted(groups)}
 
     def destroy(self) -> None:
         """Destroy the publishers."""
@@ -112,7 +114,7 @@ class InboxPublishers:
         while self._handles:
             self._handles.popitem()[1].destroy_when_not_in_use()
 
-    def knows(self, robot: str) -> bool:
+    def has_inbox(self, robot: str) -> bool:
         """Return whether a robot has a publisher here, or DDS knows its inbox."""
         return robot in self._ready or self._is_subscribed(robot)
 
@@ -147,12 +149,13 @@ class InboxPublishers:
         now_s = self._clock()
         detour = self._detours.get(robot)
         if detour is None or (detour.publish is None and now_s - detour.since_s > WINDOW_S):
-            detour = self._detours[robot] = _Detour(now_s)
+            detour = _Detour(now_s)
+            self._detours[robot] = detour
         detour.frames += 1
         detour.size += size
         if detour.publish is None:
             if detour.frames >= REGULAR_FRAMES or detour.size >= REGULAR_BYTES:
-                publish = self._create(inbox_topic(self._topic, robot))
+                publish = self._create_publisher(inbox_topic(self._topic, robot))
                 self._detours[robot] = _Detour(now_s, publish=publish)
             return
         delay_s = TRANSFER_DISCOVERY_S if detour.size >= TRANSFER_BYTES else DISCOVERY_S
@@ -160,7 +163,7 @@ class InboxPublishers:
             self._ready[robot] = detour.publish
             del self._detours[robot]
 
-    def _create(self, topic: str) -> Publish:
+    def _create_publisher(self, topic: str) -> Publish:
         # Node.create_publisher would change lists that the executor's thread iterates over.
         qos = self._qos.get_c_qos_profile()
         with self._node.handle:

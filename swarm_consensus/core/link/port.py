@@ -25,7 +25,7 @@ class FrameLink(Transport, Inbox, Protocol):
     other methods only while that thread does not use the link.
     """
 
-    def forget(self) -> None:
+    def discard_received(self) -> None:
         """Drop the frames that have arrived so far."""
 
     def destroy(self) -> None:

@@ -36,7 +36,7 @@ def described(network: NetworkSettings) -> str:
     return f'`link: {network.link}` in domain {link_domain(network)}'
 
 
-def described_reach(network: NetworkSettings) -> str:
+def describe_reach(network: NetworkSettings) -> str:
     """Return the setting that determines where a link looks for robots."""
     if network.zenoh_config:
         return network.zenoh_config
@@ -113,7 +113,7 @@ class LinkSearch:
         }
         first = next((robot for robot in settings.robots if robot in heard), settings.name)
         if first == settings.name and overdue - set(found) and now_s >= self._next_s:
-            self._begin(overdue, now_s)
+            self._start_search(overdue, now_s)
         own = described(settings.network)
         if found:
             return tuple(
@@ -123,22 +123,22 @@ class LinkSearch:
             )
         if overdue and len(heard) == 1:
             return (
-                f'no robot is heard on {own} with {described_reach(settings.network)}: they are '
+                f'no robot is heard on {own} with {describe_reach(settings.network)}: they are '
                 'off or out of range, or `network` differs in their swarm.yaml',
             )
         return ()
 
-    def _begin(self, robots: set[str], now_s: float) -> None:
+    def _start_search(self, robots: set[str], now_s: float) -> None:
         if self._thread is not None and self._thread.is_alive():
             return
         self._next_s = now_s + self._pause_s
         self._pause_s = min(4 * self._pause_s, PAUSE_S_MAX)
         self._thread = threading.Thread(
-            target=self._search, args=(robots,), name='link search', daemon=True
+            target=self._search_other_links, args=(robots,), name='link search', daemon=True
         )
         self._thread.start()
 
-    def _search(self, robots: set[str]) -> None:
+    def _search_other_links(self, robots: set[str]) -> None:
         for network in other_links(self._settings.network):
             if self._closed.is_set() or robots <= set(self._found):
                 return
@@ -149,11 +149,11 @@ class LinkSearch:
                 # No robot with these settings can have started on that link either.
                 continue
             try:
-                self._listen(link, described(network), robots)
+                self._listen_on_link(link, described(network), robots)
             finally:
                 link.destroy()
 
-    def _listen(self, link: FrameLink, name: str, robots: set[str]) -> None:
+    def _listen_on_link(self, link: FrameLink, name: str, robots: set[str]) -> None:
         swarm = swarm_hash(self._settings.swarm)
         for _ in range(round(LISTEN_S / _STEP_S)):
             for frame in link.take(_FRAMES_PER_STEP):

@@ -39,6 +39,8 @@ class BeliefTopics(NodePart):
         self._robot = context.config.robot
         self._name_conflicts = context.name_conflicts
         self._on_model = context.on_model
+        # The runtime thread waits in this graph only on the shared link.
+        frame_topics = None if context.link is None else context.link.topics
         self._refused = 0
         self._flow = self._advertise(FlowControl, 'flow', latched_qos(1))
         one_by_one = MutuallyExclusiveCallbackGroup()
@@ -47,15 +49,15 @@ class BeliefTopics(NodePart):
             'belief',
             self._on_belief,
             reliable_qos(BELIEFS_DEPTH),
-            callback_group=Polled() if context.watch else one_by_one,
+            callback_group=Polled() if frame_topics else one_by_one,
             raw=True,
         )
-        if context.watch:
-            context.watch(self._beliefs, self._read_belief)
+        if frame_topics:
+            frame_topics.watch(self._beliefs, self._on_polled_belief)
         self._subscribe(
             DiagnosticStatus,
             'inference_status',
-            self._on_inference,
+            self._on_inference_status,
             reliable_qos(STATUS_DEPTH),
             callback_group=one_by_one,
         )
@@ -65,11 +67,11 @@ class BeliefTopics(NodePart):
         stamp = self._node.get_clock().now().to_msg()
         self._flow.publish(convert.flow_to_message(output, self._robot, stamp))
 
-    def _read_belief(self, data: bytes) -> None:
+    def _on_polled_belief(self, data: bytes) -> None:
         """Accept a belief in the runtime thread; only the executor can examine a name conflict."""
-        if self._name_conflicts.is_clear():
+        if self._name_conflicts.can_skip_check():
             self._on_belief(data)
-        elif not self._name_conflicts.silent and self._node.executor is not None:
+        elif not self._name_conflicts.is_muted and self._node.executor is not None:
             self._node.executor.create_task(self._beliefs.callback, data)
 
     def _on_belief(self, data: bytes) -> None:
@@ -85,7 +87,7 @@ class BeliefTopics(NodePart):
             self._refused = 0
         driver.put(belief_from_serialized(data, self._node.get_clock().now().nanoseconds))
 
-    def _on_inference(self, status: DiagnosticStatus) -> None:
+    def _on_inference_status(self, status: DiagnosticStatus) -> None:
         self._on_model(status.name)
         if self._driver is not None:
             self._driver.put(update_from_message(status))

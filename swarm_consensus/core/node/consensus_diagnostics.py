@@ -29,7 +29,7 @@ _OF_SWARM = ': swarm '
 _OF_FEATURES = tuple(each for manifest in manifests() for each in manifest.diagnostics)
 
 
-def _traffic(status: RobotStatus) -> dict[str, str]:
+def _traffic_values(status: RobotStatus) -> dict[str, str]:
     """Return the traffic counters, one line per traffic class."""
     return {
         f'traffic {count.traffic_class.name.lower()}': (
@@ -42,7 +42,7 @@ def _traffic(status: RobotStatus) -> dict[str, str]:
     }
 
 
-def _link(link: PeerLink) -> str:
+def _describe_link(link: PeerLink) -> str:
     figures = {
         'loss out': None if link.loss_out is None else f'{100 * link.loss_out:.0f} %',
         'loss in': None if link.loss_in is None else f'{100 * link.loss_in:.0f} %',
@@ -53,18 +53,18 @@ def _link(link: PeerLink) -> str:
     return f'{text}; {link.problem}' if link.problem else text
 
 
-def _radio(radio: RadioStatus) -> dict[str, object]:
+def _radio_values(radio: RadioStatus) -> dict[str, object]:
     return {
         'radio packets sent': radio.sent_packets,
         'radio bytes sent': radio.sent_bytes,
         'radio budget (bytes/s)': radio.bytes_per_second,
         'direct frames': radio.direct,
         'legacy robots': ' '.join(radio.legacy),
-        **{f'link {link.robot}': _link(link) for link in radio.links},
+        **{f'link {link.robot}': _describe_link(link) for link in radio.links},
     }
 
 
-def _in_state(status: RobotStatus, state: MemberState) -> str:
+def _peers_in_state(status: RobotStatus, state: MemberState) -> str:
     return ' '.join(peer.robot for peer in status.peers if peer.state is state)
 
 
@@ -73,7 +73,7 @@ def _feature_value(status: RobotStatus, diagnostic: Diagnostic) -> object:
     return diagnostic.separator.join(found) if isinstance(found, tuple) else found
 
 
-def _message(status: RobotStatus, findings: tuple[Finding, ...]) -> str:
+def _summary_message(status: RobotStatus, findings: tuple[Finding, ...]) -> str:
     """Return the first finding, followed by the state of the log."""
     state = f'{status.leader} leads in term {status.term}'
     if status.guest:
@@ -110,9 +110,9 @@ def diagnosis(
         'voters': ' '.join(status.voters),
         'learners': ' '.join(status.learners),
         'alive': ' '.join(status.alive),
-        'suspects': _in_state(status, MemberState.SUSPECT),
-        'dead': _in_state(status, MemberState.DEAD),
-        'left': _in_state(status, MemberState.LEFT),
+        'suspects': _peers_in_state(status, MemberState.SUSPECT),
+        'dead': _peers_in_state(status, MemberState.DEAD),
+        'left': _peers_in_state(status, MemberState.LEFT),
         'guests': ' '.join(
             peer.robot
             for peer in status.peers
@@ -142,8 +142,8 @@ def diagnosis(
             f'limited {each.name}': f'{each.excess} over its limit, {each.unchecked} unchecked'
             for each in status.limited
         },
-        **_traffic(status),
-        **({} if status.radio is None else _radio(status.radio)),
+        **_traffic_values(status),
+        **({} if status.radio is None else _radio_values(status.radio)),
         **{
             f'evidence dropped: {reason.lower()}': count
             for reason, count in sorted(status.evidence_dropped.items())
@@ -152,7 +152,7 @@ def diagnosis(
     return DiagnosticStatus(
         level=DiagnosticStatus.ERROR if conflict else level,
         name=f'{node}{_OF_SWARM}{status.swarm}',
-        message=_message(status, findings),
+        message=_summary_message(status, findings),
         hardware_id=status.robot,
         values=[KeyValue(key=key, value=str(value)) for key, value in values.items()],
     )
@@ -166,7 +166,7 @@ def correlation_values(correlations: Mapping[str, float]) -> list[KeyValue]:
 
 
 @value
-class Sighted:
+class DiagnosticExtras:
     """
     Data that a robot reports on /diagnostics but not in its status.
 
@@ -184,7 +184,7 @@ class Sighted:
     correlations: Mapping[str, float] | None = None
 
 
-def sighted(diagnostic: DiagnosticStatus) -> Sighted | None:
+def parse_diagnostic_extras(diagnostic: DiagnosticStatus) -> DiagnosticExtras | None:
     """Parse a status created by `diagnosis`; return None for any other status."""
     _, of_swarm, swarm = diagnostic.name.partition(_OF_SWARM)
     if not of_swarm:
@@ -204,7 +204,7 @@ def sighted(diagnostic: DiagnosticStatus) -> Sighted | None:
         correlations = msgspec.json.decode(values.get(CORRELATIONS, '{}'), type=_Correlations)
     except msgspec.DecodeError:
         correlations = None
-    return Sighted(
+    return DiagnosticExtras(
         swarm=swarm,
         robot=diagnostic.hardware_id,
         sees=values[SEES],

@@ -17,25 +17,28 @@ import traceback
 from typing import TYPE_CHECKING, Any
 
 from rclpy.callback_groups import ReentrantCallbackGroup
-from rclpy.qos import DurabilityPolicy, HistoryPolicy, QoSProfile, ReliabilityPolicy
+from rclpy.qos import QoSProfile
 from rclpy.subscription import Subscription
 
 from swarm_consensus.core.base.garbage import unmap_large_buffers
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.comparison.installed import INSTALLED, installed
 from swarm_consensus.core.health.disk_writes import DiskWrites
-from swarm_consensus.core.link.inbox_topics import expected_receivers
 from swarm_consensus.core.loop.driver import Driver, Steppable
 from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.node.belief_topics import BeliefTopics
-from swarm_consensus.core.node.consensus_settings import folder_from, on_damage_from, tuned_from
+from swarm_consensus.core.node.consensus_settings import (
+    folder_from,
+    live_settings_from,
+    on_damage_from,
+)
 from swarm_consensus.core.node.consensus_validation import enabled_parts, validate_consensus
-from swarm_consensus.core.node.frame_topics import FrameTopics
 from swarm_consensus.core.node.independence_log import IndependenceLog
 from swarm_consensus.core.node.local_channel import LocalChannel
 from swarm_consensus.core.node.membership_services import MembershipServices
 from swarm_consensus.core.node.name_conflicts import NameConflicts, is_own
+from swarm_consensus.core.node.node_link import NodeLink
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.node.recording import record_folder_from, recorded, settings_of
 from swarm_consensus.core.node.runtime_requests import RuntimeRequests
@@ -43,9 +46,7 @@ from swarm_consensus.core.node.simulation_link import SimulationLink
 from swarm_consensus.core.node.status_topics import StatusTopics
 from swarm_consensus.core.node.subject_services import SubjectServices
 from swarm_consensus.core.node.topic_taps import TopicTaps
-from swarm_consensus.core.processes.host_names import HostNames
-from swarm_consensus.core.processes.named_peers import static_peers
-from swarm_consensus.core.ros.executor import program
+from swarm_consensus.core.ros.executor import node_main
 from swarm_consensus.core.ros.managed import SUCCESS, ManagedNode, Polled, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.core.runtime.ports import Clock, Transport
@@ -61,7 +62,6 @@ from swarm_consensus.core.settings.consensus_parameters import (
     CONSENSUS_PARAMETERS,
     named_parameters,
 )
-from swarm_consensus.core.settings.network_parameters import network_from
 from swarm_consensus.core.storage.errors import (
     StorageDamaged,
     StorageError,
@@ -77,16 +77,19 @@ from swarm_consensus.core.storage.recovery import (
 )
 
 if TYPE_CHECKING:
-    from swarm_consensus.core.link.port import FrameLink
-    from swarm_consensus.core.link.search import LinkSearch
     from swarm_consensus.core.transport.keyring import Keyring
     from swarm_consensus.core.transport.keys import Keys
 
 # Permanent storage errors. A lock conflict or a full disk may be temporary.
-LASTING = (StorageDamaged, StorageForeign, StorageVersionError)
+PERMANENT_STORAGE_ERRORS = (StorageDamaged, StorageForeign, StorageVersionError)
 # Polling period while the parts finish their pending work for other robots.
 LEAVE_PERIOD_S = 0.005
-_URGENT = {x.name for each in manifests() for x in each.names if x.stations and x.stations.urgent}
+_URGENT_SERVICES = {
+    ros_name.name
+    for manifest in manifests()
+    for ros_name in manifest.names
+    if ros_name.stations and ros_name.stations.urgent
+}
 CORE_PARTS = (SubjectServices, StatusTopics, BeliefTopics, MembershipServices)
 
 
@@ -98,58 +101,59 @@ class ConsensusNode(ManagedNode):
         unmap_large_buffers()
         super().__init__('consensus_node')
         self._settings = NodeParameters(
-            self, changed=self._tuned, frozen=lambda: self._config is not None
+            self, changed=self._on_parameters_changed, frozen=lambda: self._config is not None
         )
         self._config: RuntimeConfig | None = None
         self._swarm_keys: Keys | None = None
         self._keyring: Keyring | None = None
-        self._record: Path | None = None
-        self._configured: dict[str, Any] = {}
+        self._record_folder: Path | None = None
+        self._recorded_settings: dict[str, Any] = {}
         self._driver: Driver | None = None
         self._runtime: RobotRuntime | None = None
         self._requests = RuntimeRequests(self)
-        self._again = RestartRequired(0, '')
+        self._restart_request = RestartRequired(0, '')
         # Whether the runtime has stopped, so that there is nothing to wait for.
-        self._runtime_ended = False
+        self._has_runtime_ended = False
         self._simulation: SimulationLink | None = None
         self._taps = TopicTaps()
         self._disk_writes = DiskWrites()
-        self._frames: FrameLink | None = None
-        self._search: LinkSearch | None = None
-        self._peer_names = HostNames(())
-        self._others: frozenset[str] = frozenset()
+        self._link: NodeLink | None = None
         self._parts: list[NodePart] = []
         self._channel: LocalChannel | None = None
         # Cache of the part that handles each type of runtime output.
-        self._part_of: dict[type, NodePart | None] = {}
-        values = self._settings.declare(p for p in CONSENSUS_PARAMETERS if p.name == 'autostart')
+        self._part_by_output_type: dict[type, NodePart | None] = {}
+        values = self._settings.declare(
+            parameter for parameter in CONSENSUS_PARAMETERS if parameter.name == 'autostart'
+        )
         self.autostart = bool(values['autostart'])
 
     # -- lifecycle --------------------------------------------------------------------------------
 
     def configure(self) -> None:
         """Read the parameters and create the entities."""
-        values = self._settings.declare(p for p in CONSENSUS_PARAMETERS if p.name != 'autostart')
+        values = self._settings.declare(
+            parameter for parameter in CONSENSUS_PARAMETERS if parameter.name != 'autostart'
+        )
         self._settings.declare(named_parameters(values))
         self._settings.warn_of_unknown()
-        found = {INSTALLED: installed(values)}
+        installation = {INSTALLED: installed(values)}
         try:
             config, self._swarm_keys = validate_consensus(
-                {**self._settings.values, **found}, self.resolve_topic_name
+                {**self._settings.values, **installation}, self.resolve_topic_name
             )
         except ValueError as error:
             raise StartError(str(error)) from None
         self._keyring = None if self._swarm_keys is None else self._swarm_keys.keyring()
-        self._record = record_folder_from(values)
+        self._record_folder = record_folder_from(values)
         self._create_entities(config)
         self._config = config
-        self._configured = settings_of(self._settings.values) | found
+        self._recorded_settings = settings_of(self._settings.values) | installation
 
     def _create_entities(self, config: RuntimeConfig) -> None:
         values = self._settings.values
         self._name_conflicts = NameConflicts(self, config.swarm, config.robot)
         self._simulation = SimulationLink(self, str(values['radio']), config.robot)
-        self._frames = self._open_link(config, self._simulation.reaches)
+        self._link = NodeLink(self, config, values, self._simulation.reaches)
         independence = IndependenceLog(config, self._settings.is_given, self.get_logger().warning)
         context = PartContext(
             node=self,
@@ -158,61 +162,28 @@ class ConsensusNode(ManagedNode):
             requests=self._requests,
             name_conflicts=self._name_conflicts,
             group=ReentrantCallbackGroup(),
-            failed=self._failed,
+            failed=self._on_fatal_error,
             taps=self._taps,
             format_in_force=self._format_in_force,
             correlations=self._correlations,
             on_model=independence.on_model,
-            link_problems=self._link_problems,
+            link=self._link,
             keyring=self._keyring,
-            watch=self._frames.watch if isinstance(self._frames, FrameTopics) else None,
         )
         self._disk_writes = context.disk_writes
         enabled = list(enabled_parts(values))
-        for make in (
+        for create_part in (
             *[manifest.load(part.factory) for manifest, part in enabled if part.taps],
             *CORE_PARTS,
             *[manifest.load(part.factory) for manifest, part in enabled if not part.taps],
         ):
-            if (created := make(context)) is not None:
+            if (created := create_part(context)) is not None:
                 self._parts.append(created)
         # DDS announces endpoints in order, so a client that has found `read` knows all the others.
-        next(part for part in self._parts if isinstance(part, SubjectServices)).serve_read()
+        next(
+            part for part in self._parts if isinstance(part, SubjectServices)
+        ).create_read_service()
         self._channel = LocalChannel(context)
-
-    def _open_link(self, config: RuntimeConfig, reaches: Callable[[str], bool] | None) -> FrameLink:
-        values = self._settings.values
-        self._peer_names = HostNames(network_from(values).static_peers or static_peers())
-        self._others = frozenset(config.robots) - {config.robot}
-        if values['network.link'] != 'shared':
-            from swarm_consensus.core.link.port import link_settings, open_link
-            from swarm_consensus.core.link.search import LinkSearch
-
-            # With a simulated radio, missing robots are expected.
-            if reaches is None:
-                self._search = LinkSearch(link_settings(values, 'robot'))
-            try:
-                return open_link(values, 'robot', reaches)
-            except ValueError as error:
-                raise StartError(str(error)) from None
-        frames_qos = QoSProfile(
-            history=HistoryPolicy.KEEP_LAST,
-            depth=int(values['frames_depth']),  # type: ignore[arg-type]
-            reliability=ReliabilityPolicy.RELIABLE
-            if values['frames_reliability'] == 'reliable'
-            else ReliabilityPolicy.BEST_EFFORT,
-            durability=DurabilityPolicy.VOLATILE,
-        )
-        receivers = expected_receivers(config.robot, config.robots, config.voters_max)
-        return FrameTopics(self, frames_qos, config.robot, config.robots, receivers, reaches)
-
-    def _link_problems(self, heard: Sequence[str]) -> tuple[str, ...]:
-        assert self._frames is not None
-        problems = self._frames.problems()
-        # A name may be that of a laptop, whose absence is no problem.
-        if self._others.difference(heard):
-            problems += self._peer_names.problems()
-        return problems if self._search is None else problems + self._search.problems(heard)
 
     # -- entities, muted while a robot of another swarm uses the same names ------------------------
 
@@ -221,11 +192,11 @@ class ConsensusNode(ManagedNode):
     ) -> Any:
         """Create a publisher."""
         name = self.resolve_topic_name(topic)
-        options = self._taps.options(name, options)
+        options = self._taps.publisher_options(name, options)
         publisher = super().create_lifecycle_publisher(kind, topic, qos, **options)
         if self._name_conflicts is not None and is_own(topic):
             publisher = self._name_conflicts.guard_publisher(publisher, qos)
-        return self._taps.tap(kind, name, publisher)
+        return self._taps.attach(kind, name, publisher)
 
     def create_subscription(
         self, msg_type: Any, topic: str, callback: Any, *arguments: Any, **options: Any
@@ -238,41 +209,41 @@ class ConsensusNode(ManagedNode):
     def create_service(self, kind: Any, name: str, callback: Any, **options: Any) -> Any:
         """Create a service."""
         if self._name_conflicts is not None:
-            callback = self._name_conflicts.guard_service(callback, name in _URGENT)
+            callback = self._name_conflicts.guard_service(callback, name in _URGENT_SERVICES)
         return super().create_service(kind, name, callback, **options)
 
-    async def refusal(self) -> str:
+    async def refusal_reason(self) -> str:
         """Return why this robot currently rejects goals, or '' if it accepts them."""
-        return '' if self._name_conflicts is None else await self._name_conflicts.refusal()
+        return '' if self._name_conflicts is None else await self._name_conflicts.refusal_reason()
 
     # -- lifecycle, while configured --------------------------------------------------------------
 
     def activate(self) -> None:
         """Open the storage and join the swarm."""
         config = self._config
-        frames = self._frames
         simulation = self._simulation
-        assert config is not None and frames is not None
+        assert config is not None and self._link is not None
         assert simulation is not None and self._name_conflicts is not None
         try:
             folder = folder_from(self._settings.values)
             on_damage = on_damage_from(self._settings.values)
         except (ValueError, StorageError) as error:
             raise StartError(str(error), lasting=True) from None
-        clock, inbox = simulation.begin(frames)
-        self._name_conflicts.begin(config.name_probe_ns * 1e-9)
-        frames.forget()
-        self._runtime_ended = False
+        frames = self._link.frames
+        clock, inbox = simulation.create_clock_and_inbox(frames)
+        self._name_conflicts.start_watching(config.name_probe_ns * 1e-9)
+        frames.discard_received()
+        self._has_runtime_ended = False
         heartbeat_s = config.heartbeat_ticks * config.tick_ns / SECOND
         driver = Driver(
             lambda: self._open_runtime(config, clock, frames, folder, on_damage),
             inbox,
-            self._deliver,
-            self._failed,
-            heartbeat_s,
+            deliver=self._deliver,
+            failed=self._on_fatal_error,
+            patience_s=heartbeat_s,
         )
         try:
-            self._taps.begin()
+            self._taps.notify_publishers()
             # Start the parts first: the runtime may produce outputs immediately.
             for part in self._parts:
                 part.begin(driver)
@@ -280,12 +251,14 @@ class ConsensusNode(ManagedNode):
         except Exception as error:
             self._end_parts()
             if isinstance(error, (StorageError, TimeoutError, OSError)):
-                raise StartError(str(error), lasting=isinstance(error, LASTING)) from None
+                raise StartError(
+                    str(error), lasting=isinstance(error, PERMANENT_STORAGE_ERRORS)
+                ) from None
             raise
         self._driver = driver
         self._requests.begin(driver)
         assert self._channel is not None
-        self._channel.begin()
+        self._channel.open()
 
     def _open_runtime(
         self,
@@ -297,18 +270,18 @@ class ConsensusNode(ManagedNode):
     ) -> Steppable:
         """Create this boot's runtime, with recording if requested; runs in the runtime thread."""
         opened = open_recovering(
-            self.storage_place(folder),
+            self.storage_location(folder),
             robot=config.robot,
             # The clock may be wrong, so stay above the last incarnation that peers have seen.
-            now_ms=max(time.time_ns() // 1_000_000, self._again.above + 1),
+            now_ms=max(time.time_ns() // 1_000_000, self._restart_request.above + 1),
             on_damage=on_damage,
-            forgot=self._again.forgot,
+            forgot=self._restart_request.forgot,
         )
-        self._again = RestartRequired(0, '')
+        self._restart_request = RestartRequired(0, '')
         if opened.notice:
             self.get_logger().error(opened.notice)
 
-        def make(
+        def create_runtime(
             clock: Clock, transport: Transport, storage: Storage, random: Random
         ) -> RobotRuntime:
             arguments: dict[str, Any] = {}
@@ -334,12 +307,19 @@ class ConsensusNode(ManagedNode):
             return self._runtime
 
         try:
-            if self._record is None:
-                return make(clock, transport, opened.storage, SystemRandom())
-            settings = dict(self._configured)
+            if self._record_folder is None:
+                return create_runtime(clock, transport, opened.storage, SystemRandom())
+            settings = dict(self._recorded_settings)
             for part in self._parts:
                 settings |= part.recorded_settings()
-            return recorded(self._record, settings, opened, clock, transport, make)
+            return recorded(
+                self._record_folder,
+                settings,
+                opened,
+                clock=clock,
+                transport=transport,
+                make=create_runtime,
+            )
         except BaseException:
             opened.storage.close()
             raise
@@ -352,27 +332,33 @@ class ConsensusNode(ManagedNode):
         runtime = self._runtime
         return {} if runtime is None else runtime.correlations
 
-    def storage_place(self, folder: Path) -> StorageLocation:
+    def storage_location(self, folder: Path) -> StorageLocation:
         """Return the location of this robot's log; called in the runtime thread."""
         assert self._config is not None
         return SqlitePlace(folder, self._config.swarm, self._config.robot)
 
     def leave(self) -> Callable[[], bool]:
         """Let the parts finish their pending work while the user's nodes can still report."""
-        return self._leave(heard=True, keeps_vote=self.anew or self.is_restarted)
+        return self._start_leaving(
+            callbacks_run=True, keeps_vote=self.restart_requested or self.is_restarted
+        )
 
-    def _leave(self, *, heard: bool, keeps_vote: bool = True) -> Callable[[], bool]:
-        if self._driver is None or self._runtime_ended:
+    def _start_leaving(self, *, callbacks_run: bool, keeps_vote: bool = True) -> Callable[[], bool]:
+        if self._driver is None or self._has_runtime_ended:
             return lambda: True
-        left = [part.leave(heard=heard) for part in self._parts]
+        done_checks = [part.leave(callbacks_run=callbacks_run) for part in self._parts]
         if not keeps_vote:
-            left += [x.hand_over_vote() for x in self._parts if isinstance(x, MembershipServices)]
-        return lambda: self._runtime_ended or all(each() for each in left)
+            done_checks += [
+                part.hand_over_vote()
+                for part in self._parts
+                if isinstance(part, MembershipServices)
+            ]
+        return lambda: self._has_runtime_ended or all(is_done() for is_done in done_checks)
 
     def deactivate(self) -> None:
         """Leave the swarm; pending requests end without a response."""
-        left = self._leave(heard=False)
-        while not left():
+        has_left = self._start_leaving(callbacks_run=False)
+        while not has_left():
             time.sleep(LEAVE_PERIOD_S)
         driver = self._driver
         self._driver = None
@@ -383,9 +369,9 @@ class ConsensusNode(ManagedNode):
 
     def _end_parts(self) -> None:
         if self._channel is not None:
-            self._channel.end()
+            self._channel.close()
         if self._simulation is not None:
-            self._simulation.end()
+            self._simulation.stop_clock()
         for part in self._parts:
             part.end()
         self._requests.end()
@@ -394,7 +380,7 @@ class ConsensusNode(ManagedNode):
         """Destroy the entities."""
         while self._parts:
             self._parts.pop().destroy()
-        self._part_of.clear()
+        self._part_by_output_type.clear()
         if self._channel is not None:
             self._channel.destroy()
             self._channel = None
@@ -402,12 +388,9 @@ class ConsensusNode(ManagedNode):
         if self._name_conflicts is not None:
             self._name_conflicts.destroy()
             self._name_conflicts = None
-        if self._search is not None:
-            self._search.close()
-            self._search = None
-        if self._frames is not None:
-            self._frames.destroy()
-            self._frames = None
+        if self._link is not None:
+            self._link.destroy()
+            self._link = None
         if self._simulation is not None:
             self._simulation.destroy()
             self._simulation = None
@@ -416,16 +399,18 @@ class ConsensusNode(ManagedNode):
     @property
     def subscriptions(self) -> Iterator[Subscription]:
         """Return the executor's subscriptions: all except frames and polled ones."""
-        own = self._frames.subscriptions if isinstance(self._frames, FrameTopics) else ()
+        topics = None if self._link is None else self._link.topics
+        for_frames = () if topics is None else topics.subscriptions
         return (
-            each
-            for each in super().subscriptions
-            if each not in own and not isinstance(each.callback_group, Polled)
+            subscription
+            for subscription in super().subscriptions
+            if subscription not in for_frames
+            and not isinstance(subscription.callback_group, Polled)
         )
 
-    def _tuned(self, _changed: object) -> None:
+    def _on_parameters_changed(self, _changed: object) -> None:
         if self._driver is not None:
-            self._driver.put(tuned_from(self._settings.values))
+            self._driver.put(live_settings_from(self._settings.values))
 
     # -- runtime callbacks, in the runtime thread --------------------------------------------------
 
@@ -433,36 +418,38 @@ class ConsensusNode(ManagedNode):
         channel = self._channel
         assert channel is not None
         with self._requests.delivering:
-            notices = self._route(outputs)
+            notices = self._route_outputs(outputs)
         channel.flush()
         # Logging can block, so it must not delay a stop or a decision.
         for notice in notices:
-            self._log(notice)
+            self._log_notice(notice)
 
-    def _route(self, outputs: list[Output]) -> list[Notice]:
+    def _route_outputs(self, outputs: list[Output]) -> list[Notice]:
         """Pass each output to its part or its caller, and return the notices."""
         notices = []
         for output in outputs:
             kind = type(output)
-            if kind not in self._part_of:
-                self._part_of[kind] = next((x for x in self._parts if x.handles(kind)), None)
-            part = self._part_of[kind]
+            if kind not in self._part_by_output_type:
+                self._part_by_output_type[kind] = next(
+                    (part for part in self._parts if part.handles(kind)), None
+                )
+            part = self._part_by_output_type[kind]
             if part is not None:
                 part.deliver(output)
             elif isinstance(output, Notice):
                 notices.append(output)
             elif isinstance(output, (NameTaken, Outdated)):
-                self._failed(StartError(output.reason))
+                self._on_fatal_error(StartError(output.reason))
             elif isinstance(output, RestartRequired):
-                self._again = output
-                self._runtime_ended = True
+                self._restart_request = output
+                self._has_runtime_ended = True
                 if self.executor is not None:
-                    self.executor.create_task(self._begin_again)
+                    self.executor.create_task(self._restart_runtime)
             else:
                 self._requests.respond(output)
         return notices
 
-    def _log(self, notice: Notice) -> None:
+    def _log_notice(self, notice: Notice) -> None:
         # Use separate calls: rclpy permanently binds each call site to one severity.
         if notice.error:
             self.get_logger().error(notice.text)
@@ -471,25 +458,25 @@ class ConsensusNode(ManagedNode):
         else:
             self.get_logger().info(notice.text)
 
-    def _failed(self, error: Exception) -> None:
+    def _on_fatal_error(self, error: Exception) -> None:
         """Abort after a name conflict, storage damage or a broken invariant."""
-        self._runtime_ended = True
+        self._has_runtime_ended = True
         if not isinstance(error, (StartError, StorageError)):
             self.get_logger().fatal(''.join(traceback.format_exception(error)))
         if self.executor is not None:
-            self.executor.create_task(self.give_up, str(error))
+            self.executor.create_task(self.exit_with_error, str(error))
 
     # -- executor callbacks ------------------------------------------------------------------------
 
-    def _begin_again(self) -> None:
+    def _restart_runtime(self) -> None:
         """Restart the runtime, because its disk is outdated or the swarm was recovered."""
         if self.trigger_deactivate() != SUCCESS or self.trigger_activate() != SUCCESS:
-            self.give_up(self.failure)
+            self.exit_with_error(self.failure)
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run consensus_node; returns the exit code."""
-    return program(ConsensusNode, 'consensus_node', __doc__, CONSENSUS_PARAMETERS, arguments)
+    return node_main(ConsensusNode, 'consensus_node', __doc__, CONSENSUS_PARAMETERS, arguments)
 
 
 if __name__ == '__main__':

@@ -189,7 +189,7 @@ def keys_from(values: Mapping[str, Any]) -> Keys | None:
         name: RoleSettings.from_values(values, f'role.{name}.').rights
         for name in values.get('roles', ())
     }
-    return load_keys(expanded(folder), swarm, robot, robots, members, roles)
+    return load_keys(expanded(folder), swarm, robot, robots, members=members, roles=roles)
 
 
 def on_damage_from(values: Mapping[str, Any]) -> OnDamage:
@@ -201,7 +201,7 @@ def on_damage_from(values: Mapping[str, Any]) -> OnDamage:
     return OnDamage(str(values['storage_on_damage']))
 
 
-def tuned_from(values: Mapping[str, Any]) -> Tuned:
+def live_settings_from(values: Mapping[str, Any]) -> Tuned:
     """Return the settings that may change while the node is active."""
     given = ConsensusSettings.from_values(values)
     return Tuned(given.weight, given.belief_resend_ns, given.status_period_ns)

@@ -75,7 +75,12 @@ class FrameTopics:
         self.subscriptions: list[Subscription] = []
         for topic in topics:
             shared = node.create_subscription(
-                FrameMessage, topic, _never, qos, qos_overriding_options=overridable, raw=True
+                FrameMessage,
+                topic,
+                _unused_callback,
+                qos,
+                qos_overriding_options=overridable,
+                raw=True,
             )
             self.subscriptions.append(shared)
             for name_of in _DIRECT_TOPICS.get(topic, ()):
@@ -84,32 +89,33 @@ class FrameTopics:
                 deeper = copy(shared.qos_profile)
                 deeper.depth += _INBOX_DEPTH_PER_ROBOT * len(robots)
                 self.subscriptions.append(
-                    node.create_subscription(FrameMessage, name, _never, deeper, raw=True)
+                    node.create_subscription(FrameMessage, name, _unused_callback, deeper, raw=True)
                 )
         self._inboxes: dict[str, InboxPublishers] = {}
         for topic, grouped in ((_CONTROL, set(robots) - {robot}), (_BULK, set())):
             model = self._publishers[topic]
             self._inboxes[topic] = InboxPublishers(
-                node, model.topic_name, model.qos_profile, receivers, grouped, clock
+                node, model.topic_name, model.qos_profile, receivers, others=grouped, clock=clock
             )
         self._by_class = {
             int(each): (self._publishers[topic], self._inboxes.get(topic, self._inboxes[_BULK]))
             for each, topic in FRAME_TOPICS.items()
         }
         # Origin of our own frames, which DDS also delivers back to us.
-        self._own: tuple[int, int, str, int] | None = None
+        self._own_origin: tuple[int, int, str, int] | None = None
         self._handles = [subscription.handle for subscription in self.subscriptions]
         self._by_pointer = {handle.pointer: handle for handle in self._handles}
         # The subscriptions that the next `take` reads: after a wait, only those with frames.
         self._readable = self._handles
         # The watched subscriptions and their callbacks, by handle.
         self._watched: dict[Any, tuple[Subscription, Callable[[bytes], None]]] = {}
-        self._alarm = GuardCondition(None, None, node.context)
+        self._wake_condition = GuardCondition(None, None, node.context)
         self._wait_set = self._new_wait_set()
 
     def _new_wait_set(self) -> Any:
         context = self._node.context.handle
         with context:
+            # The counts are: subscriptions, guard conditions, timers, clients, services and events.
             return _rclpy.WaitSet(len(self._handles), 1, 0, 0, 0, 0, context)
 
     def watch(self, subscription: Subscription, callback: Callable[[bytes], None]) -> None:
@@ -129,8 +135,9 @@ class FrameTopics:
     def destroy(self) -> None:
         """Destroy the entities."""
         self._wait_set.destroy_when_not_in_use()
-        self._alarm.destroy()
-        self._handles = self._readable = []
+        self._wake_condition.destroy()
+        self._handles = []
+        self._readable = []
         self._by_pointer.clear()
         self._watched.clear()
         for inboxes in self._inboxes.values():
@@ -144,7 +151,7 @@ class FrameTopics:
         """Publish frames."""
         for frame in frames:
             shared, inboxes = self._by_class[frame.header.traffic_class]
-            self._own = _origin(frame.header)
+            self._own_origin = _origin(frame.header)
             data = frame_to_serialized(*frame)
             if receiver := direct_receiver(frame.header):
                 inboxes.send(receiver, data, shared.publish)
@@ -158,14 +165,14 @@ class FrameTopics:
             wait_set.clear_entities()
             for handle in self._handles:
                 wait_set.add_subscription(handle)
-            wait_set.add_guard_condition(self._alarm.handle)
+            wait_set.add_guard_condition(self._wake_condition.handle)
             wait_set.wait(int(timeout_s * 1e9))
             ready = wait_set.get_ready_entities('subscription')
         self._readable = [self._by_pointer[pointer] for pointer in ready]
 
     def wake(self) -> None:
         """Interrupt the current wait, or else the next one."""
-        self._alarm.trigger()
+        self._wake_condition.trigger()
 
     def take(self, count_max: int) -> list[Arrival]:
         """
@@ -179,7 +186,7 @@ class FrameTopics:
         self._readable = self._handles
         for handle in readable:
             if handle in self._watched:
-                _drain(*self._watched[handle])
+                _drain_subscription(*self._watched[handle])
                 continue
             while len(taken) + out_of_reach < count_max:
                 found = handle.take_message(FrameMessage, True)
@@ -187,7 +194,7 @@ class FrameTopics:
                     break
                 frame = frame_from_serialized(found[0])
                 if isinstance(frame, FrameArrived):
-                    if _origin(frame.header) == self._own:
+                    if _origin(frame.header) == self._own_origin:
                         continue
                     if self._reaches is not None and not self._reaches(frame.header.sender):
                         out_of_reach += 1
@@ -197,7 +204,7 @@ class FrameTopics:
             taken.append(FramesOutOfReach(out_of_reach))
         return taken
 
-    def forget(self) -> None:
+    def discard_received(self) -> None:
         """Drop the messages that arrived while the runtime was stopped."""
         for handle in self._handles:
             kind = self._watched[handle][0].msg_type if handle in self._watched else FrameMessage
@@ -209,7 +216,7 @@ class FrameTopics:
         return ()
 
 
-def _drain(subscription: Subscription, callback: Callable[[bytes], None]) -> None:
+def _drain_subscription(subscription: Subscription, callback: Callable[[bytes], None]) -> None:
     """Pass on the waiting messages; the limit keeps a flood from blocking the runtime."""
     for _ in range(max(1, subscription.qos_profile.depth)):
         found = subscription.handle.take_message(subscription.msg_type, True)
@@ -223,5 +230,5 @@ def _origin(header: FrameHeader) -> tuple[int, int, str, int]:
     return header.version, header.swarm, header.sender, header.nonce
 
 
-def _never(_data: bytes) -> None:
+def _unused_callback(_data: bytes) -> None:
     raise AssertionError('the executor must not run a subscription of the runtime')

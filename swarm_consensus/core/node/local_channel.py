@@ -43,9 +43,10 @@ class LocalChannel:
     """
 
     def __init__(self, context: PartContext) -> None:
-        self._node = node = context.node
+        node = context.node
+        self._node = node
         self._name_conflicts = context.name_conflicts
-        self._failed = context.failed
+        self._on_fatal_error = context.failed
         self._handlers = context.channel_services
         served = [each for each in channel_endpoints().values() if each.service in self._handlers]
         self._endpoints = {each.number: each for each in served}
@@ -58,19 +59,21 @@ class LocalChannel:
             else None
         )
 
-    def begin(self) -> None:
+    def open(self) -> None:
         """Open the socket and publish the offer; called on activation."""
         if self._publisher is None:
             return
         try:
-            self._server = ChannelServer(self._services, self._handle, self._warn, self._failed)
+            self._server = ChannelServer(
+                self._services, self._handle_call, self._warn, self._on_fatal_error
+            )
         except OSError as error:
             self._warn(f'there is no local channel, so clients use the services: {error}')
             return
         self._server.start()
         self._publisher.publish(String(data=self._server.offer.to_text()))
 
-    def end(self) -> None:
+    def close(self) -> None:
         """Close the socket; the clients repeat their open calls at the services."""
         if self._server is not None:
             self._server.close()
@@ -92,26 +95,28 @@ class LocalChannel:
 
     # -- in the channel's thread -------------------------------------------------------------------
 
-    def _handle(self, call: IncomingCall, number: int, payload: memoryview) -> None:
+    def _handle_call(self, call: IncomingCall, number: int, payload: memoryview) -> None:
         server = self._server
         endpoint = self._endpoints.get(number)
         assert server is not None
         reason = self._name_conflicts.conflict or self._name_conflicts.fenced
         if endpoint is None or reason:
-            _end(server, call, CallStatus.UNAVAILABLE, reason or f'unknown endpoint {number}')
+            _end_call(server, call, CallStatus.UNAVAILABLE, reason or f'unknown endpoint {number}')
             return
         try:
             request = endpoint.decode_request(payload)
         except (MalformedError, ValueError) as error:
-            _end(server, call, CallStatus.REFUSED, str(error))
+            _end_call(server, call, CallStatus.REFUSED, str(error))
             return
         if getattr(request, 'timeout_ns', 0) > _TIMEOUT_NS_MAX:
             request = replace(request, timeout_ns=_TIMEOUT_NS_MAX)
-        self._handlers[endpoint.service](request, partial(self._respond, server, endpoint, call))
+        self._handlers[endpoint.service](
+            request, partial(self._send_response, server, endpoint, call)
+        )
 
     # -- in any thread -----------------------------------------------------------------------------
 
-    def _respond(
+    def _send_response(
         self, server: ChannelServer, endpoint: ChannelEndpoint, call: IncomingCall, response: Any
     ) -> None:
         try:
@@ -121,7 +126,7 @@ class LocalChannel:
         except EncodeError as error:
             reason = f'the local channel cannot carry a response of {endpoint.service}: {error}'
             self._warn(reason)
-            _end(server, call, CallStatus.INTERRUPTED, reason)
+            _end_call(server, call, CallStatus.INTERRUPTED, reason)
             return
         server.respond(call, UnitKind.ITEM, item)
         if get_ident() != self._runtime_thread:
@@ -138,6 +143,6 @@ class LocalChannel:
         self._node.get_logger().warning(text, throttle_duration_sec=10.0)
 
 
-def _end(server: ChannelServer, call: IncomingCall, status: CallStatus, reason: str) -> None:
+def _end_call(server: ChannelServer, call: IncomingCall, status: CallStatus, reason: str) -> None:
     server.respond(call, UnitKind.END, end_unit(status, reason))
     server.flush()

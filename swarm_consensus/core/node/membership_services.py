@@ -42,8 +42,8 @@ class MembershipServices(NodePart):
     def __init__(self, context: PartContext) -> None:
         super().__init__(context)
         self._events = self._advertise(MemberEvent, 'member_events', latched_qos(EVENTS_DEPTH))
-        self._serve(TransferLeadership, 'transfer_leadership', self._on_transfer)
-        self._serve(ChangeMembership, 'change_membership', self._on_change)
+        self._serve(TransferLeadership, 'transfer_leadership', self._on_transfer_leadership)
+        self._serve(ChangeMembership, 'change_membership', self._on_change_members)
         self._may_leave = threading.Event()
 
     def hand_over_vote(self) -> Callable[[], bool]:
@@ -64,7 +64,7 @@ class MembershipServices(NodePart):
         # The message and the protocol use the same event numbers.
         self._events.publish(to_message(MemberEvent(), output, stamp=stamp, event=output.news))
 
-    async def _on_transfer(
+    async def _on_transfer_leadership(
         self, request: TransferLeadership.Request, response: TransferLeadership.Response
     ) -> TransferLeadership.Response:
         answer = await self._requests.change(
@@ -73,7 +73,7 @@ class MembershipServices(NodePart):
         )
         return to_message(response, answer)
 
-    async def _on_change(
+    async def _on_change_members(
         self, request: ChangeMembership.Request, response: ChangeMembership.Response
     ) -> ChangeMembership.Response:
         timeout_ns = duration_ns(request.timeout)

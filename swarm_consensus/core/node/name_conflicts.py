@@ -64,8 +64,8 @@ class NameConflicts:
     """
     Detects another robot with the same names and silences this one meanwhile.
 
-    Use it only in the executor thread, except for `silent`, `changed`, `is_clear` and guarded
-    publishers.
+    Use it only in the executor thread, except for `is_muted`, `have_publishers_changed`,
+    `can_skip_check` and guarded publishers.
 
     :param swarm: name of this robot's swarm.
     :ivar conflict: description of the conflict and its fix; '' if there is no conflict.
@@ -74,14 +74,14 @@ class NameConflicts:
 
     def __init__(self, node: LifecycleNode, swarm: str, robot: str) -> None:
         self._node = node
-        self._own = (swarm, robot)
+        self._own_identity = (swarm, robot)
         self._topic = node.resolve_topic_name(STATUS)
         self._checked_at = 0.0
         self._cleared_at = 0.0
-        self._writers = 1
+        self._publisher_count = 1
         self._subscription: Subscription | None = None
         # Completes once other publishers are identified; None if no identification is pending.
-        self._certain: YieldingFuture[None] | None = None
+        self._identified: YieldingFuture[None] | None = None
         self._timer: Timer | None = None
         self._lock = threading.Lock()
         self._guarded: list[tuple[Callable[[Any], object], deque[Any]]] = []
@@ -89,59 +89,59 @@ class NameConflicts:
         self.fenced = ''
 
     @property
-    def silent(self) -> bool:
+    def is_muted(self) -> bool:
         """Return whether this robot has suspended traffic under its own names."""
-        return bool(self.conflict) or self._certain is not None
+        return bool(self.conflict) or self._identified is not None
 
-    def begin(self, settle_s: float) -> None:
+    def start_watching(self, settle_s: float) -> None:
         """
         Start watching; called on activation.
 
         :param settle_s: time allowed for discovery before this robot accepts requests.
         """
         if settle_s:
-            self._suspend(settle_s)
+            self._suspend_traffic(settle_s)
 
     def destroy(self) -> None:
         """Destroy the entities; the publishers may already be destroyed."""
         self._guarded.clear()
-        self._resume()
-        self._subscribe(False)
+        self._resume_traffic()
+        self._set_subscribed(False)
 
     # -- conflict detection ------------------------------------------------------------------------
 
     @property
-    def changed(self) -> bool:
+    def have_publishers_changed(self) -> bool:
         """Return whether the publisher count changed since the last `check`; thread-safe."""
-        return bool(self._node.handle.get_count_publishers(self._topic) != self._writers)
+        return bool(self._node.handle.get_count_publishers(self._topic) != self._publisher_count)
 
-    def is_clear(self) -> bool:
+    def can_skip_check(self) -> bool:
         """Return whether a message can be accepted without calling `check`; thread-safe."""
         now = time.monotonic()
         if now - self._cleared_at >= CHECK_S:
-            if self.changed:
+            if self.have_publishers_changed:
                 return False
             self._cleared_at = now
-        return not self.silent
+        return not self.is_muted
 
     def check(self) -> bool:
         """Check who publishes our status; returns whether this robot is silent."""
         now = time.monotonic()
         if now - self._checked_at < CHECK_S:
-            return self.silent
+            return self.is_muted
         self._checked_at = now
         writers = self._node.handle.get_count_publishers(self._topic)
-        if writers != self._writers:
-            self._writers = writers
-            self._subscribe(writers > 1)
+        if writers != self._publisher_count:
+            self._publisher_count = writers
+            self._set_subscribed(writers > 1)
             if writers > 1 and not self.conflict:
-                self._suspend(IDENTIFY_S)
+                self._suspend_traffic(IDENTIFY_S)
             elif writers <= 1 and self.conflict:
                 self._node.get_logger().info('the namespace conflict is resolved')
-                self._publish_held(lambda: setattr(self, 'conflict', ''))
-        return self.silent
+                self._unmute_and_flush(lambda: setattr(self, 'conflict', ''))
+        return self.is_muted
 
-    def _subscribe(self, wanted: bool) -> None:
+    def _set_subscribed(self, wanted: bool) -> None:
         if self._subscription is not None and not wanted:
             self._node.destroy_subscription(self._subscription)
             self._subscription = None
@@ -161,9 +161,10 @@ class NameConflicts:
     def _on_status(self, status: SwarmStatus) -> None:
         other = (status.swarm, status.robot)
         # Ignore a status delivered after its robot is gone; that conflict would never clear.
-        if other == self._own or self.conflict or self._subscription is None:
+        if other == self._own_identity or self.conflict or self._subscription is None:
             return
-        (swarm, robot), (its_swarm, its_robot) = self._own, other
+        swarm, robot = self._own_identity
+        its_swarm, its_robot = other
         self.conflict = (
             f"robot '{robot}' of swarm '{swarm}' and robot '{its_robot}' of swarm '{its_swarm}' "
             f'have the same namespace {self._node.get_namespace()} on one network: requests to one '
@@ -172,39 +173,39 @@ class NameConflicts:
             'names'
         )
         self._node.get_logger().error(self.conflict)
-        self._resume()
+        self._resume_traffic()
 
     # -- while other publishers are unidentified ---------------------------------------------------
 
-    def _suspend(self, seconds: float) -> None:
-        if self._certain is None:
-            self._certain = YieldingFuture()
+    def _suspend_traffic(self, seconds: float) -> None:
+        if self._identified is None:
+            self._identified = YieldingFuture()
         if self._timer is not None:
             self._node.destroy_timer(self._timer)
         clock = Clock(clock_type=ClockType.STEADY_TIME)
-        self._timer = self._node.create_timer(seconds, self._resume, clock=clock)
+        self._timer = self._node.create_timer(seconds, self._resume_traffic, clock=clock)
 
-    def _resume(self) -> None:
+    def _resume_traffic(self) -> None:
         """Resume after the other robot has identified itself or the timeout has expired."""
         if self._timer is not None:
             self._node.destroy_timer(self._timer)
             self._timer = None
-        certain = self._certain
+        certain = self._identified
         if certain is not None:
-            self._publish_held(lambda: setattr(self, '_certain', None))
+            self._unmute_and_flush(lambda: setattr(self, '_identified', None))
             certain.set_result(None)
 
     # -- guards ------------------------------------------------------------------------------------
 
-    async def refusal(self, urgent: bool = False) -> str:
+    async def refusal_reason(self, urgent: bool = False) -> str:
         """
         Wait until other publishers are identified; return the refusal reason or ''.
 
         :param urgent: whether the request concerns a stop, which a fenced robot still serves.
         """
         self.check()
-        while self._certain is not None:
-            await self._certain
+        while self._identified is not None:
+            await self._identified
             self._checked_at = 0.0
             self.check()
         return self.conflict or ('' if urgent else self.fenced)
@@ -212,10 +213,10 @@ class NameConflicts:
     def guard_service(
         self, callback: Callable[[Any, Any], Any], urgent: bool = False
     ) -> Callable[[Any, Any], Any]:
-        """Return a callback that refuses requests while `refusal` gives a reason."""
+        """Return a callback that refuses requests while `refusal_reason` gives a reason."""
 
         async def answer(request: Any, response: Any) -> Any:
-            reason = await self.refusal(urgent)
+            reason = await self.refusal_reason(urgent)
             return refuse(response, reason) if reason else await callback(request, response)
 
         return answer
@@ -237,9 +238,9 @@ class NameConflicts:
         self._guarded.append((publish, waiting))
 
         def publish_or_hold(message: Any) -> None:
-            if self.silent:
+            if self.is_muted:
                 with self._lock:
-                    if self.silent:
+                    if self.is_muted:
                         waiting.append(message)
                         return
             publish(message)
@@ -247,11 +248,11 @@ class NameConflicts:
         publisher.publish = publish_or_hold
         return publisher
 
-    def _publish_held(self, take_away: Callable[[], None]) -> None:
+    def _unmute_and_flush(self, take_away: Callable[[], None]) -> None:
         """Clear one reason for silence; if it was the last, publish the buffered messages."""
         with self._lock:
             take_away()
-            if not self.silent:
+            if not self.is_muted:
                 for publish, waiting in self._guarded:
                     while waiting:
                         publish(waiting.popleft())

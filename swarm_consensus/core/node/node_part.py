@@ -7,7 +7,7 @@ converts ROS input, passes it to the runtime and publishes the runtime's outputs
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 import threading
@@ -29,6 +29,7 @@ from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import RobotStatus
 
 if TYPE_CHECKING:
+    from swarm_consensus.core.node.node_link import NodeLink
     from swarm_consensus.core.transport.keyring import Keyring
 
 # Takes a valid request from the local channel, and a function to call once with its response, from
@@ -59,13 +60,11 @@ class PartContext:
     :param format_in_force: returns the format that the swarm currently uses; thread-safe.
     :param correlations: returns each subject's `correlation` in force; for the runtime thread.
     :param on_model: takes the name of a subject that a model of this robot feeds.
-    :param link_problems: returns what impairs the link, given the robots that are reachable; for
-        the runtime thread.
+    :param link: the carrier of the frames; None for a part that runs without a swarm.
     :param keyring: the valid keys and their roles; None if the swarm has no keys.
     :param findings: callbacks that return the findings of parts; called in the runtime thread.
     :param status_observers: called in that thread with each status and all findings of the robot.
     :param disk_writes: the timing of the writes of the runtime.
-    :param watch: as `FrameTopics.watch`; None if the runtime thread does not wait in this graph.
     :param channel_services: the handler of each service for its calls on the local channel.
     """
 
@@ -88,14 +87,13 @@ class PartContext:
     format_in_force: Callable[[], int] = lambda: 1
     correlations: Callable[[], Mapping[str, float]] = dict
     on_model: Callable[[str], None] = lambda _subject: None
-    link_problems: Callable[[Sequence[str]], tuple[str, ...]] = lambda _heard: ()
+    link: NodeLink | None = None
     keyring: Keyring | None = None
     findings: list[Callable[[], Iterable[Finding]]] = field(default_factory=list)
     status_observers: list[Callable[[RobotStatus, tuple[Finding, ...]], None]] = field(
         default_factory=list
     )
     disk_writes: DiskWrites = field(default_factory=DiskWrites)
-    watch: Callable[[Any, Callable[[bytes], None]], None] | None = None
     channel_services: dict[str, ChannelHandler] = field(default_factory=dict)
 
 
@@ -139,11 +137,11 @@ class NodePart:
         """Return, as plain data, the settings a replay needs besides the parameters."""
         return {}
 
-    def leave(self, *, heard: bool) -> Callable[[], bool]:
+    def leave(self, *, callbacks_run: bool) -> Callable[[], bool]:
         """
         Start finishing outstanding work before shutdown.
 
-        :param heard: whether callbacks still run in the meantime.
+        :param callbacks_run: whether callbacks still run in the meantime.
         :returns: a function to poll; it returns True once the work is done or has timed out.
         """
         return lambda: True
@@ -188,7 +186,7 @@ class NodePart:
     def _advertise(self, kind: Any, topic: str, qos: QoSProfile, **options: Any) -> Any:
         """Create a publisher that is disabled while the node is inactive."""
         publisher = self._node.create_lifecycle_publisher(
-            kind, topic, qos, **_overridable(topic), **options
+            kind, topic, qos, **_qos_override_options(topic), **options
         )
         self._destroyers.append(lambda: self._node.destroy_lifecycle_publisher(publisher))
         return publisher
@@ -200,7 +198,7 @@ class NodePart:
         """Subscribe to a topic, and return the subscription."""
         options.setdefault('callback_group', self._group)
         subscription = self._node.create_subscription(
-            kind, topic, callback, qos, **_overridable(topic), **options
+            kind, topic, callback, qos, **_qos_override_options(topic), **options
         )
         self._destroyers.append(lambda: self._node.destroy_subscription(subscription))
         return subscription
@@ -259,9 +257,13 @@ class LazyPart(NodePart, Generic[P]):
         """Return the settings of the inner part."""
         return self.load().recorded_settings()
 
-    def leave(self, *, heard: bool) -> Callable[[], bool]:
+    def leave(self, *, callbacks_run: bool) -> Callable[[], bool]:
         """Let the inner part finish its work, if it is loaded."""
-        return super().leave(heard=heard) if self._part is None else self._part.leave(heard=heard)
+        return (
+            super().leave(callbacks_run=callbacks_run)
+            if self._part is None
+            else self._part.leave(callbacks_run=callbacks_run)
+        )
 
     def end(self) -> None:
         """Stop the inner part, if it is loaded."""
@@ -278,7 +280,7 @@ class LazyPart(NodePart, Generic[P]):
 
     def handles(self, kind: type) -> bool:
         """Ask the inner part, loading it only for a type of its own feature."""
-        is_own = any(each.owns(kind) and each.owns(type(self)) for each in manifests())
+        is_own = any(manifest.owns(kind) and manifest.owns(type(self)) for manifest in manifests())
         return (is_own or self._part is not None) and self.load().handles(kind)
 
     def deliver(self, output: Any) -> None:
@@ -296,7 +298,7 @@ class LazyPart(NodePart, Generic[P]):
         return forward
 
 
-def _overridable(topic: str) -> dict[str, Any]:
+def _qos_override_options(topic: str) -> dict[str, Any]:
     """Let parameters override the QoS, except on shared topics such as /diagnostics."""
     if topic.startswith('/'):
         return {}

@@ -87,7 +87,7 @@ def recorded(
     )
 
 
-def runtime_maker(header: RecordingHeader, keys_folder: str | None = None) -> Make:
+def runtime_factory(header: RecordingHeader, keys_folder: str | None = None) -> Make:
     """
     Return a factory that recreates the runtime of a recorded robot.
 

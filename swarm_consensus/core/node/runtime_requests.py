@@ -25,7 +25,7 @@ from swarm_consensus.core.runtime_types.events import Input
 
 class RuntimeRequests:
     """
-    Pending requests. Only `submit`, `respond` and `in_turn` may be used outside the executor.
+    Pending requests. Only `submit`, `respond` and `call_in_order` may be used outside the executor.
 
     :ivar delivering: held by the runtime thread while it delivers the outputs of one step.
     """
@@ -35,10 +35,10 @@ class RuntimeRequests:
         self._node = node
         self._driver: Driver | None = None
         self._keys = itertools.count(1)
-        self._waiting: dict[int, YieldingFuture[Any]] = {}
+        self._futures: dict[int, YieldingFuture[Any]] = {}
         self._callbacks: dict[int, Callable[[Any], None]] = {}
-        self._turns: deque[tuple[Callable[[Any], object], Any]] = deque()
-        self._scheduled = False
+        self._ordered_calls: deque[tuple[Callable[[Any], object], Any]] = deque()
+        self._is_scheduled = False
 
     def begin(self, driver: Driver) -> None:
         """Start accepting requests; called on activation."""
@@ -48,8 +48,8 @@ class RuntimeRequests:
         """Stop accepting requests; pending ones return None."""
         self._driver = None
         self._callbacks.clear()
-        self._take_turns()
-        for key in tuple(self._waiting):
+        self._run_ordered_calls()
+        for key in tuple(self._futures):
             self.cancel(key)
 
     def submit(self, request: Any, respond: Callable[[Any], None]) -> None:
@@ -75,7 +75,8 @@ class RuntimeRequests:
         if driver is None:
             return None
         key = next(self._keys)
-        future = self._waiting[key] = ImmediateFuture() if at_once else YieldingFuture()
+        future: YieldingFuture[Any] = ImmediateFuture() if at_once else YieldingFuture()
+        self._futures[key] = future
         driver.put(request(key))
         return await future
 
@@ -98,7 +99,7 @@ class RuntimeRequests:
 
     def cancel(self, key: int) -> None:
         """Complete a pending request with None."""
-        future = self._waiting.pop(key, None)
+        future = self._futures.pop(key, None)
         if future is not None:
             future.set_result(None)
 
@@ -106,26 +107,26 @@ class RuntimeRequests:
         """Deliver a response to the request with the same `key`; thread-safe."""
         if (callback := self._callbacks.pop(response.key, None)) is not None:
             callback(response)
-        elif isinstance(self._waiting.get(response.key), ImmediateFuture):
-            self._respond(response)
+        elif isinstance(self._futures.get(response.key), ImmediateFuture):
+            self._complete_future(response)
         else:
-            self.in_turn(self._respond, response)
+            self.call_in_order(self._complete_future, response)
 
-    def in_turn(self, callback: Callable[[Any], object], output: Any) -> None:
+    def call_in_order(self, callback: Callable[[Any], object], output: Any) -> None:
         """Run a callback in the executor thread after all earlier responses; thread-safe."""
-        self._turns.append((callback, output))
+        self._ordered_calls.append((callback, output))
         # A task drains the whole queue when it runs, so one scheduled task is enough.
-        if not self._scheduled and self._node.executor is not None:
-            self._scheduled = True
-            self._node.executor.create_task(self._take_turns)
+        if not self._is_scheduled and self._node.executor is not None:
+            self._is_scheduled = True
+            self._node.executor.create_task(self._run_ordered_calls)
 
-    def _take_turns(self) -> None:
-        self._scheduled = False
-        while self._turns:
-            callback, output = self._turns.popleft()
+    def _run_ordered_calls(self) -> None:
+        self._is_scheduled = False
+        while self._ordered_calls:
+            callback, output = self._ordered_calls.popleft()
             callback(output)
 
-    def _respond(self, response: Any) -> None:
-        future = self._waiting.pop(response.key, None)
+    def _complete_future(self, response: Any) -> None:
+        future = self._futures.pop(response.key, None)
         if future is not None:
             future.set_result(response)

@@ -26,7 +26,7 @@ from swarm_consensus.core.node.consensus_node import ConsensusNode
 from swarm_consensus.core.processes.hosted import HostedNode, report
 from swarm_consensus.core.processes.supervision import EXIT_CONFIGURATION, ProcessEventKind, Respawn
 from swarm_consensus.core.ros.context import make_executor
-from swarm_consensus.core.ros.executor import NO_STARTS, leave, run, spin
+from swarm_consensus.core.ros.executor import PERMANENT_START_ERRORS, run, spin, spin_until_left
 from swarm_consensus.core.ros.managed import ManagedNode
 
 # The runtime waits this long for Python's global lock after each system call while a hosted node
@@ -47,7 +47,7 @@ class NodeThread:
     def __init__(
         self, label: str, build: Callable[[], ManagedNode], respawn: Respawn | None
     ) -> None:
-        self._build = build
+        self._build_node = build
         self._respawn = respawn
         self._report = partial(report, label)
         self._stopping = threading.Event()
@@ -117,32 +117,32 @@ class NodeThread:
             node = None
             ended = threading.Event()
             try:
-                node = self._build()
+                node = self._build_node()
                 cleanup.callback(node.destroy_node)
                 executor = make_executor()
                 cleanup.callback(executor.shutdown)
                 cleanup.callback(node.end)
                 executor.add_node(node)
-                node.when_finalized(ended.set)
+                node.call_after_shutdown(ended.set)
                 if node.autostart and not self._stopping.is_set():
                     node.start()
-            except NO_STARTS as error:
+            except PERMANENT_START_ERRORS as error:
                 reason = f'cannot start: {error}'
                 self._report(reason)
                 return EXIT_CONFIGURATION if node is None else node.exit_code or 1, reason
-            self._on_stop(partial(executor.create_task, ended.set))
-            cleanup.callback(self._on_stop, None)
+            self._set_stop_callback(partial(executor.create_task, ended.set))
+            cleanup.callback(self._set_stop_callback, None)
             if not self._stopping.is_set():
                 spin(executor, ended)
-            leave(executor, node)
+            spin_until_left(executor, node)
         return node.exit_code, node.failure
 
-    def _on_stop(self, interrupt: Callable[[], object] | None) -> None:
+    def _set_stop_callback(self, interrupt: Callable[[], object] | None) -> None:
         with self._lock:
             self._interrupt = interrupt
 
 
-class _Host(ConsensusNode):
+class _HostingNode(ConsensusNode):
     """consensus_node, which starts the hosted nodes after itself and ends them before itself."""
 
     def __init__(self, threads: Sequence[NodeThread]) -> None:
@@ -170,11 +170,11 @@ class _Host(ConsensusNode):
 
 def _node_class(node: HostedNode) -> Callable[..., ManagedNode]:
     manifest, declared = executables()[node.executable]
-    found: Callable[..., ManagedNode] = manifest.load(declared.hosted)
-    return found
+    node_class: Callable[..., ManagedNode] = manifest.load(declared.hosted)
+    return node_class
 
 
-def _build(node: HostedNode) -> ManagedNode:
+def _build_node(node: HostedNode) -> ManagedNode:
     return _node_class(node)(cli_args=list(node.arguments), use_global_arguments=False)
 
 
@@ -187,9 +187,9 @@ def main() -> int:
         with suppress(Exception):
             _node_class(node)
     respawn = None if '--no-respawn' in sys.argv else Respawn()
-    threads = [NodeThread(node.label, partial(_build, node), respawn) for node in nodes]
+    threads = [NodeThread(node.label, partial(_build_node, node), respawn) for node in nodes]
     sys.setswitchinterval(SWITCH_INTERVAL_S)
-    code = run(partial(_Host, threads))
+    code = run(partial(_HostingNode, threads))
     if any(thread.running for thread in threads):
         # Unloading the libraries under a running model would crash the process.
         os._exit(code)

@@ -29,18 +29,18 @@ class SimulatedRadio:
         self._node = node
         self._robot = robot
         # Simulated robots that cannot reach this one; None until the first report.
-        self._cut: frozenset[str] | None = None
+        self._unreachable: frozenset[str] | None = None
         self._foreign = False
         self._subscription = node.create_subscription(RadioLinks, topic, self._on_links, LINKS_QOS)
 
     @property
-    def heard(self) -> bool:
+    def has_link_report(self) -> bool:
         """Return whether a link report has arrived."""
-        return self._cut is not None
+        return self._unreachable is not None
 
     def reaches(self, sender: str) -> bool:
         """Return whether a robot's frames reach this one."""
-        cut = self._cut
+        cut = self._unreachable
         return cut is not None and sender not in cut
 
     def destroy(self) -> None:
@@ -52,9 +52,9 @@ class SimulatedRadio:
         if self._robot in everybody:
             hears = {name for reach in links.robots if reach.robot == self._robot
                      for name in reach.hears}  # fmt: skip
-            self._cut = everybody - hears - {self._robot}
+            self._unreachable = everybody - hears - {self._robot}
             return
-        self._cut = frozenset()
+        self._unreachable = frozenset()
         if not self._foreign:
             self._foreign = True
             self._node.get_logger().warning(

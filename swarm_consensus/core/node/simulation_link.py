@@ -38,14 +38,14 @@ class SimulationLink:
 
             self._radio = simulated_radio.SimulatedRadio(node, radio, robot)
         self._inbox: SimulatedInbox | None = None
-        self._patience: Timer | None = None
+        self._warning_timer: Timer | None = None
 
     @property
     def reaches(self) -> Callable[[str], bool] | None:
         """Return the predicate that filters frames by sender, or None to accept all."""
         return None if self._radio is None else self._radio.reaches
 
-    def begin(self, frames: Inbox) -> tuple[Clock, Inbox]:
+    def create_clock_and_inbox(self, frames: Inbox) -> tuple[Clock, Inbox]:
         """Return the runtime's clock and an inbox that uses it; called on activation."""
         clock: Clock = MonotonicClock()
         inbox = frames
@@ -53,18 +53,21 @@ class SimulationLink:
         if self._node.get_parameter('use_sim_time').value:
             from swarm_consensus.core.ros.simulated_time import SimulatedClock, SimulatedInbox
 
-            clock = simulated = SimulatedClock(ros_clock)
-            inbox = self._inbox = SimulatedInbox(frames, simulated, ros_clock)
+            clock = SimulatedClock(ros_clock)
+            self._inbox = SimulatedInbox(frames, clock, ros_clock)
+            inbox = self._inbox
         if self._inbox is not None or self._radio is not None:
             steady = RosClock(clock_type=ClockType.STEADY_TIME)
-            self._patience = self._node.create_timer(PATIENCE_S, self._say_missing, clock=steady)
+            self._warning_timer = self._node.create_timer(
+                PATIENCE_S, self._warn_of_silent_topics, clock=steady
+            )
         return clock, inbox
 
-    def end(self) -> None:
+    def stop_clock(self) -> None:
         """Stop listening for time updates, after the runtime has stopped."""
-        if self._patience is not None:
-            self._node.destroy_timer(self._patience)
-            self._patience = None
+        if self._warning_timer is not None:
+            self._node.destroy_timer(self._warning_timer)
+            self._warning_timer = None
         if self._inbox is not None:
             self._inbox.close()
             self._inbox = None
@@ -74,14 +77,14 @@ class SimulationLink:
         if self._radio is not None:
             self._radio.destroy()
 
-    def _say_missing(self) -> None:
+    def _warn_of_silent_topics(self) -> None:
         """Warn about required simulation topics that have no messages yet."""
-        if self._patience is not None:
-            self._patience.cancel()
+        if self._warning_timer is not None:
+            self._warning_timer.cancel()
         missing = []
-        if self._inbox is not None and not self._inbox.heard:
+        if self._inbox is not None and not self._inbox.has_time:
             missing.append('/clock (use_sim_time)')
-        if self._radio is not None and not self._radio.heard:
+        if self._radio is not None and not self._radio.has_link_report:
             missing.append(f'{self._radio_topic} (radio)')
         if missing:
             self._node.get_logger().warning(

@@ -46,7 +46,8 @@ class StatusTopics(NodePart):
         self._watches_addresses = context.values['network.link'] == 'shared' and (
             config.open_membership or len(config.robots) > 1
         )
-        self._link_problems = context.link_problems
+        assert context.link is not None
+        self._link = context.link
         self._findings_of_parts = context.findings
         self._observers = context.status_observers
         self._correlations = context.correlations
@@ -57,9 +58,9 @@ class StatusTopics(NodePart):
         has_interface = names_interface() or link_names_interface(network_from(context.values))
         skipped_patches = tuple(patch_findings(names_interface=has_interface))
         context.findings.append(lambda: (*self._machine.findings(), *skipped_patches))
-        self._logged: tuple[str, ...] = ()
+        self._logged_link_problems: tuple[str, ...] = ()
         self._status: RobotStatus | None = None
-        self._watch: AddressWatch | None = None
+        self._address_watch: AddressWatch | None = None
 
         self._statuses = self._advertise(SwarmStatus, 'swarm_status', latched_qos(1))
         self._radio = self._advertise(RadioStatus, 'radio_status', latched_qos(1))
@@ -75,21 +76,23 @@ class StatusTopics(NodePart):
         super().begin(driver)
         self._machine: MachineMonitor = MachineMonitor(folder_from(self._values), self._writes)
         if self._watches_addresses:
-            self._watch = self._node.watch_addresses(self._is_alone, 'no other robot is heard')
+            self._address_watch = self._node.watch_addresses(
+                self._is_alone, 'no other robot is heard'
+            )
 
     def end(self) -> None:
         """Stop watching the host addresses."""
         super().end()
-        if self._watch is not None:
-            self._watch.close()
-            self._watch = None
+        if self._address_watch is not None:
+            self._address_watch.close()
+            self._address_watch = None
 
     def _is_alone(self) -> bool:
         """Return whether no other robot is reachable."""
         status = self._status
         return status is not None and not set(status.alive) - {status.robot}
 
-    def _log_link(self, before: tuple[str, ...], problems: tuple[str, ...]) -> None:
+    def _log_link_problems(self, before: tuple[str, ...], problems: tuple[str, ...]) -> None:
         for problem in problems:
             if problem not in before:
                 self._node.get_logger().warning(problem)
@@ -109,7 +112,7 @@ class StatusTopics(NodePart):
         if isinstance(output, Misbehaved):
             self._misbehaviour.publish(to_message(Misbehaviour(), output, stamp=stamp))
             return
-        if of_parts := [each for found in self._findings_of_parts for each in found()]:
+        if of_parts := [finding for collect in self._findings_of_parts for finding in collect()]:
             findings = (*output.status.findings, *of_parts)
             output = StatusReport(replace(output.status, findings=findings))
         before = self._status
@@ -121,16 +124,16 @@ class StatusTopics(NodePart):
         self._statuses.publish(message)
         name_conflicts = self._name_conflicts
         executor = self._node.executor
-        if name_conflicts.changed and executor is not None:
+        if name_conflicts.have_publishers_changed and executor is not None:
             executor.create_task(name_conflicts.check)
-        known = {each.identity for each in before.findings} if before else set()
-        for each in output.status.findings:
-            if each.identity not in known and executor is not None:
-                executor.create_task(self._log_finding, each)
-        problems = self._link_problems(output.status.alive)
-        if problems != self._logged and executor is not None:
-            executor.create_task(self._log_link, self._logged, problems)
-            self._logged = problems
+        known = {finding.identity for finding in before.findings} if before else set()
+        for finding in output.status.findings:
+            if finding.identity not in known and executor is not None:
+                executor.create_task(self._log_finding, finding)
+        problems = self._link.problems(output.status.alive)
+        if problems != self._logged_link_problems and executor is not None:
+            executor.create_task(self._log_link_problems, self._logged_link_problems, problems)
+            self._logged_link_problems = problems
         for observe in self._observers:
             observe(output.status, robot_findings(output.status, name_conflicts.conflict, problems))
         if self._diagnostics.get_subscription_count():

@@ -54,7 +54,12 @@ class SubjectServices(NodePart):
         self._goals: dict[int, ServerGoalHandle] = {}
         self._depth: int = context.values['decision_depth']
         self._decisions = self._advertise(Decision, 'decision', latched_qos(self._depth))
-        self._serve(Propose, 'propose', self._on_propose, partial(self._submit, StampedProposal))
+        self._serve(
+            Propose,
+            'propose',
+            self._on_propose,
+            partial(self._submit_from_channel, StampedProposal),
+        )
         action = ActionServer(
             self._node,
             Decide,
@@ -68,9 +73,9 @@ class SubjectServices(NodePart):
         )
         self._destroyers.append(action.destroy)
 
-    def serve_read(self) -> None:
+    def create_read_service(self) -> None:
         """Offer the service by which clients find the robot."""
-        self._serve(Read, 'read', self._on_read, partial(self._submit, StampedReading))
+        self._serve(Read, 'read', self._on_read, partial(self._submit_from_channel, StampedReading))
 
     def end(self) -> None:
         """Drop the goals; their pending requests finish on their own."""
@@ -84,7 +89,7 @@ class SubjectServices(NodePart):
                 # The leader notifies its followers first, since they are waiting for the same
                 # decision.
                 self._driver.flush()
-            stamp = Time() if type(output) is DecisionRepeated else self._stamp()
+            stamp = Time() if type(output) is DecisionRepeated else self._current_stamp()
             self._decisions.publish(convert.decision_to_message(output.decision, stamp))
         elif isinstance(output, DecisionsRestored):
             # These are no events: they have no time, and the event log, recall and the metrics
@@ -96,14 +101,16 @@ class SubjectServices(NodePart):
                 else:
                     self._decisions.publish_untapped(message)
         else:
-            self._requests.in_turn(self._feedback, output)
+            self._requests.call_in_order(self._publish_feedback, output)
 
-    def _stamp(self) -> Time:
+    def _current_stamp(self) -> Time:
         return self._node.get_clock().now().to_msg()
 
     # -- services ---------------------------------------------------------------------------------
 
-    def _submit(self, stamped: type, request: Any, respond: Callable[[Any], None]) -> None:
+    def _submit_from_channel(
+        self, stamped: type, request: Any, respond: Callable[[Any], None]
+    ) -> None:
         """Submit a request from the local channel, and add a timestamp to its response."""
         clock = self._node.get_clock()
         self._requests.submit(request, lambda x: respond(stamped(x, clock.now().nanoseconds)))
@@ -123,7 +130,7 @@ class SubjectServices(NodePart):
             ),
             lambda *why: ProposeResponse(0, no_answer(request.subject, Level.COMMITTED, *why)),
         )
-        response.decision = convert.decision_to_message(answer.decision, self._stamp())
+        response.decision = convert.decision_to_message(answer.decision, self._current_stamp())
         response.request_id = request.request_id
         return response
 
@@ -131,8 +138,10 @@ class SubjectServices(NodePart):
         timeout_ns = duration_ns(request.timeout)
         answer = await self._ask(
             lambda key: from_message(DecisionReadRequest, request, key=key, timeout_ns=timeout_ns)
-        ) or DecisionReadResponse(0, Status.REFUSED, INACTIVE, 0, '', ())
-        stamp = self._stamp()
+        ) or DecisionReadResponse(
+            0, Status.REFUSED, INACTIVE, applied_index=0, applied_digest='', decisions=()
+        )
+        stamp = self._current_stamp()
         decisions = [convert.decision_to_message(each, stamp) for each in answer.decisions]
         return to_message(response, answer, decisions=decisions)
 
@@ -145,10 +154,10 @@ class SubjectServices(NodePart):
         for key, waiting in self._goals.items():
             if waiting.goal_id == goal.goal_id and self._node.executor is not None:
                 # Defer the cancellation until the goal has entered the canceling state.
-                self._node.executor.create_task(self._cancel, key)
+                self._node.executor.create_task(self._cancel_goal, key)
         return CancelResponse.ACCEPT
 
-    def _cancel(self, key: int) -> None:
+    def _cancel_goal(self, key: int) -> None:
         if self._driver is not None:
             self._driver.put(DecideCancelled(key))
         self._requests.cancel(key)
@@ -168,7 +177,7 @@ class SubjectServices(NodePart):
                 timeout_ns=duration_ns(wanted.timeout),
             )
 
-        refusal = await self._node.refusal()
+        refusal = await self._node.refusal_reason()
         answer = None if refusal else await self._ask(request)
         self._goals.pop(asked, None)
         decision = (
@@ -182,9 +191,9 @@ class SubjectServices(NodePart):
             goal.succeed()
         else:
             goal.abort()
-        return Decide.Result(decision=convert.decision_to_message(decision, self._stamp()))
+        return Decide.Result(decision=convert.decision_to_message(decision, self._current_stamp()))
 
-    def _feedback(self, progress: DecideProgress) -> None:
+    def _publish_feedback(self, progress: DecideProgress) -> None:
         goal = self._goals.get(progress.key)
         if goal is None or not goal.is_active:
             return

@@ -17,7 +17,7 @@ class TopicTaps:
     """Taps on one node's topics, by full name; add them before creating the publishers."""
 
     def __init__(self) -> None:
-        self._takers: dict[str, list[Callable[[type, Any], object]]] = {}
+        self._callbacks: dict[str, list[Callable[[type, Any], object]]] = {}
         self._listeners: list[Callable[[Any], object]] = []
         self._listened: set[str] = set()
 
@@ -28,27 +28,27 @@ class TopicTaps:
         :param listens: whether the tap counts as a subscriber; otherwise it receives only messages
             that are published anyway.
         """
-        self._takers.setdefault(topic, []).append(take)
+        self._callbacks.setdefault(topic, []).append(take)
         if listens:
             self._listened.add(topic)
 
     @property
-    def left(self) -> set[str]:
+    def unpublished_topics(self) -> set[str]:
         """Return the tapped topics that the node does not publish."""
-        return set(self._takers)
+        return set(self._callbacks)
 
     def clear(self) -> None:
         """Remove all taps."""
-        self._takers.clear()
+        self._callbacks.clear()
         self._listeners.clear()
         self._listened.clear()
 
-    def begin(self) -> None:
+    def notify_publishers(self) -> None:
         """Notify the tapped publishers that they have a subscriber."""
         for matched in self._listeners:
             matched(SimpleNamespace(current_count=1))
 
-    def options(self, topic: str, options: dict[str, Any]) -> dict[str, Any]:
+    def publisher_options(self, topic: str, options: dict[str, Any]) -> dict[str, Any]:
         """Return publisher options adjusted to count a tap as a subscriber."""
         events = options.get('event_callbacks')
         matched = None if events is None else events.matched
@@ -61,10 +61,10 @@ class TopicTaps:
 
         return options | {'event_callbacks': PublisherEventCallbacks(matched=count)}
 
-    def tap(self, kind: type, topic: str, publisher: Any) -> Any:
+    def attach(self, kind: type, topic: str, publisher: Any) -> Any:
         """Attach a topic's taps to a new publisher; its `publish_untapped` bypasses them."""
         publisher.publish_untapped = publisher.publish
-        takers = self._takers.pop(topic, None)
+        takers = self._callbacks.pop(topic, None)
         if takers is None:
             return publisher
         publish = publisher.publish

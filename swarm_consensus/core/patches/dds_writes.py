@@ -3,7 +3,8 @@ Retries for DDS writes that fail temporarily.
 
 A Fast DDS writer has one more buffer than its history depth. The thread that resends old messages
 to a late reader holds them briefly, so a write may find no free buffer until that thread is
-scheduled again. Nothing is sent, and rclpy raises RCLError, which would stop the node.
+scheduled again. Nothing is sent, and rclpy raises RCLError, which would stop the node. The setting
+`extra_samples` would have to exceed the depth of every writer, and is allocated in advance.
 
 Most service and action writes happen inside rclpy, out of reach of arguments or subclasses, so the
 methods of its native classes are wrapped.

@@ -20,8 +20,13 @@ from swarm_consensus.core.patches.catalog import LAZY_INTERFACES
 
 # Large packages of which a node uses only some types.
 PACKAGES = (
-    *('swarm_consensus.msg', 'swarm_consensus.srv', 'swarm_consensus.action'),
-    *('geometry_msgs.msg', 'sensor_msgs.msg', 'std_msgs.msg', 'vision_msgs.msg'),
+    'swarm_consensus.msg',
+    'swarm_consensus.srv',
+    'swarm_consensus.action',
+    'geometry_msgs.msg',
+    'sensor_msgs.msg',
+    'std_msgs.msg',
+    'vision_msgs.msg',
 )
 _IMPORT = re.compile(r'from ([\w.]+) import (\w+)(?:\s+#.*)?')
 _GENERATOR = 'rosidl_generator_py.generate_py_impl'

@@ -57,7 +57,7 @@ class ProcessCommand:
         return (self.label, *(node.label for node in self.hosted))
 
 
-def _heed_interrupts() -> None:
+def _restore_sigint() -> None:
     """
     Restore the default SIGINT action for the program that is about to run.
 
@@ -71,7 +71,7 @@ def _before_exec(signals_wait: bool) -> Callable[[], None]:
     """Return the function that the child runs between fork and exec."""
 
     def set_signals() -> None:
-        _heed_interrupts()
+        _restore_sigint()
         if signals_wait:
             signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT, signal.SIGTERM})
 
@@ -90,7 +90,7 @@ def _before_exec(signals_wait: bool) -> Callable[[], None]:
     return set_signals_and_die_with_parent
 
 
-def _started(
+def _start_process(
     command: ProcessCommand, server: ForkServer | None
 ) -> subprocess.Popen[bytes] | ForkedProcess:
     environment = {**os.environ, 'PYTHONUNBUFFERED': '1', **command.environment}
@@ -123,7 +123,7 @@ class ChildProcess:
     """
 
     def __init__(self, command: ProcessCommand, server: ForkServer | None = None) -> None:
-        self._popen = _started(command, server)
+        self._popen = _start_process(command, server)
         assert self._popen.stdout is not None
         self._pipe = self._popen.stdout
         os.set_blocking(self._pipe.fileno(), False)
@@ -170,7 +170,7 @@ class ChildProcess:
         if len(self._partial) > _LINE_BYTES_MAX:
             lines.append(self._partial)
             self._partial = b''
-        return [_decoded(line) for line in lines], False
+        return [_decode_line(line) for line in lines], False
 
     def last_lines(self) -> list[str]:
         """Return the remaining output of an exited process, and close the pipe."""
@@ -188,7 +188,7 @@ class ChildProcess:
         self._pipe.close()
         rest = self._partial
         self._partial = b''
-        return [_decoded(rest)] if rest else []
+        return [_decode_line(rest)] if rest else []
 
     def release(self) -> None:
         """Close the file descriptors of a process that has been reaped."""
@@ -198,5 +198,5 @@ class ChildProcess:
             self.pidfd = -1
 
 
-def _decoded(line: bytes) -> str:
+def _decode_line(line: bytes) -> str:
     return line.decode(errors='replace').rstrip('\r')

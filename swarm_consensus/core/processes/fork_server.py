@@ -149,7 +149,7 @@ class ForkServer:
 
     def _fork(self, request: bytes, descriptors: list[int]) -> int:
         try:
-            with _adopting():
+            with _as_subreaper():
                 socket.send_fds(self._socket, [request], descriptors)
                 reply = self._socket.recv(_REPLY_BYTES)
         except OSError:
@@ -162,7 +162,7 @@ class ForkServer:
 
 
 @contextmanager
-def _adopting() -> Iterator[None]:
+def _as_subreaper() -> Iterator[None]:
     """
     Temporarily become a subreaper, which adopts orphaned descendants.
 

@@ -82,7 +82,7 @@ def serve(descriptor: int) -> Callable[[], object]:
             requests.send(process)
     # The imported objects are frozen, so collections skip them and copy fewer pages.
     gc.enable()
-    return _become(json.loads(data), *descriptors)
+    return _set_up_fork(json.loads(data), *descriptors)
 
 
 def _fork() -> bytes | None:
@@ -111,7 +111,7 @@ def _fork() -> bytes | None:
     return None
 
 
-def _become(request: dict[str, Any], output: int, go: int) -> Callable[[], object]:
+def _set_up_fork(request: dict[str, Any], output: int, go: int) -> Callable[[], object]:
     """Set up the fork like a newly started process, and return the program to run."""
     if not os.read(go, 1):
         sys.exit(0)  # the client has exited or cancelled the start
@@ -120,8 +120,8 @@ def _become(request: dict[str, Any], output: int, go: int) -> Callable[[], objec
         os.dup2(output, descriptor)
     os.close(output)
     # The server's streams cache properties of its own output, such as being seekable.
-    sys.stdout = _writer(1, like=sys.stdout)
-    sys.stderr = _writer(2, like=sys.stderr)
+    sys.stdout = _unbuffered_stream(1, like=sys.stdout)
+    sys.stderr = _unbuffered_stream(2, like=sys.stderr)
     ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL, 0, 0, 0)
     if os.getppid() != request['parent']:  # the parent died before the prctl call
         os.kill(os.getpid(), signal.SIGKILL)
@@ -131,19 +131,19 @@ def _become(request: dict[str, Any], output: int, go: int) -> Callable[[], objec
     os.environ.clear()
     os.environ.update(request['environment'])
     arguments = request['arguments']
-    _show_as(arguments)
+    _set_process_title(arguments)
     sys.orig_argv = arguments
     sys.argv = arguments[2:]
     return lambda: runpy.run_module(arguments[2], run_name='__main__', alter_sys=True)
 
 
-def _writer(descriptor: int, like: TextIO) -> TextIO:
+def _unbuffered_stream(descriptor: int, like: TextIO) -> TextIO:
     """Return a stdout or stderr stream as Python creates it with PYTHONUNBUFFERED."""
     raw = io.FileIO(descriptor, 'w', closefd=False)
     return io.TextIOWrapper(raw, like.encoding, like.errors, write_through=True)
 
 
-def _show_as(arguments: Sequence[str]) -> None:
+def _set_process_title(arguments: Sequence[str]) -> None:
     """Set the command line that `ps` shows, truncated to the available space."""
     status = Path('/proc/self/stat').read_text()
     # Fields 48 and 49 are the start and end of the command line in memory. Field 2, the name, may

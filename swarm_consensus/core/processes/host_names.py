@@ -57,7 +57,7 @@ class HostNames:
     ) -> None:
         self.names = tuple(dict.fromkeys(filter(is_host_name, peers)))
         self._on_change = on_change
-        self._look = look
+        self._resolver = look
         self._clock = clock
         self._changed = threading.Condition()
         self._addresses: dict[str, tuple[str, ...]] = {}
@@ -68,14 +68,14 @@ class HostNames:
     def addresses(self) -> tuple[str, ...]:
         """Return the last known addresses; a resolver that fails does not take them away."""
         with self._changed:
-            self._refresh()
+            self._start_due_lookups()
             found = (each for name in self.names for each in self._addresses.get(name, ()))
             return tuple(dict.fromkeys(found))
 
     def wait(self, timeout_s: float = START_S) -> None:
         """Start the lookups that are due, and wait until all have ended or the timeout expires."""
         with self._changed:
-            self._refresh()
+            self._start_due_lookups()
             self._changed.wait_for(lambda: not self._pending, timeout_s)
 
     def unresolved(self) -> tuple[str, ...]:
@@ -90,7 +90,7 @@ class HostNames:
             for name in self._failed_at_s.keys() - self._pending:
                 if self._clock() - self._failed_at_s[name] > 10 * REFRESH_S:
                     del self._failed_at_s[name]
-            self._refresh()
+            self._start_due_lookups()
             failed = [name for name in self.names if name in self._failed_at_s]
         if not failed:
             return ()
@@ -99,7 +99,7 @@ class HostNames:
             'because the host is off or the name is wrong',
         )
 
-    def _refresh(self) -> None:
+    def _start_due_lookups(self) -> None:
         for name, due_s in self._due_s.items():
             if name not in self._pending and self._clock() >= due_s:
                 self._pending.add(name)
@@ -108,7 +108,7 @@ class HostNames:
                 ).start()
 
     def _resolve(self, name: str) -> None:
-        found = self._look(name)
+        found = self._resolver(name)
         with self._changed:
             is_new = bool(found) and found != self._addresses.get(name)
             if found:

@@ -84,7 +84,7 @@ class SharedOutput:
         """Return the content of the next line."""
         # A report can interrupt a line that the host writes in pieces.
         before, token, reported = line.partition(self._token + '["')
-        found = [self._logged(before)] if before or not token else []
+        found = [self._attribute_log_line(before)] if before or not token else []
         if token:
             try:
                 label, text, kind = json.loads(f'["{reported}')
@@ -93,7 +93,7 @@ class SharedOutput:
                 found.append(HostedOutput(self._host, reported))
         return found
 
-    def _logged(self, line: str) -> HostedOutput:
+    def _attribute_log_line(self, line: str) -> HostedOutput:
         if begin := _BEGIN.match(line):
             self._writing = self._labels.get(begin[2], self._host)
             line = begin[1] + line[begin.end() :]

@@ -114,7 +114,7 @@ def without_shared_memory(network: NetworkSettings) -> NetworkSettings:
     chosen = network.transport != 'default' or _user_has_profile() or os.environ.get(_BUILTIN)
     if chosen or 'fastrtps' not in in_use(network):
         return network
-    if _reaches_out(network):
+    if _reaches_other_hosts(network):
         return replace(network, transport='udp')
     # Only rmw_fastrtps implements these settings, and it always adds shared memory.
     if network.discovery == 'off' or network.static_peers or os.environ.get('ROS_STATIC_PEERS'):
@@ -185,11 +185,11 @@ def environment(network: NetworkSettings, robots: int = 0) -> dict[str, str]:
     """
     network = of_graph(network)
     variables = {'ROS_AUTOMATIC_DISCOVERY_RANGE': _RANGES[network.discovery]}
-    if _loopback_profile(network):
+    if _needs_loopback_profile(network):
         # With LOCALHOST, rmw_fastrtps adds its own transports, including shared memory, regardless
         # of the settings. The profile restricts traffic to loopback itself, using multicast there.
         variables['ROS_AUTOMATIC_DISCOVERY_RANGE'] = _RANGES['subnet']
-    elif _asks_this_host(network) and network.middleware in _WITH_FASTDDS:
+    elif _discovers_on_loopback(network) and network.middleware in _WITH_FASTDDS:
         # With SUBNET, rmw_fastrtps would add multicast to the profile's initial peer.
         variables['ROS_AUTOMATIC_DISCOVERY_RANGE'] = _RANGES['system_default']
     if network.domain_id >= 0:
@@ -204,7 +204,7 @@ def environment(network: NetworkSettings, robots: int = 0) -> dict[str, str]:
     if network.transport == 'udp' and not _describes_transports(network):
         variables[_BUILTIN] = 'UDPv4'
     if network.middleware in _WITH_CYCLONE:
-        variables |= _cyclone(network, robots)
+        variables |= _cyclone_variables(network, robots)
     return variables
 
 
@@ -220,10 +220,10 @@ def files(network: NetworkSettings, hears_itself: bool = True, robots: int = 0) 
     if network.middleware not in _WITH_FASTDDS:
         return {}
     network = of_graph(network)
-    transports = _transports(network) if _describes_transports(network) else ('', '')
+    transports = _transports_xml(network) if _describes_transports(network) else ('', '')
     if not transports[0] and _user_has_profile():
         return {}
-    profile = _fastdds_profile(*transports, hears_itself, _discovery(network, robots))
+    profile = _fastdds_profile(*transports, hears_itself, _discovery_xml(network, robots))
     return dict.fromkeys(_profile_variables(), profile)
 
 
@@ -236,13 +236,13 @@ def use_profile(environ: MutableMapping[str, str] = os.environ) -> None:
     the first participant is created, so call this before rclpy.init.
     """
     if not _user_has_profile(environ):
-        profile = PEERS_PROFILE if _asks_peers(environ) else PROFILE
+        profile = PEERS_PROFILE if _probes_static_peers(environ) else PROFILE
         environ.update(dict.fromkeys(_profile_variables(), str(profile)))
     if cyclone.stays_here(environ) and not environ.get('CYCLONEDDS_URI'):
         environ['CYCLONEDDS_URI'] = cyclone.loopback(environ)
 
 
-def _asks_peers(environ: Mapping[str, str]) -> bool:
+def _probes_static_peers(environ: Mapping[str, str]) -> bool:
     """Return whether a profile must set how many participants to probe per static peer."""
     # With LOCALHOST, rmw_fastrtps sets this itself; with the other ranges, it probes no peers.
     reach = environ.get('ROS_AUTOMATIC_DISCOVERY_RANGE') or 'SUBNET'
@@ -253,10 +253,14 @@ def _asks_peers(environ: Mapping[str, str]) -> bool:
 
 def _interface(network: NetworkSettings) -> str:
     """Return the interface to which a profile must restrict Fast DDS, or ''."""
-    return _LOOPBACK if _loopback_profile(network) or _is_confined(network) else network.interface
+    return (
+        _LOOPBACK
+        if _needs_loopback_profile(network) or _is_confined(network)
+        else network.interface
+    )
 
 
-def _asks_this_host(network: NetworkSettings) -> bool:
+def _discovers_on_loopback(network: NetworkSettings) -> bool:
     """Return whether a profile makes Fast DDS discover by unicast on loopback."""
     return network.transport == _LOCALHOST_UDP or _is_confined(network)
 
@@ -265,10 +269,12 @@ def _describes_transports(network: NetworkSettings) -> bool:
     """Return whether our Fast DDS profile defines the transports."""
     if _interface(network) or network.transport == _LOCALHOST_UDP:
         return True
-    return _reaches_out(network) and not _user_has_profile() and not os.environ.get(_BUILTIN)
+    return (
+        _reaches_other_hosts(network) and not _user_has_profile() and not os.environ.get(_BUILTIN)
+    )
 
 
-def _reaches_out(network: NetworkSettings) -> bool:
+def _reaches_other_hosts(network: NetworkSettings) -> bool:
     """Return whether other hosts are reached over transports that a profile can define."""
     # With the other ranges, rmw_fastrtps defines its own transports regardless of the profile.
     return network.discovery in ('subnet', 'system_default')
@@ -304,11 +310,11 @@ def _profile_variables() -> tuple[str, ...]:
 
 def limits_participants(network: NetworkSettings) -> bool:
     """Return whether `LOCALHOST_PARTICIPANTS_MAX` applies."""
-    at_risk = network.discovery == 'localhost' and not _loopback_profile(network)
+    at_risk = network.discovery == 'localhost' and not _needs_loopback_profile(network)
     return at_risk and network.link == 'shared' and network.middleware in _WITH_FASTDDS
 
 
-def _loopback_profile(network: NetworkSettings) -> bool:
+def _needs_loopback_profile(network: NetworkSettings) -> bool:
     """Return whether a Fast DDS profile, not the discovery range, enforces loopback."""
     return (
         network.discovery == 'localhost'
@@ -318,7 +324,7 @@ def _loopback_profile(network: NetworkSettings) -> bool:
     )
 
 
-def _cyclone(network: NetworkSettings, robots: int) -> dict[str, str]:
+def _cyclone_variables(network: NetworkSettings, robots: int) -> dict[str, str]:
     if network.discovery == 'localhost' and not network.static_peers:
         return {'CYCLONEDDS_URI': cyclone.loopback()}
     # Cyclone uses the later of two values, so the user's settings take precedence.
@@ -365,9 +371,9 @@ def _is_address(interface: str) -> bool:
     return True
 
 
-def _discovery(network: NetworkSettings, robots: int) -> str:
+def _discovery_xml(network: NetworkSettings, robots: int) -> str:
     """Return the Fast DDS profile XML for the announcement period and destinations."""
-    text = _ASK_THIS_HOST if _asks_this_host(network) else ''
+    text = _ASK_THIS_HOST if _discovers_on_loopback(network) else ''
     if robots:
         period_s = _announcement_s(network, robots)
         peers = network.static_peers or os.environ.get('ROS_STATIC_PEERS')
@@ -417,7 +423,7 @@ def _fastdds_profile(descriptors: str, used: str, hears_itself: bool, discovery:
     )
 
 
-def _transports(network: NetworkSettings) -> tuple[str, str]:
+def _transports_xml(network: NetworkSettings) -> tuple[str, str]:
     """Return the XML of the transport descriptors, and the participant XML that uses them."""
     interface = _interface(network)
     details = ''
@@ -438,7 +444,7 @@ def _transports(network: NetworkSettings) -> tuple[str, str]:
             '      <non_blocking_send>true</non_blocking_send>\n'
         )
     details += f'      <receiveBufferSize>{RECEIVE_BUFFER_BYTES}</receiveBufferSize>\n'
-    if network.static_peers or _asks_this_host(network):
+    if network.static_peers or _discovers_on_loopback(network):
         asked = _DOMAIN_PARTICIPANTS if _is_confined(network) else PEER_PARTICIPANTS
         details += f'      <maxInitialPeersRange>{asked}</maxInitialPeersRange>\n'
     names = ['swarm_udp']

@@ -49,21 +49,21 @@ class AnnouncementForwarder:
         self._ports = discovery_ports(domain)
         self._latest = b'', 0.0
         self.peers: tuple[str, ...] = ()
-        self._names = HostNames(peers, self._repeat)
+        self._names = HostNames(peers, self._resend_announcements)
         # DDS announces itself to these. That also works with a profile that probes too few ports
         # to reach the listener.
         self._names.wait()
         self.peers = (*(x for x in peers if not is_host_name(x)), *self._names.addresses())
-        if listener := _listen(self._ports):
+        if listener := _bind_listener(self._ports):
             self.peers += (listener.getsockname()[0],)
             threading.Thread(target=self._run, args=(listener,), name='peers', daemon=True).start()
 
     def _run(self, listener: socket.socket) -> None:
         while True:
             self._latest = listener.recv(1 << 16), time.monotonic()
-            self._repeat()
+            self._resend_announcements()
 
-    def _repeat(self) -> None:
+    def _resend_announcements(self) -> None:
         announcement, at_s = self._latest
         if not announcement or time.monotonic() - at_s > _FRESH_S:
             return
@@ -75,7 +75,7 @@ class AnnouncementForwarder:
                     sender.sendto(announcement, socket.MSG_DONTWAIT, (address, port))
 
 
-def _listen(ports: range) -> socket.socket | None:
+def _bind_listener(ports: range) -> socket.socket | None:
     """Bind the last free port; None if participants have taken all, or loopback is down."""
     # With an address for each process, all of them share one port, and leave the rest to DDS.
     address = str(ipaddress.IPv4Address('127.128.0.0') + int.from_bytes(os.urandom(3)) // 4)

@@ -28,7 +28,7 @@ def parameter_yaml(full_name: str, parameters: Mapping[str, Value]) -> str:
     """
     lines = [f'{full_name}:', '  ros__parameters:']
     given = {name: value for name, value in parameters.items() if value != []}
-    lines += [f'    {_text(name)}: {yaml_value(value)}' for name, value in given.items()]
+    lines += [f'    {_yaml_string(name)}: {yaml_value(value)}' for name, value in given.items()]
     if not given:
         lines[-1] += ' {}'
     return '\n'.join(lines) + '\n'
@@ -45,10 +45,10 @@ def yaml_value(value: Value) -> str:
         digits = repr(value)
         mantissa, mark, exponent = digits.partition('e')
         return digits if '.' in mantissa else f'{mantissa}.0{mark}{exponent}'
-    return str(value) if isinstance(value, int) else _text(value)
+    return str(value) if isinstance(value, int) else _yaml_string(value)
 
 
-def _text(text: str) -> str:
+def _yaml_string(text: str) -> str:
     # A JSON string is a valid double-quoted YAML string. Avoid ASCII escaping, since libyaml does
     # not join surrogate pairs. YAML requires escapes for characters such as 0x7f.
     quoted = json.dumps(text, ensure_ascii=False)
@@ -100,9 +100,9 @@ def prepare(spec: NodeSpec, folder: Path) -> Prepared:
     stem = logger_name(spec)
     parameter_file = folder / f'{stem}.yaml'
     parameter_file.write_text(parameter_yaml(spec.full_name, spec.parameters), encoding='utf-8')
-    environment = {**spec.environment, **_written(spec.files, folder, stem)}
+    environment = {**spec.environment, **_write_files(spec.files, folder, stem)}
     if spec.udp_files:
-        udp = {**spec.udp_environment, **_written(spec.udp_files, folder, f'{stem}.udp')}
+        udp = {**spec.udp_environment, **_write_files(spec.udp_files, folder, f'{stem}.udp')}
         udp_file = folder / f'{stem}.udp.json'
         udp_file.write_text(json.dumps(udp), encoding='utf-8')
         environment[UDP_VARIABLES] = str(udp_file)
@@ -120,7 +120,7 @@ def tool_environment(
     :raises OSError: files cannot be written there.
     """
     files = middleware.files(network, hears_itself, robots)
-    return middleware.environment(network, robots) | _written(files, folder, 'tools')
+    return middleware.environment(network, robots) | _write_files(files, folder, 'tools')
 
 
 def lasting_tool_environment(network: NetworkSettings) -> dict[str, str]:
@@ -139,7 +139,7 @@ def lasting_tool_environment(network: NetworkSettings) -> dict[str, str]:
     return variables
 
 
-def _written(files: Mapping[str, str], folder: Path, stem: str) -> dict[str, str]:
+def _write_files(files: Mapping[str, str], folder: Path, stem: str) -> dict[str, str]:
     """Write the files and return the variables that point to them."""
     named = {}
     for variable, content in files.items():

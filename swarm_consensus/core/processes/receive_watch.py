@@ -42,19 +42,21 @@ class ReceiveWatch:
         self.period_s = PERIOD_S
         # Sockets on other ports only send, so an unread datagram there is no fault.
         self._ports = dds_ports(domain_id)
-        self._blocked = blocked
+        self._on_blocked = blocked
         # For each port and unread datagram, the number of consecutive checks that found it.
         self._seen: Counter[tuple[int, bytes]] = Counter()
 
     def check(self) -> None:
         """Compare the unread datagrams with those of the last call."""
-        self._seen = Counter({head: self._seen[head] + 1 for head in self._unread()})
+        self._seen = Counter({head: self._seen[head] + 1 for head in self._unread_datagrams()})
         for (port, _), count in self._seen.items():
             if count == CHECKS:
-                self._blocked(f'DDS no longer reads UDP port {port}, and may have lost other nodes')
+                self._on_blocked(
+                    f'DDS no longer reads UDP port {port}, and may have lost other nodes'
+                )
                 return
 
-    def _unread(self) -> Iterator[tuple[int, bytes]]:
+    def _unread_datagrams(self) -> Iterator[tuple[int, bytes]]:
         """Yield the port and the first queued datagram of each DDS socket that has one."""
         for descriptor in open_descriptors():
             port = _bound_port(descriptor)

@@ -35,8 +35,8 @@ class SegmentWatch:
 
     def __init__(self, lost: Callable[[str], object]) -> None:
         self.period_s = PERIOD_S
-        self._lost = lost
-        self._descriptors = [each for each in open_descriptors() if _segment(each)]
+        self._on_lost = lost
+        self._descriptors = [each for each in open_descriptors() if _segment_lock_file(each)]
         # None until a loss is found.
         self._reporter: threading.Thread | None = None
 
@@ -49,9 +49,11 @@ class SegmentWatch:
         """Start the report if a segment was deleted."""
         if self._reporter is not None:
             return
-        if any(_segment(each).endswith('(deleted)') for each in self._descriptors):
+        if any(_segment_lock_file(each).endswith('(deleted)') for each in self._descriptors):
             # The report writes a file, and a slow disk must not delay the other watchdogs.
-            self._reporter = threading.Thread(target=self._report, name='segments', daemon=True)
+            self._reporter = threading.Thread(
+                target=self._report_loss, name='segments', daemon=True
+            )
             self._reporter.start()
 
     def close(self) -> None:
@@ -59,8 +61,8 @@ class SegmentWatch:
         if self._reporter is not None:
             self._reporter.join()
 
-    def _report(self) -> None:
-        self._lost(
+    def _report_loss(self) -> None:
+        self._on_lost(
             'the shared memory of DDS in /dev/shm was deleted, as systemd-logind does at '
             f'logout unless `loginctl enable-linger` is set; {_switch_to_udp()}'
         )
@@ -68,7 +70,7 @@ class SegmentWatch:
 
 def resume_udp() -> None:
     """Configure DDS without shared memory if an earlier process of this node has lost it."""
-    if (file := os.environ.get(UDP_VARIABLES)) and _mark(file).exists():
+    if (file := os.environ.get(UDP_VARIABLES)) and _marker_file(file).exists():
         os.environ.update(json.loads(Path(file).read_bytes()))
 
 
@@ -78,17 +80,17 @@ def _switch_to_udp() -> str:
     if not (file := os.environ.get(UDP_VARIABLES)):
         return others
     try:
-        _mark(file).touch()
+        _marker_file(file).touch()
     except OSError as error:
         return f'the switch to UDP failed ({error}), so {others}'
     return f'UDP replaces it. Before the next start of the robot, {others}'
 
 
-def _mark(file: str) -> Path:
+def _marker_file(file: str) -> Path:
     return Path(f'{file}.used')
 
 
-def _segment(descriptor: int) -> str:
+def _segment_lock_file(descriptor: int) -> str:
     """Return the target of a file descriptor if it is the lock of a segment, or else ''."""
     target = descriptor_target(descriptor)
     return target if _OWN_SEGMENT.fullmatch(target) else ''

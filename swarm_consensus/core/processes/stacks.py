@@ -20,8 +20,17 @@ NATIVE_S = 10
 _NATIVE_TOOLS = (
     ('eu-stack', '-p'),
     (
-        *('gdb', '-nx', '-batch', '--readnever', '-iex', 'set auto-load off'),
-        *('-ex', 'set print frame-arguments none', '-ex', 'thread apply all bt', '-p'),
+        'gdb',
+        '-nx',
+        '-batch',
+        '--readnever',
+        '-iex',
+        'set auto-load off',
+        '-ex',
+        'set print frame-arguments none',
+        '-ex',
+        'thread apply all bt',
+        '-p',
     ),
 )
 # See prctl(2).

@@ -58,7 +58,12 @@ class _Slot:
         pid = 0 if self.process is None else self.process.pid
         command = self.command
         return ProcessState(
-            command.label, command.robot, self.phase, pid, self.starts, self.exit_code
+            command.label,
+            command.robot,
+            self.phase,
+            pid=pid,
+            starts=self.starts,
+            exit_code=self.exit_code,
         )
 
 
@@ -90,13 +95,15 @@ class Supervisor:
         self._wake_read, self._wake_write = os.pipe()
         os.set_blocking(self._wake_write, False)
         self._selector.register(self._wake_read, selectors.EVENT_READ)
-        self._leaving = False
+        self._is_stopping = False
         self._closed = False
         self._changed = threading.Condition()
         self._states: dict[str, ProcessState] = {}
         self._error: BaseException | None = None
-        self._publish()
-        self._thread = threading.Thread(target=self._own, name='supervisor', daemon=True)
+        self._publish_states()
+        self._thread = threading.Thread(
+            target=self._run_owner_thread, name='supervisor', daemon=True
+        )
         self._thread.start()
 
     def __enter__(self) -> Supervisor:
@@ -114,7 +121,7 @@ class Supervisor:
         :param robots: robot names or process labels; None for all.
         :raises KeyError: a name matches no process.
         """
-        labels = self._labels(robots)
+        labels = self._select_labels(robots)
 
         def want() -> None:
             slots = [self._slots[x] for x in labels if self._slots[x].process is None]
@@ -123,7 +130,7 @@ class Supervisor:
                     slot.deaths = 0
                     self._spawn(slot, server)
 
-        self._ask(want)
+        self._call_in_owner_thread(want)
 
     def stop(self, robots: Collection[str] | None = None, restarting: Collection[str] = ()) -> None:
         """
@@ -136,7 +143,7 @@ class Supervisor:
         :raises TimeoutError: a process survived even SIGKILL.
         """
         patience = self._patience
-        self._end(
+        self._stop_processes(
             robots,
             (
                 (signal.SIGINT, patience.interrupt),
@@ -153,12 +160,12 @@ class Supervisor:
         :param robots: as for `start`.
         :raises TimeoutError: a process survived SIGKILL.
         """
-        self._end(robots, ((signal.SIGKILL, self._patience.kill),))
+        self._stop_processes(robots, ((signal.SIGKILL, self._patience.kill),))
 
     def states(self) -> dict[str, ProcessState]:
         """Return the state of each process, by label."""
         with self._changed:
-            self._check()
+            self._raise_if_failed()
             return dict(self._states)
 
     def wait(
@@ -170,7 +177,7 @@ class Supervisor:
         :param timeout: maximum time to wait, s.
         :return: True if the predicate holds, False on timeout.
         """
-        return self._wait(holds, timeout)
+        return self._wait_until(holds, timeout)
 
     def close(self) -> None:
         """Stop all processes cleanly, then the owner thread."""
@@ -181,7 +188,7 @@ class Supervisor:
             self.stop()
         finally:
             if self._error is None:
-                self._ask(self._leave)
+                self._call_in_owner_thread(self._stop_owner_thread)
             self._thread.join()
             with self._changed:
                 self._closed = True
@@ -191,7 +198,7 @@ class Supervisor:
 
     # -- communication between threads -------------------------------------------------------------
 
-    def _labels(self, robots: Collection[str] | None) -> list[str]:
+    def _select_labels(self, robots: Collection[str] | None) -> list[str]:
         slots = self._slots.values()
         if robots is None:
             return list(self._slots)
@@ -205,77 +212,77 @@ class Supervisor:
             if slot.command.robot in robots or slot.command.label in robots
         ]
 
-    def _end(
+    def _stop_processes(
         self,
         robots: Collection[str] | None,
         signals: tuple[tuple[signal.Signals, float], ...],
         restarting: Collection[str] = (),
     ) -> None:
-        labels = self._labels(robots)
+        labels = self._select_labels(robots)
 
         def unwant() -> None:
             (_, first_s), *later = signals
             for label in labels:
                 own = ((RESTART_SIGNAL, first_s), *later) if label in restarting else signals
-                self._unwant(self._slots[label], own)
+                self._begin_stop(self._slots[label], own)
 
-        self._ask(unwant)
+        self._call_in_owner_thread(unwant)
         limit = sum(seconds for _, seconds in signals) + 1.0
         over = (Phase.DOWN, Phase.ENDED, Phase.FAILED)
-        if not self._wait(lambda states: all(states[x].phase in over for x in labels), limit):
+        if not self._wait_until(lambda states: all(states[x].phase in over for x in labels), limit):
             stuck = [state for state in self.states().values() if state.phase not in over]
             raise TimeoutError(f'SIGKILL did not end {stuck}')
 
-    def _ask(self, request: Callable[[], object]) -> None:
+    def _call_in_owner_thread(self, request: Callable[[], object]) -> None:
         """Run a request in the owner thread and wait for it to finish."""
         done = threading.Event()
 
         def answer() -> None:
             request()
-            self._publish()
+            self._publish_states()
             done.set()
 
         with self._changed:
-            self._check()
+            self._raise_if_failed()
             if self._closed:
                 raise RuntimeError('the supervisor is closed')
             self._requests.put(answer)
-            self._wake()
+            self._wake_owner_thread()
         while not done.wait(0.5):
             with self._changed:
-                self._check()
+                self._raise_if_failed()
 
-    def _wait(
+    def _wait_until(
         self, holds: Callable[[dict[str, ProcessState]], bool], timeout: float | None
     ) -> bool:
         with self._changed:
             held = self._changed.wait_for(
                 lambda: self._error is not None or holds(self._states), timeout
             )
-            self._check()
+            self._raise_if_failed()
             return held
 
-    def _check(self) -> None:
+    def _raise_if_failed(self) -> None:
         if self._error is not None:
             raise RuntimeError('the supervisor has failed') from self._error
 
-    def _wake(self) -> None:
+    def _wake_owner_thread(self) -> None:
         try:
             os.write(self._wake_write, b'.')
         except BlockingIOError:
             pass  # the pipe is already full of wake-ups
 
-    def _publish(self) -> None:
+    def _publish_states(self) -> None:
         with self._changed:
             self._states = {label: slot.state() for label, slot in self._slots.items()}
             self._changed.notify_all()
 
     # -- owner thread ------------------------------------------------------------------------------
 
-    def _own(self) -> None:
+    def _run_owner_thread(self) -> None:
         try:
-            while not self._leaving:
-                self._turn()
+            while not self._is_stopping:
+                self._handle_events()
         except BaseException as error:  # noqa: BLE001 -- raised in whoever calls next
             for slot in self._slots.values():
                 if slot.process is not None:
@@ -284,17 +291,17 @@ class Supervisor:
                 self._error = error
                 self._changed.notify_all()
 
-    def _leave(self) -> None:
-        self._leaving = True
+    def _stop_owner_thread(self) -> None:
+        self._is_stopping = True
 
-    def _turn(self) -> None:
+    def _handle_events(self) -> None:
         """Wait for events and handle all that are pending."""
-        for key, _ in self._selector.select(self._time_left()):
+        for key, _ in self._selector.select(self._select_timeout_s()):
             slot = key.data
             if slot is None:
                 os.read(self._wake_read, 4096)
             elif slot.process is not None and key.fd == slot.process.output:
-                self._read(slot)
+                self._read_output(slot)
         while True:
             try:
                 request = self._requests.get_nowait()
@@ -303,11 +310,11 @@ class Supervisor:
             request()
         changed = False
         for slot in self._slots.values():
-            changed |= self._look_after(slot)
+            changed |= self._poll_slot(slot)
         if changed:
-            self._publish()
+            self._publish_states()
 
-    def _time_left(self) -> float | None:
+    def _select_timeout_s(self) -> float | None:
         """Return the select timeout in seconds, or None to wait indefinitely."""
         now = time.monotonic()
         times = [slot.due - now for slot in self._slots.values() if slot.due is not None]
@@ -317,13 +324,13 @@ class Supervisor:
             times.append(_POLL)
         return max(0.0, min(times)) if times else None
 
-    def _look_after(self, slot: _Slot) -> bool:
+    def _poll_slot(self, slot: _Slot) -> bool:
         """Handle a process's exit or due action; return whether its state changed."""
         now = time.monotonic()
         if slot.process is not None:
             code = slot.process.exit_code()
             if code is not None:
-                self._bury(slot, code)
+                self._reap_process(slot, code)
                 return True
         if slot.due is None or now < slot.due:
             return False
@@ -331,22 +338,24 @@ class Supervisor:
         if slot.phase is Phase.WAITING:
             self._spawn(slot)
         elif slot.phase is Phase.ENDING:
-            self._next_signal(slot)
+            self._send_next_signal(slot)
         return True
 
-    def _unwant(self, slot: _Slot, signals: Iterable[tuple[signal.Signals, float]]) -> None:
+    def _begin_stop(self, slot: _Slot, signals: Iterable[tuple[signal.Signals, float]]) -> None:
         slot.due = None
         if slot.process is None:
             slot.phase = Phase.DOWN
             return
         slot.phase = Phase.ENDING
         slot.signals = deque(signals)
-        self._next_signal(slot)
+        self._send_next_signal(slot)
 
-    def _next_signal(self, slot: _Slot) -> None:
+    def _send_next_signal(self, slot: _Slot) -> None:
         assert slot.process is not None
         if not slot.signals:
-            self._say(ProcessEventKind.STUCK, slot, f'did not exit, process {slot.process.pid}')
+            self._report_event(
+                ProcessEventKind.STUCK, slot, f'did not exit, process {slot.process.pid}'
+            )
             return
         number, seconds = slot.signals.popleft()
         slot.process.signal(number)
@@ -366,7 +375,7 @@ class Supervisor:
             process = ChildProcess(command, server)
         except OSError as error:
             slot.phase = Phase.FAILED
-            self._say(ProcessEventKind.FAILED, slot, f'cannot be started: {error}')
+            self._report_event(ProcessEventKind.FAILED, slot, f'cannot be started: {error}')
             return
         slot.process = process
         slot.phase = Phase.RUNNING
@@ -374,18 +383,18 @@ class Supervisor:
         self._selector.register(process.output, selectors.EVENT_READ, slot)
         if process.pidfd >= 0:
             self._selector.register(process.pidfd, selectors.EVENT_READ, slot)
-        self._say(ProcessEventKind.STARTED, slot, f'started, process {process.pid}')
+        self._report_event(ProcessEventKind.STARTED, slot, f'started, process {process.pid}')
 
-    def _read(self, slot: _Slot) -> None:
+    def _read_output(self, slot: _Slot) -> None:
         process = slot.process
         assert process is not None
         lines, ended = process.read_lines()
-        self._pass_on(slot, lines)
+        self._forward_lines(slot, lines)
         if ended:
             self._selector.unregister(process.output)
-            self._pass_on(slot, process.close_output())
+            self._forward_lines(slot, process.close_output())
 
-    def _pass_on(self, slot: _Slot, lines: list[str]) -> None:
+    def _forward_lines(self, slot: _Slot, lines: list[str]) -> None:
         host = slot.command.label
         shared = slot.shared_output
         for line in lines:
@@ -401,47 +410,49 @@ class Supervisor:
                     slot.ended_hosted.discard(each.label)
                 self._on_event(ProcessEvent(each.kind, each.label, slot.command.robot, each.text))
 
-    def _bury(self, slot: _Slot, code: int) -> None:
+    def _reap_process(self, slot: _Slot, code: int) -> None:
         """Read the remaining output of an exited process, and decide whether to restart it."""
         process = slot.process
         assert process is not None
         if process.output >= 0:
             self._selector.unregister(process.output)
-            self._pass_on(slot, process.last_lines())
+            self._forward_lines(slot, process.last_lines())
         if process.pidfd >= 0:
             self._selector.unregister(process.pidfd)
         process.release()
         slot.process = None
         slot.exit_code = code
         slot.due = None
-        self._decide(slot, code)
+        self._apply_restart_policy(slot, code)
 
-    def _decide(self, slot: _Slot, code: int) -> None:
-        words = _in_words(code)
+    def _apply_restart_policy(self, slot: _Slot, code: int) -> None:
+        words = _describe_exit(code)
         if slot.phase is Phase.ENDING:
             slot.phase = Phase.DOWN
-            self._say(ProcessEventKind.ENDED, slot, f'ended ({words})')
+            self._report_event(ProcessEventKind.ENDED, slot, f'ended ({words})')
         elif code == 0:
             slot.phase = Phase.ENDED
-            self._say(ProcessEventKind.ENDED, slot, 'exited by itself; not restarted')
+            self._report_event(ProcessEventKind.ENDED, slot, 'exited by itself; not restarted')
         elif code == EXIT_CONFIGURATION:
             slot.phase = Phase.FAILED
-            reason = _reason(slot.last_lines)
-            self._say(
+            reason = _failure_reason(slot.last_lines)
+            self._report_event(
                 ProcessEventKind.FAILED, slot, f'not restarted, fix its configuration: {reason}'
             )
         elif self._respawn is None or not slot.command.respawn:
             slot.phase = Phase.ENDED
-            self._say(ProcessEventKind.DIED, slot, f'died ({words}); not restarted')
+            self._report_event(ProcessEventKind.DIED, slot, f'died ({words}); not restarted')
         else:
             lived = time.monotonic() - slot.started_at
             slot.deaths = 1 if lived >= self._respawn.healthy_after else slot.deaths + 1
             delay = self._respawn.delay(slot.deaths)
             slot.phase = Phase.WAITING
             slot.due = time.monotonic() + delay
-            self._say(ProcessEventKind.RESTARTING, slot, f'died ({words}); restart in {delay:g} s')
+            self._report_event(
+                ProcessEventKind.RESTARTING, slot, f'died ({words}); restart in {delay:g} s'
+            )
 
-    def _say(self, kind: ProcessEventKind, slot: _Slot, text: str) -> None:
+    def _report_event(self, kind: ProcessEventKind, slot: _Slot, text: str) -> None:
         """Report an event of a process, and of the hosted nodes that end with it."""
         command = slot.command
         if kind is not ProcessEventKind.STARTED:
@@ -455,7 +466,7 @@ class Supervisor:
         self._on_event(ProcessEvent(kind, command.label, command.robot, text))
 
 
-def _in_words(code: int) -> str:
+def _describe_exit(code: int) -> str:
     if code >= 0:
         return f'exit code {code}'
     try:
@@ -464,7 +475,7 @@ def _in_words(code: int) -> str:
         return f'signal {-code}'
 
 
-def _reason(lines: Iterable[str]) -> str:
+def _failure_reason(lines: Iterable[str]) -> str:
     """Return the final output of a node, which explains why it could not start."""
     words = [line for line in lines if line.strip()]
     begin = [number for number, line in enumerate(words) if line.startswith('cannot start')]

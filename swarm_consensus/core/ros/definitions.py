@@ -12,13 +12,19 @@ _SEPARATOR = '=' * 80
 _FIELD = re.compile(r'^(?P<type>[A-Za-z][\w/]*)(?:<=\d+)?(?:\[[^\]]*\])?\s+[a-z]\w*', re.MULTILINE)
 _PRIMITIVES = frozenset(
     {
-        *('bool', 'byte', 'char', 'float32', 'float64', 'string', 'wstring'),
+        'bool',
+        'byte',
+        'char',
+        'float32',
+        'float64',
+        'string',
+        'wstring',
         *(f'{sign}int{bits}' for sign in ('', 'u') for bits in (8, 16, 32, 64)),
     }
 )
 
 
-def _text(kind: str) -> str:
+def _definition_text(kind: str) -> str:
     package, _, name = kind.replace('/msg/', '/').partition('/')
     # A sourced ROS sets AMENT_PREFIX_PATH; wheels install into this Python environment.
     prefixes = [*filter(None, os.environ.get('AMENT_PREFIX_PATH', '').split(':')), sys.prefix]
@@ -29,7 +35,7 @@ def _text(kind: str) -> str:
     raise FileNotFoundError(f'{kind}: no definition below {", ".join(prefixes)}')
 
 
-def _parts(kind: str, text: str) -> list[str]:
+def _dependencies(kind: str, text: str) -> list[str]:
     """Return the types that a definition depends on, as package/Name."""
     package = kind.partition('/')[0]
     found = [match['type'] for match in _FIELD.finditer(text)]
@@ -45,13 +51,13 @@ def definition(kind: str) -> str:
     :param kind: type name, such as swarm_consensus/msg/Belief.
     :raises OSError: the type or one of its dependencies is not installed.
     """
-    texts = {kind: _text(kind)}
-    edge = _parts(kind, texts[kind])
+    texts = {kind: _definition_text(kind)}
+    edge = _dependencies(kind, texts[kind])
     while edge:
         part = edge.pop(0).replace('/msg/', '/')
         if part not in texts:
-            texts[part] = _text(part)
-            edge += _parts(part, texts[part])
+            texts[part] = _definition_text(part)
+            edge += _dependencies(part, texts[part])
     first, *others = texts.items()
     return '\n'.join([first[1], *(f'{_SEPARATOR}\nMSG: {name}\n{text}' for name, text in others)])
 

@@ -39,7 +39,7 @@ from swarm_consensus.core.processes.supervision import RESTART_SIGNAL
 from swarm_consensus.core.processes.watchdog_timer import Watchdog, WatchdogTimer
 from swarm_consensus.core.ros.context import SPIN_PERIOD, init_ros, make_executor
 from swarm_consensus.core.ros.exit_deadline import ExitDeadline, skip_cleanup
-from swarm_consensus.core.ros.host_addresses import loopback_too
+from swarm_consensus.core.ros.host_addresses import cyclone_with_loopback
 from swarm_consensus.core.ros.managed import EXIT_CONFIGURATION, ManagedNode, StartError
 from swarm_consensus.core.ros.stall_watch import StallWatch
 from swarm_consensus.core.settings.given_parameters import why_unreadable
@@ -50,10 +50,10 @@ if TYPE_CHECKING:
 # Polling period while a node finishes its pending work before exiting.
 LEAVE_PERIOD = 0.05  # s
 # Errors that a restart does not fix.
-NO_STARTS = (StartError, NameValidationException, NoLogFolderError, UnknownPatchError)
+PERMANENT_START_ERRORS = (StartError, NameValidationException, NoLogFolderError, UnknownPatchError)
 
 
-def begin(**options: Any) -> None:
+def init_ros_for_node(**options: Any) -> None:
     """
     Call `init_ros` for a node, whose arguments may name parameter files.
 
@@ -74,10 +74,10 @@ def spin(executor: Executor, stop: threading.Event) -> None:
         executor.spin_once(timeout_sec=SPIN_PERIOD)
 
 
-def leave(executor: Executor, node: ManagedNode) -> None:
+def spin_until_left(executor: Executor, node: ManagedNode) -> None:
     """Run callbacks until the node has finished its pending work, which it keeps brief."""
-    left = node.leave()
-    while not left() and rclpy.ok():
+    has_left = node.leave()
+    while not has_left() and rclpy.ok():
         executor.spin_once(timeout_sec=LEAVE_PERIOD)
 
 
@@ -108,9 +108,9 @@ class StopOnSignal:
             signal.signal(number, lambda *_: None)
         # The parent may have blocked these signals until now (processes/child_process.py).
         signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGINT, signal.SIGTERM})
-        threading.Thread(target=self._wait, name='signals', daemon=True).start()
+        threading.Thread(target=self._read_signals, name='signals', daemon=True).start()
 
-    def wake_by(self, wake: Callable[[], object]) -> None:
+    def set_wake_callback(self, wake: Callable[[], object]) -> None:
         """Also call `wake` from the signal thread when a signal arrives."""
         with self._lock:
             self._wake = wake
@@ -122,7 +122,7 @@ class StopOnSignal:
         signal.set_wakeup_fd(-1)
         os.close(self._write)  # stops the thread, which closes the other end
 
-    def _wait(self) -> None:
+    def _read_signals(self) -> None:
         # Launchers often send SIGINT twice and then SIGTERM; treat them all the same.
         while numbers := os.read(self._read, 64):
             with self._lock:
@@ -147,7 +147,7 @@ def _wants_help(arguments: Sequence[str] | None = None) -> bool:
     return False
 
 
-def program(
+def node_main(
     build: Callable[[], ManagedNode],
     name: str,
     about: str | None,
@@ -183,7 +183,7 @@ def run(build: Callable[[], ManagedNode], arguments: Sequence[str] | None = None
     deadline = ExitDeadline()
     code = 1
     try:
-        code, anew = _run_node(build, arguments, stop, deadline)
+        code, restart_requested = _run_node(build, arguments, stop, deadline)
         # Reference cycles keep the node and its DDS participant alive. Collect them before Python
         # exits, because leftover DDS threads occasionally crash the process.
         gc.collect()
@@ -192,8 +192,8 @@ def run(build: Callable[[], ManagedNode], arguments: Sequence[str] | None = None
         # unloaded.
         deadline.cancel()
         atexit.register(deadline.start, code)
-    if anew and not stop.signalled:
-        _begin_anew()
+    if restart_requested and not stop.signalled:
+        _reexecute_process()
     skip_cleanup(code)
     return code
 
@@ -210,19 +210,19 @@ def _run_node(
     spinning = False
     resume_udp()
     try:
-        with loopback_too():
-            begin(
+        with cyclone_with_loopback():
+            init_ros_for_node(
                 args=None if arguments is None else list(arguments),
                 signal_handler_options=SignalHandlerOptions.NO,
             )
             node = build()
         executor = make_executor()
         # An empty task wakes spin_once in both executors; wake() works in neither.
-        stop.wake_by(lambda: executor.create_task(lambda: None))
+        stop.set_wake_callback(lambda: executor.create_task(lambda: None))
         executor.add_node(node)
         # A node that hangs without being asked to stop counts as failed, so launchers restart it.
-        node.when_finished(lambda: deadline.start(node.exit_code or int(not stop.signalled)))
-        node.when_finalized(stop.event.set)
+        node.call_before_release(lambda: deadline.start(node.exit_code or int(not stop.signalled)))
+        node.call_after_shutdown(stop.event.set)
         if node.autostart and not stop.event.is_set():
             node.start()
         restart = partial(executor.create_task, _restart_blocked, node, stop, deadline)
@@ -230,18 +230,18 @@ def _run_node(
         receiving = ReceiveWatch(node.context.get_domain_id(), blocked)
         with tamed_garbage_collector():
             spinning = True
-            with _watched(node, executor, receiving):
+            with _run_watchdogs(node, executor, receiving):
                 spin(executor, stop.event)
             node.is_restarted = stop.is_restart
-            leave(executor, node)
-    except (*NO_STARTS, rclpy_implementation.RCLError) as error:
+            spin_until_left(executor, node)
+    except (*PERMANENT_START_ERRORS, rclpy_implementation.RCLError) as error:
         if spinning:
             raise
         print(f'cannot start: {error}', file=sys.stderr, flush=True)
         if node is not None:
             return node.exit_code or 1, False
-        lasting = not isinstance(error, rclpy_implementation.RCLError)
-        return EXIT_CONFIGURATION if lasting else 1, False
+        is_permanent = not isinstance(error, rclpy_implementation.RCLError)
+        return EXIT_CONFIGURATION if is_permanent else 1, False
     finally:
         stop.close()
         if node is not None:
@@ -251,14 +251,19 @@ def _run_node(
         if node is not None:
             destroy_last_node(node)
         rclpy.try_shutdown()
-    return node.exit_code, node.anew
+    return node.exit_code, node.restart_requested
 
 
 @contextmanager
-def _watched(node: ManagedNode, executor: Executor, receiving: ReceiveWatch) -> Iterator[None]:
+def _run_watchdogs(
+    node: ManagedNode, executor: Executor, receiving: ReceiveWatch
+) -> Iterator[None]:
     """Run the watchdogs of DDS; the node reacts to their reports in its executor."""
-    watchdogs: list[Watchdog] = [StallWatch(partial(executor.create_task, node.stalled)), receiving]
-    segments = SegmentWatch(partial(executor.create_task, node.restart_or_ask))
+    watchdogs: list[Watchdog] = [
+        StallWatch(partial(executor.create_task, node.on_stall)),
+        receiving,
+    ]
+    segments = SegmentWatch(partial(executor.create_task, node.restart_or_log_error))
     if segments.has_segments:
         watchdogs.append(segments)
     with closing(segments), closing(WatchdogTimer(watchdogs)):
@@ -280,11 +285,11 @@ def _restart_blocked(
     """Deactivate and restart a node without destroying its DDS entities, which would hang."""
     if node.can_restart:
         deadline.start(1)
-        node.when_finished(lambda: os._exit(0) if stop.signalled else _begin_anew())
-    node.restart_or_ask(reason)
+        node.call_before_release(lambda: os._exit(0) if stop.signalled else _reexecute_process())
+    node.restart_or_log_error(reason)
 
 
-def _begin_anew() -> NoReturn:
+def _reexecute_process() -> NoReturn:
     """
     Restart by re-executing the same program in this process.
 

@@ -69,7 +69,7 @@ def distinguish_host() -> None:
         replace_machine_id(host_addresses)
 
 
-def reaches_out() -> bool:
+def reaches_other_hosts() -> bool:
     """Return whether the environment lets DDS reach other hosts."""
     wanted = os.environ.get('ROS_AUTOMATIC_DISCOVERY_RANGE', '').upper()
     if wanted == 'OFF' or os.environ.get('ROS_LOCALHOST_ONLY') == '1':
@@ -80,14 +80,14 @@ def reaches_out() -> bool:
 
 
 @contextmanager
-def loopback_too() -> Iterator[None]:
+def cyclone_with_loopback() -> Iterator[None]:
     """
     Make Cyclone DDS participants created in this context also use loopback.
 
     Otherwise local nodes that started before the network would be unreachable.
     """
     # Without a network, Cyclone DDS already uses loopback and fails to start if it is listed twice.
-    if not (reaches_out() and host_addresses()):
+    if not (reaches_other_hosts() and host_addresses()):
         yield
         return
     given = os.environ.get('CYCLONEDDS_URI', '')
@@ -102,10 +102,10 @@ def loopback_too() -> Iterator[None]:
 class RestartableNode(Protocol):
     """A node whose process can restart."""
 
-    def start_anew(self, reason: str) -> None:
+    def restart_process(self, reason: str) -> None:
         """Shut down and restart the process."""
 
-    def restart_or_ask(self, reason: str) -> None:
+    def restart_or_log_error(self, reason: str) -> None:
         """Restart if that loses no state, else ask the operator to."""
 
     def create_timer(self, period: float, callback: Callable[[], None], *, clock: Clock) -> Timer:
@@ -142,40 +142,40 @@ class AddressWatch:
         self._known = known
         self._is_alone = is_alone
         self._missed = missed
-        self._look = look
+        self._read_addresses = look
         self._seen: frozenset[str] = frozenset()
-        self._looks = 0
-        self._told: frozenset[str] = frozenset()
+        self._stable_checks = 0
+        self._reported_addresses: frozenset[str] = frozenset()
         steady = Clock(clock_type=ClockType.STEADY_TIME)
-        self._timer: Timer = node.create_timer(LOOK_S, self.look, clock=steady)
+        self._timer: Timer = node.create_timer(LOOK_S, self.check_addresses, clock=steady)
 
     def close(self) -> None:
         """Stop polling."""
         self._node.destroy_timer(self._timer)
 
-    def look(self) -> None:
+    def check_addresses(self) -> None:
         """Check whether the host addresses have changed."""
-        now = self._look()
+        now = self._read_addresses()
         new = now - self._known
         # A restarting peer is briefly absent; that must not restart this node too.
         alone = bool(new) and self._is_alone()
-        self._looks = self._looks + 1 if alone and now == self._seen else int(alone)
+        self._stable_checks = self._stable_checks + 1 if alone and now == self._seen else int(alone)
         self._seen = now
-        if self._looks < LOOKS:
+        if self._stable_checks < LOOKS:
             return
         if self._known <= now:
-            self._node.start_anew(
-                f'this host has gained the address {_listed(new)} and {self._missed}: DDS reads '
+            self._node.restart_process(
+                f'this host has gained the address {_joined(new)} and {self._missed}: DDS reads '
                 'the addresses only at startup, so this node restarts'
             )
-        elif now != self._told:
-            self._told = now
+        elif now != self._reported_addresses:
+            self._reported_addresses = now
             others = '' if now & self._known else ' (your own ROS nodes here need a restart, too)'
-            self._node.restart_or_ask(
-                f'this host is at {_listed(now)} now and was at {_listed(self._known)}{others}, '
+            self._node.restart_or_log_error(
+                f'this host is at {_joined(now)} now and was at {_joined(self._known)}{others}, '
                 f'and {self._missed}'
             )
 
 
-def _listed(addresses: frozenset[str]) -> str:
+def _joined(addresses: frozenset[str]) -> str:
     return ', '.join(sorted(addresses))

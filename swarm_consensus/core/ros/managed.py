@@ -23,7 +23,11 @@ from swarm_consensus.core.base.garbage import release_free_memory
 from swarm_consensus.core.patches.dds_writes import retry_writes
 from swarm_consensus.core.patches.node_internals import filter_clock
 from swarm_consensus.core.patches.parking import park_service
-from swarm_consensus.core.ros.host_addresses import AddressWatch, host_addresses, reaches_out
+from swarm_consensus.core.ros.host_addresses import (
+    AddressWatch,
+    host_addresses,
+    reaches_other_hosts,
+)
 from swarm_consensus.core.ros.qos import REQUESTS
 from swarm_consensus.core.ros.topic_mismatches import TopicMismatches
 
@@ -74,17 +78,17 @@ class ManagedNode(LifecycleNode):
         super().__init__(name, **arguments)
         self.autostart = True
         self.failure = ''
-        self._lasting = False
+        self._is_failure_permanent = False
         self._is_active = False
         self._topic_mismatches: TopicMismatches | None = None
         self._address_watch: AddressWatch | None = None
         self.exit_code = 0
         # Whether to restart the process after shutdown.
-        self.anew = False
+        self.restart_requested = False
         # Whether the launcher stops the node only to start it again.
         self.is_restarted = False
-        self._finished: Callable[[], object] = lambda: None
-        self._finalized: Callable[[], object] = lambda: None
+        self._before_release: Callable[[], object] = lambda: None
+        self._after_shutdown: Callable[[], object] = lambda: None
 
     def create_service(self, *arguments: Any, **options: Any) -> Any:
         """
@@ -106,7 +110,7 @@ class ManagedNode(LifecycleNode):
             callback = partial(filter_clock, self, topic, callback)
         return super().create_subscription(msg_type, topic, callback, *arguments, **options)
 
-    async def refusal(self) -> str:
+    async def refusal_reason(self) -> str:
         """Return why this node currently rejects goals, or '' if it accepts them."""
         return ''
 
@@ -137,12 +141,12 @@ class ManagedNode(LifecycleNode):
             self.exit_code = EXIT_CONFIGURATION if configured == FAILURE else 1
             raise StartError(self.failure)
         if self.trigger_activate() != SUCCESS:
-            self.exit_code = EXIT_CONFIGURATION if self._lasting else 1
+            self.exit_code = EXIT_CONFIGURATION if self._is_failure_permanent else 1
             raise StartError(self.failure)
         # Loading a model or a log needs much more memory than holding it.
         release_free_memory()
 
-    def give_up(self, reason: str) -> None:
+    def exit_with_error(self, reason: str) -> None:
         """Shut down with exit code 2 after an error that a restart does not fix."""
         self.failure = reason
         self.exit_code = EXIT_CONFIGURATION
@@ -158,9 +162,9 @@ class ManagedNode(LifecycleNode):
         assert self.executor is not None
         self.executor.create_task(fail)
 
-    def start_anew(self, reason: str) -> None:
+    def restart_process(self, reason: str) -> None:
         """Shut down and restart the process with the same arguments."""
-        self.anew = True
+        self.restart_requested = True
         self.get_logger().warning(reason)
         self.end()
 
@@ -178,13 +182,13 @@ class ManagedNode(LifecycleNode):
 
         :returns: the watch, which the caller must close; None if DDS is limited to this host.
         """
-        if not reaches_out():
+        if not reaches_other_hosts():
             return None
         return AddressWatch(self, self._addresses, is_alone, missed)
 
-    def stalled(self, seconds: float) -> None:
+    def on_stall(self, seconds: float) -> None:
         """Restart, or ask the operator to, after the process stalled (see `StallWatch`)."""
-        self.restart_or_ask(
+        self.restart_or_log_error(
             f'this process stalled for {seconds:.0f} s, and DDS may have lost other nodes'
         )
 
@@ -193,28 +197,28 @@ class ManagedNode(LifecycleNode):
         """Return whether the node would come back in the same state after a restart."""
         return self.restartable and self.autostart and self._is_active
 
-    def restart_or_ask(self, reason: str) -> None:
+    def restart_or_log_error(self, reason: str) -> None:
         """Restart the process if `can_restart`; else log an error."""
         if self.can_restart:
-            self.start_anew(f'{reason}: this node restarts')
+            self.restart_process(f'{reason}: this node restarts')
         else:
             self.get_logger().error(
                 f'{reason}: restart this node if it cannot communicate with them'
             )
 
-    def when_finished(self, callback: Callable[[], object]) -> None:
+    def call_before_release(self, callback: Callable[[], object]) -> None:
         """Register a callback that runs during shutdown, before entities are destroyed."""
-        self._finished = callback
+        self._before_release = callback
 
-    def when_finalized(self, callback: Callable[[], object]) -> None:
+    def call_after_shutdown(self, callback: Callable[[], object]) -> None:
         """Register a callback that runs after a lifecycle service shuts the node down."""
-        self._finalized = callback
+        self._after_shutdown = callback
 
     def on_configure(self, state: LifecycleState) -> TransitionCallbackReturn:
-        result = self._attempt(self.configure)
+        result = self._run_transition(self.configure)
         if result == SUCCESS:
             return super().on_configure(state)
-        if self._attempt(self.release) == ERROR:
+        if self._run_transition(self.release) == ERROR:
             return ERROR
         return result
 
@@ -222,42 +226,42 @@ class ManagedNode(LifecycleNode):
         # Enable the publishers first, so that messages from `activate` are not lost.
         result = super().on_activate(state)
         if result == SUCCESS:
-            result = self._attempt(self.activate)
+            result = self._run_transition(self.activate)
             if result != SUCCESS:
                 super().on_deactivate(state)
         self._set_active(result == SUCCESS)
         return result
 
     def on_deactivate(self, state: LifecycleState) -> TransitionCallbackReturn:
-        result = self._attempt(self.deactivate)
+        result = self._run_transition(self.deactivate)
         # rclpy keeps the node active after FAILURE, but not after ERROR.
         self._set_active(result == FAILURE)
         return result if result != SUCCESS else super().on_deactivate(state)
 
     def on_cleanup(self, state: LifecycleState) -> TransitionCallbackReturn:
         result = super().on_cleanup(state)
-        return result if result != SUCCESS else self._attempt(self.release)
+        return result if result != SUCCESS else self._run_transition(self.release)
 
     def on_shutdown(self, state: LifecycleState) -> TransitionCallbackReturn:
         if state.label == 'active':
-            self._attempt(self.deactivate)
+            self._run_transition(self.deactivate)
         self._set_active(False)
         super().on_shutdown(state)
-        self._finished()
-        result = self._attempt(self.release)
-        self._finalized()
+        self._before_release()
+        result = self._run_transition(self.release)
+        self._after_shutdown()
         return result
 
     def on_error(self, state: LifecycleState) -> TransitionCallbackReturn:
         # The node becomes unconfigured if `release` succeeds, otherwise finalized.
-        return self._attempt(self.release)
+        return self._run_transition(self.release)
 
     def _set_active(self, active: bool) -> None:
         self._is_active = active
         if active and self._topic_mismatches is None:
             self._topic_mismatches = TopicMismatches(self, self._topic_endpoints)
             self._address_watch = self.watch_addresses(
-                self._is_left_behind, 'no consensus_node is heard'
+                self._has_lost_consensus_node, 'no consensus_node is heard'
             )
         elif not active and self._topic_mismatches is not None:
             self._topic_mismatches.destroy()
@@ -266,7 +270,7 @@ class ManagedNode(LifecycleNode):
                 self._address_watch.close()
                 self._address_watch = None
 
-    def _is_left_behind(self) -> bool:
+    def _has_lost_consensus_node(self) -> bool:
         """Return whether an address is gone, and no consensus_node is left in this namespace."""
         if self._addresses <= host_addresses():
             return False
@@ -283,17 +287,17 @@ class ManagedNode(LifecycleNode):
         # A subclass may override `subscriptions` to hide some from its executor.
         return [*super().subscriptions, *self.publishers]
 
-    def _attempt(self, step: Callable[[], None]) -> TransitionCallbackReturn:
+    def _run_transition(self, step: Callable[[], None]) -> TransitionCallbackReturn:
         try:
             step()
         except StartError as error:
             self.failure = str(error)
-            self._lasting = error.lasting
+            self._is_failure_permanent = error.lasting
             self.get_logger().error(self.failure)
             return FAILURE
         except Exception as error:  # noqa: BLE001 -- rclpy would swallow it without a word
             self.failure = f'{type(error).__name__}: {error}'
-            self._lasting = False
+            self._is_failure_permanent = False
             self.get_logger().error(traceback.format_exc())
             return ERROR
         return SUCCESS

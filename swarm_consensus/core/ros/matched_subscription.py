@@ -48,13 +48,13 @@ class MatchedSubscription:
         self.name: str = node.resolve_topic_name(topic)
         self.is_silent = True
         self._kinds = {type_name(kind): kind for kind in kinds}
-        self._take = take
+        self._callback = take
         self._problems = problems
         self._group = group
         self._depth = depth
         self._subscription: Any = None
         # Type, reliability and durability of the subscription.
-        self._terms: tuple[str, ReliabilityPolicy, DurabilityPolicy] | None = None
+        self._type_and_qos: tuple[str, ReliabilityPolicy, DurabilityPolicy] | None = None
         self.look_for_publisher()
 
     def look_for_publisher(self) -> None:
@@ -71,12 +71,14 @@ class MatchedSubscription:
                 self._problems.add(PerceptionError('bad_topic', text))
             return
         # If two types are published, keep the one already subscribed to.
-        fitting.sort(key=lambda each: self._terms is None or each.topic_type != self._terms[0])
+        fitting.sort(
+            key=lambda each: self._type_and_qos is None or each.topic_type != self._type_and_qos[0]
+        )
         name = fitting[0].topic_type
         offered = [each.qos_profile for each in fitting if each.topic_type == name]
         qos = matching_qos(offered, self._depth)
-        terms = (name, qos.reliability, qos.durability)
-        if terms == self._terms:
+        type_and_qos = (name, qos.reliability, qos.durability)
+        if type_and_qos == self._type_and_qos:
             return
         self.destroy()
         kind = self._kinds[name]
@@ -84,7 +86,7 @@ class MatchedSubscription:
             self._subscription = self._node.create_subscription(
                 kind,
                 self._topic,
-                lambda data: self._receive(kind, data),
+                lambda data: self._on_message(kind, data),
                 qos,
                 callback_group=self._group,
                 event_callbacks=NO_EVENTS,
@@ -96,15 +98,15 @@ class MatchedSubscription:
             text = f'{self.name} cannot be subscribed to as {name} yet: {error}'
             self._problems.add(PerceptionError('bad_topic', text))
             return
-        self._terms = terms
+        self._type_and_qos = type_and_qos
 
-    def _receive(self, kind: type, data: bytes) -> None:
+    def _on_message(self, kind: type, data: bytes) -> None:
         self.is_silent = False
-        self._take(kind, data)
+        self._callback(kind, data)
 
     def destroy(self) -> None:
         """Unsubscribe."""
         if self._subscription is not None:
             self._node.destroy_subscription(self._subscription)
             self._subscription = None
-            self._terms = None
+            self._type_and_qos = None

@@ -31,7 +31,7 @@ def fill(message: Any, given: Mapping[str, Any]) -> None:
         if name not in kinds:
             raise ValueError(f"there is no field '{name}'; there are: {', '.join(kinds)}")
         try:
-            setattr(message, name, _value(kinds[name], value))
+            setattr(message, name, _convert_value(kinds[name], value))
             check_text(value)
         except (AssertionError, TypeError, ValueError, OverflowError) as error:
             raise ValueError(f"the field '{name}': {error}") from None
@@ -48,7 +48,7 @@ def fit(message: Any) -> None:
     """
     message._check_fields = True
     for name, kind in message.get_fields_and_field_types().items():
-        value = _number(kind, getattr(message, name))
+        value = _convert_number(kind, getattr(message, name))
         try:
             setattr(message, name, value)
             check_text(value)
@@ -72,12 +72,12 @@ def plain(value: Any) -> Any:
     return [plain(each) for each in value]
 
 
-def _value(kind: str, value: Any) -> Any:
+def _convert_value(kind: str, value: Any) -> Any:
     element = _ELEMENT.fullmatch(kind)
     if element is not None:
         if isinstance(value, str) or not isinstance(value, Sequence):
             raise ValueError(f'the value must be a list of {element[1] or element[2]}')
-        return [_value(element[1] or element[2], each) for each in value]
+        return [_convert_value(element[1] or element[2], each) for each in value]
     if '/' in kind:
         if not isinstance(value, Mapping):
             raise ValueError(f'a {kind} needs a mapping of its fields')
@@ -85,7 +85,7 @@ def _value(kind: str, value: Any) -> Any:
         message = getattr(importlib.import_module(f'{package}.msg'), name)()
         fill(message, value)
         return message
-    return _number(kind, value)
+    return _convert_number(kind, value)
 
 
 def check_text(value: Any) -> None:
@@ -116,7 +116,7 @@ def _quoted(text: str) -> str:
     return repr(text) if len(text) <= _QUOTED_MAX else f'{text[:_QUOTED_MAX]!r}...'
 
 
-def _number(kind: str, value: Any) -> Any:
+def _convert_number(kind: str, value: Any) -> Any:
     # Neither JSON nor users distinguish 1 from 1.0.
     if kind in _FLOATS and isinstance(value, Real) and not isinstance(value, bool):
         return float(value)

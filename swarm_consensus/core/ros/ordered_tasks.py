@@ -20,7 +20,7 @@ class OrderedTasks:
     def create(self, executor: Executor, work: Callable[..., object], *arguments: Any) -> None:
         """Schedule a function on an executor; thread-safe."""
         self._waiting.append(partial(work, *arguments))
-        executor.create_task(self._next)
+        executor.create_task(self._run_next)
 
-    def _next(self) -> None:
+    def _run_next(self) -> None:
         self._waiting.popleft()()

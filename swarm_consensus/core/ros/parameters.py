@@ -63,13 +63,13 @@ class NodeParameters:
         self.values: dict[str, Value] = {}
         self._node = node
         self._check = check
-        self._changed = changed
-        self._frozen = frozen
+        self._on_changed = changed
+        self._is_frozen = frozen
         self._declared: dict[str, Parameter] = {}
         self._declaring = False
         # User overrides from files and the command line. rclpy has no public API for them that
         # handles empty lists and exposes undeclared names.
-        self._given: dict[str, RosParameter] = node._parameter_overrides
+        self._overrides: dict[str, RosParameter] = node._parameter_overrides
         self._places = GivenParameters(node.get_fully_qualified_name(), sys.argv)
         node.add_pre_set_parameters_callback(self._before_set)
         node.add_on_set_parameters_callback(self._on_set)
@@ -77,7 +77,7 @@ class NodeParameters:
 
     def is_given(self, name: str) -> bool:
         """Return whether a file or the command line sets a parameter, declared or not."""
-        return name in self._given
+        return name in self._overrides
 
     def declare(self, parameters: Iterable[Parameter]) -> dict[str, Value]:
         """
@@ -98,7 +98,7 @@ class NodeParameters:
             try:
                 values[parameter.name] = check_value(parameter, self._given_value(parameter))
             except ValueError as error:
-                errors.append(f'{self._places.place(parameter.name)}{error}')
+                errors.append(f'{self._places.location_of(parameter.name)}{error}')
                 continue
             self._declare_one(parameter, values[parameter.name])
         self.values.update(values)
@@ -110,7 +110,7 @@ class NodeParameters:
         """Map each undeclared name that the user set to the closest declared name."""
         return {
             name: next(iter(difflib.get_close_matches(name, self._declared, 1, 0.7)), '')
-            for name in self._given
+            for name in self._overrides
             if name not in self._declared
             and name not in FOREIGN
             and not name.startswith(FOREIGN_PREFIX)
@@ -123,13 +123,13 @@ class NodeParameters:
             self._node.get_logger().warning(f'unknown parameter {name} has no effect{hint}')
 
     def _given_value(self, parameter: Parameter) -> object:
-        if parameter.name not in self._given:
+        if parameter.name not in self._overrides:
             if parameter.required:
-                absence = self._places.absence()
+                absence = self._places.missing_hint()
                 raise ValueError(f'{parameter.name} is not set{absence}. {parameter.description}')
             return parameter.default
-        value = self._given[parameter.name].value
-        if misread := self._places.misread(parameter.name, value):
+        value = self._overrides[parameter.name].value
+        if misread := self._places.describe_misread_value(parameter.name, value):
             raise ValueError(misread)
         if value is None and isinstance(parameter.default, list):
             return []  # rcl's parser gives an empty list no type, and so no value
@@ -158,14 +158,14 @@ class NodeParameters:
         descriptor = ParameterDescriptor(
             name=parameter.name,
             description=parameter.description + unit,
-            read_only=not parameter.tunable and self._frozen is None,
+            read_only=not parameter.tunable and self._is_frozen is None,
         )
         constraints = []
         if parameter.choices:
             constraints.append('one of ' + ', '.join(repr(c) for c in parameter.choices))
         if range_text := describe_range(parameter):
             constraints.append(range_text)
-        if not parameter.tunable and self._frozen is not None:
+        if not parameter.tunable and self._is_frozen is not None:
             constraints.append('read at configure')
         descriptor.additional_constraints = '; '.join(constraints)
         low = parameter.minimum
@@ -184,9 +184,9 @@ class NodeParameters:
     def _before_set(self, changes: list[RosParameter]) -> list[RosParameter]:
         # `ros2 param set` sends 2 as an integer, and rclpy rejects a type mismatch before
         # validation callbacks run.
-        return [self._with_fractions(change) for change in changes]
+        return [self._integers_as_floats(change) for change in changes]
 
-    def _with_fractions(self, change: RosParameter) -> RosParameter:
+    def _integers_as_floats(self, change: RosParameter) -> RosParameter:
         parameter = self._declared.get(change.name)
         if parameter is None or element_type(parameter) is not float:
             return change
@@ -204,10 +204,10 @@ class NodeParameters:
             parameter = self._declared.get(change.name)
             if parameter is None:
                 continue  # declared by rclpy itself
-            if not parameter.tunable and (self._frozen is None or self._frozen()):
+            if not parameter.tunable and (self._is_frozen is None or self._is_frozen()):
                 how = (
                     'restart the node with the new value'
-                    if self._frozen is None
+                    if self._is_frozen is None
                     else 'take the node through deactivate and cleanup, set it, and configure'
                 )
                 return SetParametersResult(
@@ -232,5 +232,5 @@ class NodeParameters:
         if not changed:
             return
         self.values.update(changed)
-        if self._changed is not None:
-            self._changed(changed)
+        if self._on_changed is not None:
+            self._on_changed(changed)

@@ -93,7 +93,16 @@ def frame_from_serialized(data: bytes) -> FrameArrived | FrameUnreadable:
     at += layout.length.size
     if not at + length <= len(data) <= at + length + TRAILING_MAX:
         return FrameUnreadable(len(data))
-    header = FrameHeader(version, traffic_class, swarm, sender, to, incarnation, nonce, sequence)
+    header = FrameHeader(
+        version,
+        traffic_class,
+        swarm,
+        sender=sender,
+        to=to,
+        incarnation=incarnation,
+        nonce=nonce,
+        sequence=sequence,
+    )
     return FrameArrived(header, data[start:end], data[at : at + length])
 
 
@@ -108,7 +117,8 @@ def belief_from_serialized(data: bytes, now_ns: int) -> BeliefSeen | BeliefUnrea
         return BeliefUnreadable()
     reader = CdrReader(data, order)
     try:
-        (seconds,), (nanoseconds,) = reader.numbers('i', 4), reader.numbers('I', 4)
+        (seconds,) = reader.numbers('i', 4)
+        (nanoseconds,) = reader.numbers('I', 4)
         reader.text()  # frame
         reader.text()  # robot
         subject = reader.text()

@@ -46,10 +46,10 @@ class SilentTopics:
         """Return why nothing arrives on a topic, given its resolved name."""
         now_s = time.monotonic()
         if topic not in self._found or now_s - self._found[topic][1] >= REFRESH_S:
-            self._found[topic] = self._examine(topic), now_s
+            self._found[topic] = self._diagnose_topic(topic), now_s
         return self._found[topic][0]
 
-    def _examine(self, topic: str) -> Finding:
+    def _diagnose_topic(self, topic: str) -> Finding:
         node = self._node
         if node.count_publishers(topic):
             return TOPIC_SILENT.finding(

@@ -33,11 +33,11 @@ class SimulatedClock:
         self._clock = clock
         self._lock = threading.Lock()
         self._ros_ns = 0
-        self._passed_ns = 0
+        self._elapsed_ns = 0
         self._now_ns()
 
     @property
-    def heard(self) -> bool:
+    def has_time(self) -> bool:
         """Return whether simulated time is available."""
         return bool(self._clock.now().nanoseconds)
 
@@ -50,9 +50,9 @@ class SimulatedClock:
         ros_ns = int(self._clock.now().nanoseconds)
         # ROS time is 0 until the first /clock message arrives.
         if self._ros_ns and ros_ns > self._ros_ns:
-            self._passed_ns += ros_ns - self._ros_ns
+            self._elapsed_ns += ros_ns - self._ros_ns
         self._ros_ns = ros_ns
-        return self._passed_ns
+        return self._elapsed_ns
 
 
 class SimulatedInbox:
@@ -74,13 +74,13 @@ class SimulatedInbox:
                 min_backward=Duration(nanoseconds=-1),
                 on_clock_change=True,
             ),
-            post_callback=self._moved,
+            post_callback=self._on_time_jump,
         )
 
     @property
-    def heard(self) -> bool:
+    def has_time(self) -> bool:
         """Return whether simulated time is available."""
-        return self._clock.heard
+        return self._clock.has_time
 
     def close(self) -> None:
         """Stop listening for time updates."""
@@ -88,7 +88,8 @@ class SimulatedInbox:
 
     def wait(self, timeout_s: float) -> None:
         """Sleep until a frame arrives, `wake` is or was called, or the timeout expires."""
-        due_ns = self._due_ns = self._clock.now_ns() + round(timeout_s * 1e9)
+        due_ns = self._clock.now_ns() + round(timeout_s * 1e9)
+        self._due_ns = due_ns
         try:
             # From here on, a time update sees the deadline and wakes this thread.
             if self._clock.now_ns() < due_ns:
@@ -104,7 +105,7 @@ class SimulatedInbox:
         """See `Inbox`."""
         return self._inbox.take(count_max)
 
-    def _moved(self, _jump: TimeJump) -> None:
+    def _on_time_jump(self, _jump: TimeJump) -> None:
         # Read the clock on every jump, so that a backward jump is not missed.
         now_ns = self._clock.now_ns()
         due_ns = self._due_ns

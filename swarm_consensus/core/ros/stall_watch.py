@@ -27,7 +27,7 @@ class StallWatch:
 
     def __init__(self, stalled: Callable[[float], object]) -> None:
         self.period_s = PERIOD_S
-        self._stalled = stalled
+        self._on_stall = stalled
         self._checked_s = time.monotonic()
 
     def check(self) -> None:
@@ -36,4 +36,4 @@ class StallWatch:
         elapsed_s = now_s - self._checked_s
         self._checked_s = now_s
         if elapsed_s > STALL_S:
-            self._stalled(elapsed_s)
+            self._on_stall(elapsed_s)

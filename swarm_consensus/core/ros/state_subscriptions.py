@@ -59,7 +59,9 @@ class StateSubscriptions:
         self._destroyed = False
         self.latched: Any = None
         clock = Clock(clock_type=ClockType.STEADY_TIME)
-        self._timer = node.create_timer(period_s, self._follow, callback_group=group, clock=clock)
+        self._timer = node.create_timer(
+            period_s, self._match_publishers, callback_group=group, clock=clock
+        )
 
     def destroy(self) -> None:
         """Destroy the timer and the subscriptions."""
@@ -68,7 +70,7 @@ class StateSubscriptions:
         while self._subscriptions:
             self._node.destroy_subscription(self._subscriptions.popitem()[1])
 
-    def _follow(self) -> None:
+    def _match_publishers(self) -> None:
         if self._destroyed:
             return
         offered = {
@@ -86,13 +88,13 @@ class StateSubscriptions:
             self._subscriptions[reliability, durability] = self._node.create_subscription(
                 self._kind,
                 self._topic,
-                partial(self._receive, durability),
+                partial(self._on_message, durability),
                 QoSProfile(depth=self._depth, reliability=reliability, durability=durability),
                 callback_group=self._group,
                 event_callbacks=NO_EVENTS,
             )
 
-    def _receive(self, durability: DurabilityPolicy, message: Any) -> None:
+    def _on_message(self, durability: DurabilityPolicy, message: Any) -> None:
         if durability == DurabilityPolicy.TRANSIENT_LOCAL:
             self.latched = message
         self._callback(message)

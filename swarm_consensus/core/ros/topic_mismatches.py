@@ -50,7 +50,7 @@ class TopicMismatches:
     ) -> None:
         self._node = node
         self._endpoints = endpoints
-        self._turns: deque[_Key] = deque()
+        self._unchecked: deque[_Key] = deque()
         self._budget_s = 0.0
         # When each mismatch was first seen, by its description.
         self._since_s: dict[_Key, dict[str, float]] = {}
@@ -69,11 +69,11 @@ class TopicMismatches:
         endpoints = {
             (each.topic, isinstance(each, Subscription)): each for each in self._endpoints()
         }
-        if not self._turns:
-            self._turns.extend(dict.fromkeys([*endpoints, *self._since_s]))
+        if not self._unchecked:
+            self._unchecked.extend(dict.fromkeys([*endpoints, *self._since_s]))
         self._budget_s = min(self._budget_s, 0.0) + BUDGET_S
-        while self._turns and self._budget_s > 0.0:
-            key = self._turns.popleft()
+        while self._unchecked and self._budget_s > 0.0:
+            key = self._unchecked.popleft()
             start_s = time.thread_time()
             try:
                 found = mismatches(self._node, endpoints[key]) if key in endpoints else []
@@ -81,10 +81,10 @@ class TopicMismatches:
                 # Another thread destroyed the endpoint, so it has no mismatches.
                 found = []
             self._budget_s -= time.thread_time() - start_s
-            self._update(key, found, now_s)
-        self._publish()
+            self._record_mismatches(key, found, now_s)
+        self._publish_diagnostics()
 
-    def _update(self, key: _Key, found: Sequence[str], now_s: float) -> None:
+    def _record_mismatches(self, key: _Key, found: Sequence[str], now_s: float) -> None:
         before = self._since_s.pop(key, {})
         reported = self._reported.pop(key, set())
         since_s = {text: before.get(text, now_s) for text in found}
@@ -97,7 +97,7 @@ class TopicMismatches:
             self._since_s[key] = since_s
             self._reported[key] = lasting
 
-    def _publish(self) -> None:
+    def _publish_diagnostics(self) -> None:
         node = self._node
         texts = sorted({text for each in self._reported.values() for text in each})
         if self._publisher is None:

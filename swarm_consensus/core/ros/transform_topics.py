@@ -61,7 +61,9 @@ def steps_from_serialized(data: bytes) -> list[StampedTransform]:
     steps = []
     try:
         for _ in range(reader.length()):
-            stamp_ns, parent, child = reader.stamp_ns(), reader.text(), reader.text()
+            stamp_ns = reader.stamp_ns()
+            parent = reader.text()
+            child = reader.text()
             x, y, z, *rotation = reader.numbers('d', 8, 7)
             steps.append(StampedTransform(parent, child, stamp_ns, (x, y, z), tuple(rotation)))  # type: ignore[arg-type]
         reader.end()
@@ -88,7 +90,7 @@ class TransformFeed:
     ) -> None:
         self._buffer = buffer
         self._problems = problems
-        self._came = came
+        self._on_frames = came
         self._is_own = is_own
         self.topics = topics
         self.topic = TF
@@ -114,7 +116,7 @@ class TransformFeed:
                 return
             steps = [step for step in steps if step.child.lstrip('/') not in self._namespaced]
         self._add_all(steps, static, is_global)
-        self._came(frames)
+        self._on_frames(frames)
 
     def _prefer_namespaced(self, topic: str, static: bool, frames: set[str]) -> None:
         """Forget what the global topics said about frames that the robot's own topic has now."""
@@ -140,7 +142,12 @@ class TransformFeed:
         """Add a transform to the buffer; return the error if it is rejected."""
         try:
             replaces = self._buffer.add(
-                step.parent, step.child, step.stamp_ns, step.translation, step.rotation, static
+                step.parent,
+                step.child,
+                step.stamp_ns,
+                step.translation,
+                step.rotation,
+                static=static,
             )
         except PerceptionError as error:
             return error

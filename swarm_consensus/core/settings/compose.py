@@ -54,12 +54,14 @@ def compose(
             for section, _, _ in nodes
             if robot.processes.get('shared') and executables()[section.executable][1].hosted
         }
-        parameters = clock | _consensus(swarm, robot)
-        host = _node(swarm, robot, CONSENSUS_NODE, CONSENSUS_NODE, parameters, hosts=bool(hosted))
+        parameters = clock | _consensus_parameters(swarm, robot)
+        host = _node_spec(
+            swarm, robot, CONSENSUS_NODE, CONSENSUS_NODE, parameters, hosts=bool(hosted)
+        )
         specs.append(host)
         for section, name, values in nodes:
             own: dict[str, Value] = {'robot': robot.name} if 'robot' in section.owned else {}
-            spec = _node(swarm, robot, section.executable, name, {**clock, **own, **values})
+            spec = _node_spec(swarm, robot, section.executable, name, {**clock, **own, **values})
             specs.append(replace(spec, host=host.label) if spec.executable in hosted else spec)
     return specs
 
@@ -92,7 +94,7 @@ def _other_nodes(swarm: Swarm, robot: Robot) -> Iterator[tuple[Section, str, Val
                 yield section, section.executable, {**defaults, **values, **section.derived(swarm)}
 
 
-def _node(
+def _node_spec(
     swarm: Swarm,
     robot: Robot,
     executable: str,
@@ -133,7 +135,7 @@ def _node(
     )
 
 
-def _consensus(swarm: Swarm, robot: Robot) -> dict[str, Value]:
+def _consensus_parameters(swarm: Swarm, robot: Robot) -> dict[str, Value]:
     derived = {
         name: value for each in schemas() for name, value in each.consensus(swarm, robot).items()
     }

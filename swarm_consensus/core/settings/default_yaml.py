@@ -54,51 +54,51 @@ def default_yaml() -> str:
 def _lines() -> Iterator[str]:
     yield from _HEAD.splitlines()
     yield ''
-    yield from _comment('Name of the swarm. Frames of other swarms are dropped.', '')
+    yield from _comment_lines('Name of the swarm. Frames of other swarms are dropped.', '')
     yield 'swarm: my_swarm'
     yield ''
-    yield from _comment(ROBOTS.description, '')
+    yield from _comment_lines(ROBOTS.description, '')
     yield from _ROBOTS.splitlines()
     for nodes in sections_of(NodeList):
         if nodes.override:
             example = f'{nodes.key}: {nodes.override}'
             yield f'#       {example:<32} # for all nodes below; a list replaces them'
-    yield f'robots: {_shown(ROBOTS.default)}'
+    yield f'robots: {_format_value(ROBOTS.default)}'
     for section in sections().values():
-        yield from _section(section)
+        yield from _section_lines(section)
 
 
-def _shown(value: Value) -> str:
+def _format_value(value: Value) -> str:
     """Format a value as it would be written by hand, with plain words unquoted."""
     if isinstance(value, list):
-        return '[' + ', '.join(_shown(item) for item in value) + ']'
+        return '[' + ', '.join(_format_value(item) for item in value) + ']'
     if isinstance(value, str) and re.fullmatch(r'/?[A-Za-z][\w/]*', value):
         return value
     return yaml_value(value)
 
 
-def _section(section: Section) -> Iterator[str]:
+def _section_lines(section: Section) -> Iterator[str]:
     yield ''
     each = ' For each:' if isinstance(section, NodeList) else ''
-    yield from _comment(section.description + each, '')
+    yield from _comment_lines(section.description + each, '')
     yield f'{section.key}:'
     if section is TOPIC:
         for name in NAMES:
-            yield from _comment(f'{name.kind.value.capitalize()}. {name.description}', '  ')
-            yield f'  #{name.key}: {_shown(name.name.removeprefix("~/"))}'
+            yield from _comment_lines(f'{name.kind.value.capitalize()}. {name.description}', '  ')
+            yield f'  #{name.key}: {_format_value(name.name.removeprefix("~/"))}'
     elif section is SUBJECT:
         yield f'  {SUBJECT.example}:'
-        yield from _parameters(section.writable(), '    ', {'labels': ['stop', 'yield', 'go']})
+        yield from _parameter_lines(section.writable(), '    ', {'labels': ['stop', 'yield', 'go']})
     elif isinstance(section, NamedSection):
         yield f'  #{section.example}:'
-        yield from _parameters(section.writable(), '    ')
+        yield from _parameter_lines(section.writable(), '    ')
     else:
         if isinstance(section, NodeList):
             yield f'#- name: {section.executable}'
-        yield from _parameters(section.writable(), '  ')
+        yield from _parameter_lines(section.writable(), '  ')
 
 
-def _parameters(
+def _parameter_lines(
     parameters: Iterable[Parameter], indent: str, given: dict[str, Value] | None = None
 ) -> Iterator[str]:
     for parameter in parameters:
@@ -110,15 +110,17 @@ def _parameters(
         notes = [limits[:1].upper() + limits[1:]] if limits else []
         notes += ['Required'] if parameter.required else []
         notes += ['Can be changed while the node runs'] if parameter.tunable else []
-        yield from _comment(' '.join([parameter.description, *(f'{n}.' for n in notes)]), indent)
+        yield from _comment_lines(
+            ' '.join([parameter.description, *(f'{n}.' for n in notes)]), indent
+        )
         value = (given or {}).get(parameter.name)
         if value is None:
-            yield f'{indent}#{parameter.name}: {_shown(parameter.default)}'
+            yield f'{indent}#{parameter.name}: {_format_value(parameter.default)}'
         else:
-            yield f'{indent}{parameter.name}: {_shown(value)}'
+            yield f'{indent}{parameter.name}: {_format_value(value)}'
 
 
-def _comment(text: str, indent: str) -> list[str]:
+def _comment_lines(text: str, indent: str) -> list[str]:
     mark = f'{indent}# '
     return textwrap.wrap(
         text,

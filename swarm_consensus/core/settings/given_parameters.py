@@ -50,7 +50,7 @@ def why_unreadable(said: str) -> str:
         text = read_text(Path(file), file, 'parameter file')
         for line, words in enumerate(text.splitlines(), 1):
             if odd := _ODD.search(words.partition('#')[0]):
-                return f'{file}:{line}: has {_named(odd[0])}; type the line again'
+                return f'{file}:{line}: has {_character_name(odd[0])}; type the line again'
         parse(text, file, 'parameter file')
     except SwarmFileError as error:
         return str(error)
@@ -68,25 +68,25 @@ class GivenParameters:
 
     def __init__(self, full_name: str, arguments: Sequence[str]) -> None:
         self._found: dict[str, tuple[str, yaml.Node]] = {}
-        self._strangers = []
+        self._files_without_node = []
         for file in named_files(arguments):
             found = {name: (file, node) for name, node in _parameters(file, full_name)}
             if not found:
-                self._strangers.append(file)
+                self._files_without_node.append(file)
             self._found.update(found)
         for option, argument in zip(arguments, arguments[1:], strict=False):
             if option in ('-p', '--param'):
                 # The parameter name may be prefixed with the node name.
                 self._found.pop(argument.partition(':=')[0].rpartition(':')[2], None)
 
-    def place(self, name: str) -> str:
+    def location_of(self, name: str) -> str:
         """Return a parameter's location as `file:line: `, or '' if it is not in a file."""
         if name not in self._found:
             return ''
         file, node = self._found[name]
         return f'{file}:{node.start_mark.line + 1}: '
 
-    def misread(self, name: str, value: object) -> str:
+    def describe_misread_value(self, name: str, value: object) -> str:
         """Describe how ROS misread a value in a file, or return '' if it did not."""
         if name not in self._found:
             return ''
@@ -99,7 +99,7 @@ class GivenParameters:
             odd = _ODD.search(read) if isinstance(read, str) and read != one.value else None
             # A space inside quotes may be intentional.
             if odd and (not one.style or odd[0] in INVISIBLE):
-                return f'{name} has {_named(odd[0])}; type the line again'
+                return f'{name} has {_character_name(odd[0])}; type the line again'
             if not one.style and (slip := mistyped(one.value, one is not node)):
                 return f'{name}: {slip}'
             octal = not one.style and _OCTAL.fullmatch(one.value)
@@ -107,14 +107,14 @@ class GivenParameters:
                 return f'{name} is {one.value}, which ROS reads as {read}; write {int(one.value)}'
         return ''
 
-    def absence(self) -> str:
+    def missing_hint(self) -> str:
         """Return a hint for a missing parameter, naming the files that have none for this node."""
-        if not self._strangers:
+        if not self._files_without_node:
             return ''
-        return f' ({", ".join(self._strangers)} has nothing for this node)'
+        return f' ({", ".join(self._files_without_node)} has nothing for this node)'
 
 
-def _named(character: str) -> str:
+def _character_name(character: str) -> str:
     what = 'an invisible character'
     if character in SPACES:
         what = 'a Unicode space that YAML does not treat as whitespace'

@@ -33,7 +33,9 @@ def read_value(parameter: Parameter, tree: Tree, path: str) -> Value:
     named = replace(parameter, name=path)
     if isinstance(parameter.default, list):
         if not isinstance(tree, YamlList):
-            raise ValueError(f'{path} is {_kind(tree)}, but must be {describe_type(named)}')
+            raise ValueError(
+                f'{path} is {_describe_kind(tree)}, but must be {describe_type(named)}'
+            )
         # Check elements individually, so that errors include the list index.
         element = replace(parameter, default=_example(element_type(parameter)))
         values = [
@@ -43,10 +45,10 @@ def read_value(parameter: Parameter, tree: Tree, path: str) -> Value:
             raise ValueError(f'{path} is empty, but must name at least one')
         return check_value(named, values)
     if not isinstance(tree, Text):
-        raise ValueError(f'{path} is {_kind(tree)}, but must be {describe_type(named)}')
+        raise ValueError(f'{path} is {_describe_kind(tree)}, but must be {describe_type(named)}')
     if tree.empty:
         raise ValueError(f'{path} has no value; it must be {describe_type(named)}')
-    return check_value(named, _typed(named, tree))
+    return check_value(named, _convert_text(named, tree))
 
 
 def _example(kind: type) -> Value:
@@ -54,7 +56,7 @@ def _example(kind: type) -> Value:
     return value
 
 
-def _typed(parameter: Parameter, given: Text) -> object:
+def _convert_text(parameter: Parameter, given: Text) -> object:
     """Convert text to the declared type; invalid text is left for `value_check` to reject."""
     wanted = type(parameter.default)
     if wanted is str:
@@ -66,7 +68,7 @@ def _typed(parameter: Parameter, given: Text) -> object:
         )
     if wanted is bool:
         return _WORDS.get(given.text.lower(), given.text)
-    number = _number(parameter, given.text.strip())
+    number = _parse_number(parameter, given.text.strip())
     if number is None:
         if _MARKED.fullmatch(given.text.strip()):
             raise ValueError(
@@ -79,7 +81,7 @@ def _typed(parameter: Parameter, given: Text) -> object:
     return int(number) if number == number.to_integral_value() else float(number)
 
 
-def _number(parameter: Parameter, text: str) -> Decimal | None:
+def _parse_number(parameter: Parameter, text: str) -> Decimal | None:
     """Parse a number and convert it to the parameter's unit."""
     try:
         number = read_quantity(text, parameter.unit)
@@ -96,7 +98,7 @@ def _number(parameter: Parameter, text: str) -> Decimal | None:
     return number
 
 
-def _kind(tree: Tree) -> str:
+def _describe_kind(tree: Tree) -> str:
     if isinstance(tree, YamlList):
         return 'a list'
     if isinstance(tree, Fields):

@@ -119,7 +119,7 @@ def _file_problem(setting: Setting, folder: Path) -> str:
     return f'{setting.path} is "{text(setting)}", but {problem}' if problem else ''
 
 
-def _robots_differ(draft: SwarmDraft) -> Iterator[Problem]:
+def _check_robots_unique(draft: SwarmDraft) -> Iterator[Problem]:
     names: dict[str, Setting] = {}
     spaces: dict[str, Setting] = {}
     for robot in draft.robots:
@@ -137,7 +137,7 @@ def _robots_differ(draft: SwarmDraft) -> Iterator[Problem]:
         spaces.setdefault(text(space), space)
 
 
-def _robots_are_alike(draft: SwarmDraft) -> Iterator[Problem]:
+def _check_common_parameters(draft: SwarmDraft) -> Iterator[Problem]:
     """Check that all robots agree on the parameters that are declared `alike`."""
     for parameter in sections()['consensus'].parameters:
         if not parameter.alike:
@@ -153,7 +153,7 @@ def _robots_are_alike(draft: SwarmDraft) -> Iterator[Problem]:
                 yield Problem(setting.line, f'{setting.path}: {message}')
 
 
-def _nodes_differ(draft: SwarmDraft) -> Iterator[Problem]:
+def _check_nodes_unique(draft: SwarmDraft) -> Iterator[Problem]:
     for robot in draft.robots:
         taken: dict[str, str] = {CONSENSUS_NODE: 'the consensus node of the robot'}
         for _, node in _nodes(robot):
@@ -164,7 +164,7 @@ def _nodes_differ(draft: SwarmDraft) -> Iterator[Problem]:
             taken.setdefault(name, f'the node in line {node.line}')
 
 
-def _required_are_there(draft: SwarmDraft) -> Iterator[Problem]:
+def _check_required(draft: SwarmDraft) -> Iterator[Problem]:
     for robot in draft.robots:
         for section, node in _nodes(robot):
             for parameter in section.writable():
@@ -174,7 +174,7 @@ def _required_are_there(draft: SwarmDraft) -> Iterator[Problem]:
                         yield Problem(node.line, f'{path}: missing. {parameter.description}')
 
 
-def _ordered(
+def _check_order(
     settings: Settings, section: Section, low: str, high: str, why: str
 ) -> Iterator[Problem]:
     """Check that `low` is less than `high`."""
@@ -194,9 +194,9 @@ def _ordered(
     yield Problem(max(lines), message)
 
 
-def _timers_fit(draft: SwarmDraft) -> Iterator[Problem]:
+def _check_timers(draft: SwarmDraft) -> Iterator[Problem]:
     for robot in draft.robots:
-        yield from _ordered(
+        yield from _check_order(
             robot.consensus,
             sections()['consensus'],
             'presence_period',
@@ -205,7 +205,7 @@ def _timers_fit(draft: SwarmDraft) -> Iterator[Problem]:
         )
 
 
-def _labels_will_do(draft: SwarmDraft) -> Iterator[Problem]:
+def _check_labels(draft: SwarmDraft) -> Iterator[Problem]:
     for subject in draft.subjects:
         path = f'{subject.path}.labels'
         setting = subject.settings.get('labels')
@@ -234,7 +234,7 @@ def _labels_will_do(draft: SwarmDraft) -> Iterator[Problem]:
             seen.add(label)
 
 
-def _quorum_can_be_met(draft: SwarmDraft) -> Iterator[Problem]:
+def _check_quorum(draft: SwarmDraft) -> Iterator[Problem]:
     for subject in draft.subjects:
         setting = subject.settings.get('quorum')
         if setting is None or not draft.robots or 'robots' in draft.unread:
@@ -247,9 +247,9 @@ def _quorum_can_be_met(draft: SwarmDraft) -> Iterator[Problem]:
             yield Problem(setting.line, f'{setting.path} {message}{hint}')
 
 
-def _deadlines_leave_time(draft: SwarmDraft) -> Iterator[Problem]:
+def _check_deadlines(draft: SwarmDraft) -> Iterator[Problem]:
     for subject in draft.subjects:
-        yield from _ordered(
+        yield from _check_order(
             subject.settings,
             SUBJECT,
             'settle',
@@ -263,17 +263,17 @@ def _nodes(robot: RobotDraft) -> Iterator[tuple[Section, EntryDraft]]:
     return ((each, node) for each in sections_of(NodeList) for node in robot.nodes[each.key])
 
 
-def _word(draft: SwarmDraft, subject: EntryDraft, key: str) -> str | None:
+def _subject_setting(draft: SwarmDraft, subject: EntryDraft, key: str) -> str | None:
     """Return a subject's setting or its default; None if the setting is invalid."""
     if key not in subject.settings and f'{subject.path}.{key}' in draft.unread:
         return None
     return str(value_of(subject.settings, SUBJECT.parameters, key))
 
 
-def _gossip_fits(draft: SwarmDraft) -> Iterator[Problem]:
+def _check_gossip(draft: SwarmDraft) -> Iterator[Problem]:
     for subject in draft.subjects:
         setting = subject.settings.get('gossip')
-        level, rule = (_word(draft, subject, key) for key in ('level', 'fusion'))
+        level, rule = (_subject_setting(draft, subject, key) for key in ('level', 'fusion'))
         if setting is None or level is None or rule is None:
             continue
         problem = gossip_problem(Gossip(text(setting)), Level[level.upper()], rule)
@@ -281,17 +281,17 @@ def _gossip_fits(draft: SwarmDraft) -> Iterator[Problem]:
             yield Problem(setting.line, f'{setting.path} {problem}')
 
 
-def _expiry_fits(draft: SwarmDraft) -> Iterator[Problem]:
+def _check_expiry(draft: SwarmDraft) -> Iterator[Problem]:
     for subject in draft.subjects:
         setting = subject.settings.get('expires_after')
-        level, revise = (_word(draft, subject, key) for key in ('level', 'revise'))
+        level, revise = (_subject_setting(draft, subject, key) for key in ('level', 'revise'))
         if setting is None or not setting.value or level is None or revise is None:
             continue
         if problem := expiry_problem(Level[level.upper()], revise):
             yield Problem(setting.line, f'{setting.path} {problem}')
 
 
-def _liars_can_be_outvoted(draft: SwarmDraft) -> Iterator[Problem]:
+def _check_fault_tolerance(draft: SwarmDraft) -> Iterator[Problem]:
     for subject in draft.subjects:
         liars = subject.settings.get('liars')
         gossip = subject.settings.get('gossip')
@@ -310,11 +310,11 @@ def _liars_can_be_outvoted(draft: SwarmDraft) -> Iterator[Problem]:
                 yield Problem(line, f'{subject.path}.liars {problem}')
 
 
-def _network_agrees(draft: SwarmDraft) -> Iterator[Problem]:
+def _check_network(draft: SwarmDraft) -> Iterator[Problem]:
     network = draft.sections['network']
     discovery, interface, peers = map(network.get, ('discovery', 'interface', 'static_peers'))
     if peers is not None and peers.value and 'network.discovery' not in draft.unread:
-        reason = _peers_unreached(network)
+        reason = _why_peers_unreachable(network)
         if reason:
             yield Problem(peers.line, f'{peers.path} {reason}')
     if peers is not None:
@@ -329,7 +329,7 @@ def _network_agrees(draft: SwarmDraft) -> Iterator[Problem]:
             yield Problem(interface.line, f'{interface.path} {message}')
 
 
-def _link_agrees(draft: SwarmDraft) -> Iterator[Problem]:
+def _check_link(draft: SwarmDraft) -> Iterator[Problem]:
     given = draft.sections['network']
     if 'network.link' in draft.unread:
         return
@@ -361,7 +361,7 @@ def _link_agrees(draft: SwarmDraft) -> Iterator[Problem]:
         yield Problem(given[key].line, f'{given[key].path} {message}')
 
 
-def _peers_unreached(network: Settings) -> str:
+def _why_peers_unreachable(network: Settings) -> str:
     """Return why the `static_peers` are unreachable and how to fix it, or ''."""
     discovery, transport, middleware, link = (
         None if setting is None else setting.value
@@ -380,17 +380,17 @@ def _peers_unreached(network: Settings) -> str:
 
 
 _CHECKS = (
-    _robots_differ,
-    _robots_are_alike,
-    _nodes_differ,
-    _required_are_there,
-    _timers_fit,
-    _labels_will_do,
-    _quorum_can_be_met,
-    _deadlines_leave_time,
-    _gossip_fits,
-    _expiry_fits,
-    _liars_can_be_outvoted,
-    _network_agrees,
-    _link_agrees,
+    _check_robots_unique,
+    _check_common_parameters,
+    _check_nodes_unique,
+    _check_required,
+    _check_timers,
+    _check_labels,
+    _check_quorum,
+    _check_deadlines,
+    _check_gossip,
+    _check_expiry,
+    _check_fault_tolerance,
+    _check_network,
+    _check_link,
 )

@@ -81,22 +81,22 @@ def parse_swarm(
     problems += reader.problems
     problems += check_draft(draft)
     problems += check_files(draft, file.parent, robots)
-    problems += _strangers(draft, robots or ())
+    problems += _unknown_robot_problems(draft, robots or ())
     problems += _guest_problems(draft, guests)
     coming = tuple(draft.common.named(replace(draft.common.name, value=name)) for name in guests)
     problems += check_files(replace(draft, robots=coming), file.parent)
     if problems:
         raise SwarmFileError(shown, problems)
-    return _finished(draft, file, coming)
+    return _build_swarm(draft, file, coming)
 
 
 def guest_of(swarm: Swarm, name: str) -> Robot:
     """Return the settings of a guest that runs on another machine."""
     common = swarm.source.common
-    return _robot(common.named(replace(common.name, value=name)), swarm.file.parent)
+    return _build_robot(common.named(replace(common.name, value=name)), swarm.file.parent)
 
 
-def _strangers(draft: SwarmDraft, robots: Collection[str]) -> list[Problem]:
+def _unknown_robot_problems(draft: SwarmDraft, robots: Collection[str]) -> list[Problem]:
     known = [text(robot.name) for robot in draft.robots]
     strangers = [name for name in robots if name not in known]
     hints = [did_you_mean(name, known) or f'; it has {listed(known)}' for name in strangers]
@@ -129,7 +129,7 @@ def _values(settings: Settings) -> dict[str, Value]:
     return {name: setting.value for name, setting in settings.items()}
 
 
-def _robot(robot: RobotDraft, folder: Path) -> Robot:
+def _build_robot(robot: RobotDraft, folder: Path) -> Robot:
     found: dict[str, Any] = {}
     for section in sections_of(RobotSection):
         values = _values(robot.sections[section.key])
@@ -139,14 +139,14 @@ def _robot(robot: RobotDraft, folder: Path) -> Robot:
         found[section.attribute or section.key] = values if runs else None
     for nodes in sections_of(NodeList):
         found[nodes.key] = tuple(
-            ListedNode(text(node.name), _with_paths(_values(node.settings), nodes, folder))
+            ListedNode(text(node.name), _with_absolute_paths(_values(node.settings), nodes, folder))
             for node in robot.nodes[nodes.key]
         )
     consensus = found.pop('consensus')
     return Robot(text(robot.name), text(robot.namespace), consensus, robot.host, sections=found)
 
 
-def _finished(draft: SwarmDraft, file: Path, guests: tuple[RobotDraft, ...]) -> Swarm:
+def _build_swarm(draft: SwarmDraft, file: Path, guests: tuple[RobotDraft, ...]) -> Swarm:
     """Build the swarm from a valid draft."""
     found: dict[str, Any] = {key: _values(settings) for key, settings in draft.sections.items()}
     for key, entries in draft.named.items():
@@ -158,14 +158,14 @@ def _finished(draft: SwarmDraft, file: Path, guests: tuple[RobotDraft, ...]) -> 
     return Swarm(
         name=draft.name,
         file=file,
-        robots=tuple(_robot(robot, file.parent) for robot in draft.robots),
+        robots=tuple(_build_robot(robot, file.parent) for robot in draft.robots),
         network=network,
         storage_folder=_folder(storage.get('folder'), file.parent),
         storage_on_damage=storage.get('on_damage', ''),
         keys_folder=_folder(found.pop('keys').get('folder'), file.parent),
         topics=found.pop('topics'),
         subjects=found.pop('subjects'),
-        guests=tuple(_robot(robot, file.parent) for robot in guests),
+        guests=tuple(_build_robot(robot, file.parent) for robot in guests),
         source=draft,
         sections=found,
     )
@@ -175,7 +175,9 @@ def _folder(name: str | None, base: Path) -> str:
     return str(resolve(name, base)) if name else ''
 
 
-def _with_paths(parameters: dict[str, Value], section: Section, folder: Path) -> dict[str, Value]:
+def _with_absolute_paths(
+    parameters: dict[str, Value], section: Section, folder: Path
+) -> dict[str, Value]:
     """Return the parameters with their file paths made absolute."""
     for parameter in section.parameters:
         name = parameters.get(parameter.name)

@@ -44,25 +44,27 @@ class SwarmReader(ReadingState):
 
     def draft(self, tree: Fields, file: str) -> SwarmDraft:
         """Return the draft of the file, omitting its invalid parts."""
-        self._only(tree, '', ('swarm', 'robots', *sections()))
+        self._reject_unknown_keys(tree, '', ('swarm', 'robots', *sections()))
         nameless = Setting('', tree.line, 'robots')
         common = RobotDraft(
             nameless,
             nameless,
-            {s.key: self._section(tree, s) for s in sections_of(RobotSection)},
-            {s.key: self._nodes(tree.get(s.key), s.key, s) for s in sections_of(NodeList)},
+            {s.key: self._read_section(tree, s) for s in sections_of(RobotSection)},
+            {s.key: self._read_nodes(tree.get(s.key), s.key, s) for s in sections_of(NodeList)},
         )
         return SwarmDraft(
             file=file,
-            name=self._swarm_name(tree),
-            robots=self._robots(tree, common),
+            name=self._read_swarm_name(tree),
+            robots=self._read_robots(tree, common),
             common=common,
-            sections={s.key: self._section(tree, s) for s in sections_of(Section)},
-            named={s.key: self._named(tree, s, common) for s in sections_of(NamedSection)},
+            sections={s.key: self._read_section(tree, s) for s in sections_of(Section)},
+            named={
+                s.key: self._read_named_section(tree, s, common) for s in sections_of(NamedSection)
+            },
             unread=self.unread,
         )
 
-    def _swarm_name(self, tree: Fields) -> str:
+    def _read_swarm_name(self, tree: Fields) -> str:
         field = tree.get('swarm')
         if field is None:
             message = (
@@ -70,10 +72,10 @@ class SwarmReader(ReadingState):
             )
             self.note(tree.line, message)
             return ''
-        setting = self._name(field, NameKind.SWARM, 'swarm')
+        setting = self._read_name(field, NameKind.SWARM, 'swarm')
         return '' if setting is None else text(setting)
 
-    def _section(self, tree: Fields, section: Section, prefix: str = '') -> Settings:
+    def _read_section(self, tree: Fields, section: Section, prefix: str = '') -> Settings:
         field = tree.get(section.key)
         path = prefix + section.key
         if field is None:
@@ -81,38 +83,40 @@ class SwarmReader(ReadingState):
         switch = section.switch if isinstance(section, RobotSection) else None
         if switch and isinstance(switch[1], str) and _is_word(field.value):
             parameter = next(p for p in section.parameters if p.name == switch[0])
-            setting = self._value(parameter, field.value, path, field.line)
+            setting = self._read_value(parameter, field.value, path, field.line)
             return {} if setting is None else {parameter.name: setting}
-        return self._settings(field.value, section, path)
+        return self._read_settings(field.value, section, path)
 
-    def _named(
+    def _read_named_section(
         self, tree: Fields, section: NamedSection, common: RobotDraft
     ) -> tuple[EntryDraft, ...]:
         field = tree.get(section.key)
         found = []
-        for entry in () if field is None else self._fields(field.value, section.key):
+        for entry in () if field is None else self._read_mapping(field.value, section.key):
             path = f'{section.key}.{entry.key}'
             if section is TOPIC:
-                settings = self._topic(entry, path)
+                settings = self._read_topic(entry, path)
             else:
                 if problem := name_problem(section.names, entry.key, path):
                     self.note(entry.line, problem)
                 # Skip parsing thousands of labels that are rejected anyway.
-                skip = section is SUBJECT and self._too_many_labels(entry.value, path, common)
-                settings = self._settings(entry.value, section, path, ('labels',) if skip else ())
+                skip = section is SUBJECT and self._has_too_many_labels(entry.value, path, common)
+                settings = self._read_settings(
+                    entry.value, section, path, ('labels',) if skip else ()
+                )
             name = Setting(entry.key, entry.line, path)
             found.append(EntryDraft(name, settings, entry.line, path))
         return tuple(found)
 
-    def _topic(self, entry: YamlField, path: str) -> Settings:
+    def _read_topic(self, entry: YamlField, path: str) -> Settings:
         declared = next((name for name in NAMES if name.key == entry.key), None)
         if declared is None:
-            self._unknown(entry, 'topics', [name.key for name in NAMES])
+            self._report_unknown_key(entry, 'topics', [name.key for name in NAMES])
             return {}
         if isinstance(entry.value, Text) and not entry.value.empty:  # just the new name
             settings = {'name': Setting(entry.value.text, entry.line, path)}
         else:
-            settings = self._settings(entry.value, TOPIC, path)
+            settings = self._read_settings(entry.value, TOPIC, path)
         if renamed := settings.get('name'):
             if problem := name_problem(NameKind.PATH, text(renamed), renamed.path):
                 self.note(renamed.line, problem)
@@ -123,7 +127,7 @@ class SwarmReader(ReadingState):
             self.note(entry.line, f'{path}: has no QoS to set; only its `name` can change')
         return settings
 
-    def _too_many_labels(self, tree: Tree, path: str, common: RobotDraft) -> bool:
+    def _has_too_many_labels(self, tree: Tree, path: str, common: RobotDraft) -> bool:
         """Return True and record a problem if a subject's evidence would not fit in a frame."""
         labels = tree.get('labels') if isinstance(tree, Fields) else None
         if labels is None or not isinstance(labels.value, YamlList):
@@ -140,13 +144,13 @@ class SwarmReader(ReadingState):
             )
         return count > most
 
-    def _robots(self, tree: Fields, common: RobotDraft) -> tuple[RobotDraft, ...]:
+    def _read_robots(self, tree: Fields, common: RobotDraft) -> tuple[RobotDraft, ...]:
         field = tree.get('robots')
         if field is None:
             message = 'robots: missing; say how many (`robots: 3`), or name them in a list'
             self.note(tree.line, message)
         elif _is_word(field.value):
-            if count := self._value(ROBOTS, field.value, 'robots', field.line):
+            if count := self._read_value(ROBOTS, field.value, 'robots', field.line):
                 assert isinstance(count.value, int)
                 names = (f'robot_{n + 1}' for n in range(count.value))
                 return tuple(common.named(replace(count, value=name)) for name in names)
@@ -159,36 +163,40 @@ class SwarmReader(ReadingState):
             message = f'robots has {len(items)} entries, but must have {ROBOTS.maximum} at most'
             self.note(field.line, message, 'robots')
         else:
-            robots = [self._robot(item, f'robots[{n}]', common) for n, item in enumerate(items)]
+            robots = [
+                self._read_robot(item, f'robots[{n}]', common) for n, item in enumerate(items)
+            ]
             if None in robots:
                 self.unread.add('robots')
             return tuple(robot for robot in robots if robot is not None)
         return ()
 
-    def _robot(self, tree: Tree, path: str, common: RobotDraft) -> RobotDraft | None:
+    def _read_robot(self, tree: Tree, path: str, common: RobotDraft) -> RobotDraft | None:
         if isinstance(tree, Text):
-            name = self._name(YamlField('', tree, tree.line), NameKind.ROBOT, path)
+            name = self._read_name(YamlField('', tree, tree.line), NameKind.ROBOT, path)
             return None if name is None else common.named(name)
-        fields = self._fields(tree, path)
+        fields = self._read_mapping(tree, path)
         keys = [key for key in sections() if key in common.sections or key in common.nodes]
-        self._only(fields, path, ('name', 'namespace', 'host', *keys))
+        self._reject_unknown_keys(fields, path, ('name', 'namespace', 'host', *keys))
         merged = {
-            s.key: {**common.sections[s.key], **self._section(fields, s, f'{path}.')}
+            s.key: {**common.sections[s.key], **self._read_section(fields, s, f'{path}.')}
             for s in sections_of(RobotSection)
         }
-        nodes = {s.key: self._own_nodes(fields, path, s, common) for s in sections_of(NodeList)}
+        nodes = {
+            s.key: self._read_robot_nodes(fields, path, s, common) for s in sections_of(NodeList)
+        }
         if fields.get('name') is None:
             self.note(tree.line, f'{path}.name: missing. Name of the robot, unique in the swarm.')
-        name = self._name(fields.get('name'), NameKind.ROBOT, f'{path}.name')
+        name = self._read_name(fields.get('name'), NameKind.ROBOT, f'{path}.name')
         if name is None:
             return None
-        space = self._name(fields.get('namespace'), NameKind.PATH, f'{path}.namespace') or name
+        space = self._read_name(fields.get('namespace'), NameKind.PATH, f'{path}.namespace') or name
         space = replace(space, value='/' + text(space).lstrip('/'))
-        return RobotDraft(name, space, merged, nodes, self._host(fields.get('host'), path))
+        return RobotDraft(name, space, merged, nodes, self._read_host(fields.get('host'), path))
 
-    def _host(self, field: YamlField | None, robot: str) -> str:
+    def _read_host(self, field: YamlField | None, robot: str) -> str:
         """Return a robot's host; '' if it is absent, or invalid and recorded as a problem."""
-        setting = field and self._value(_TEXT, field.value, f'{robot}.host', field.line)
+        setting = field and self._read_value(_TEXT, field.value, f'{robot}.host', field.line)
         if not setting:
             return ''
         if not _HOST.fullmatch(text(setting)):
@@ -197,25 +205,25 @@ class SwarmReader(ReadingState):
             return ''
         return text(setting)
 
-    def _nodes(
+    def _read_nodes(
         self, field: YamlField | None, path: str, section: NodeList
     ) -> tuple[EntryDraft, ...]:
-        items = () if field is None else self._items(field.value, path)
+        items = () if field is None else self._read_list(field.value, path)
         found = []
         for number, tree in enumerate(items):
             place = f'{path}[{number}]'
-            settings = self._settings(tree, section, place, ('name',))
+            settings = self._read_settings(tree, section, place, ('name',))
             default = section.executable
             if len(items) > 1 and 'subject' in settings:
                 words = ''.join(c if c.isalnum() else '_' for c in text(settings['subject']))
                 default = f'{default.removesuffix("_node")}_{words}'
             named = tree.get('name') if isinstance(tree, Fields) else None
-            name = self._name(named, NameKind.ROBOT, f'{place}.name')
+            name = self._read_name(named, NameKind.ROBOT, f'{place}.name')
             name = name or Setting(default, tree.line, f'{place}.name')
             found.append(EntryDraft(name, settings, tree.line, place))
         return tuple(found)
 
-    def _own_nodes(
+    def _read_robot_nodes(
         self, robot: Fields, path: str, section: NodeList, common: RobotDraft
     ) -> tuple[EntryDraft, ...]:
         """Return a robot's own list of nodes, or the common nodes with its overrides."""
@@ -226,13 +234,13 @@ class SwarmReader(ReadingState):
         if field is None:
             return shared
         if isinstance(field.value, YamlList):
-            return self._nodes(field, path, section)
-        changes = self._settings(field.value, section, path)
+            return self._read_nodes(field, path, section)
+        changes = self._read_settings(field.value, section, path)
         if changes and not shared:
             self.note(field.line, f'{path}: changes the nodes of `{key}`, but there are none')
         return tuple(replace(node, settings={**node.settings, **changes}) for node in shared)
 
-    def _settings(
+    def _read_settings(
         self, tree: Tree, section: Section, path: str, besides: Sequence[str] = ()
     ) -> dict[str, Setting]:
         """Read a mapping of parameters, except the keys `besides`."""
@@ -242,7 +250,7 @@ class SwarmReader(ReadingState):
             """Read one level; `prefix` is its group name, including the dot."""
             writable = {p.name: p for p in section.writable() if p.name.startswith(prefix)}
             here = [name.removeprefix(prefix).split('.') for name in writable]
-            for field in self._fields(tree, path):
+            for field in self._read_mapping(tree, path):
                 name = prefix + field.key
                 place = f'{path}.{field.key}'
                 if field.key in besides:
@@ -250,19 +258,19 @@ class SwarmReader(ReadingState):
                 if name in found:  # such as `a: {b: 1}` together with `a.b: 1`
                     self.note(field.line, f'{place}: already set in line {found[name].line}')
                 elif name in writable:
-                    if setting := self._value(writable[name], field.value, place, field.line):
+                    if setting := self._read_value(writable[name], field.value, place, field.line):
                         found[name] = setting
                 elif any(words[0] == field.key for words in here):
                     collect(field.value, place, f'{name}.', ())
                 elif source := section.owned.get(name):
                     self.note(field.line, f'{place}: is not set here; it follows from `{source}`')
                 else:
-                    self._unknown(field, path, [*besides, *(words[0] for words in here)])
+                    self._report_unknown_key(field, path, [*besides, *(words[0] for words in here)])
 
         collect(tree, path, '', besides)
         return found
 
-    def _fields(self, tree: Tree, path: str) -> Fields:
+    def _read_mapping(self, tree: Tree, path: str) -> Fields:
         """Return a tree as a mapping; empty is allowed, and other types are recorded as errors."""
         if isinstance(tree, Fields):
             return tree
@@ -272,7 +280,7 @@ class SwarmReader(ReadingState):
             self.note(tree.line, f'{path} is "{tree.text}", but must be a mapping (`key: value`)')
         return Fields((), tree.line)
 
-    def _items(self, tree: Tree, path: str) -> tuple[Tree, ...]:
+    def _read_list(self, tree: Tree, path: str) -> tuple[Tree, ...]:
         """Return a list's items; empty is allowed, and other types are recorded as errors."""
         if isinstance(tree, YamlList):
             return tree.items
@@ -282,7 +290,7 @@ class SwarmReader(ReadingState):
             self.note(tree.line, f'{path} is "{tree.text}", but must be a list')
         return ()
 
-    def _value(self, parameter: Parameter, tree: Tree, path: str, line: int) -> Setting | None:
+    def _read_value(self, parameter: Parameter, tree: Tree, path: str, line: int) -> Setting | None:
         """Return a parameter's value, or record a problem and return None if it is invalid."""
         try:
             return Setting(read_value(parameter, tree, path), line, path)
@@ -292,20 +300,20 @@ class SwarmReader(ReadingState):
             self.note(place, str(error), path)
             return None
 
-    def _name(self, field: YamlField | None, kind: NameKind, path: str) -> Setting | None:
+    def _read_name(self, field: YamlField | None, kind: NameKind, path: str) -> Setting | None:
         """Return a valid name; None if it is absent, or invalid and recorded as a problem."""
-        setting = None if field is None else self._value(_TEXT, field.value, path, field.line)
+        setting = None if field is None else self._read_value(_TEXT, field.value, path, field.line)
         if setting and (problem := name_problem(kind, text(setting), path)):
             self.note(setting.line, problem)
             return None
         return setting
 
-    def _only(self, fields: Fields, path: str, known: Sequence[str]) -> None:
+    def _reject_unknown_keys(self, fields: Fields, path: str, known: Sequence[str]) -> None:
         for field in fields:
             if field.key not in known:
-                self._unknown(field, path, known)
+                self._report_unknown_key(field, path, known)
 
-    def _unknown(self, field: YamlField, path: str, known: Iterable[str]) -> None:
+    def _report_unknown_key(self, field: YamlField, path: str, known: Iterable[str]) -> None:
         """Record an unknown or misplaced key."""
         place = f'{path}.{field.key}' if path else field.key
         names = dict.fromkeys(known)

@@ -36,21 +36,21 @@ def check_value(parameter: Parameter, value: object) -> Value:
     """
     if not isinstance(parameter.default, list):
         if isinstance(value, (list, tuple)):
-            raise ValueError(_wrong(parameter, value, describe_type(parameter)))
-        return cast(Value, _check_one(parameter, value))
+            raise ValueError(_invalid_value_text(parameter, value, describe_type(parameter)))
+        return cast(Value, _check_element(parameter, value))
     if isinstance(value, (str, bytes)) or not isinstance(value, Sequence):
-        raise ValueError(_wrong(parameter, value, describe_type(parameter)))
-    return cast(Value, [_check_one(parameter, one) for one in value])
+        raise ValueError(_invalid_value_text(parameter, value, describe_type(parameter)))
+    return cast(Value, [_check_element(parameter, one) for one in value])
 
 
-def _check_one(parameter: Parameter, value: object) -> bool | int | float | str:
+def _check_element(parameter: Parameter, value: object) -> bool | int | float | str:
     kind = element_type(parameter)
     if kind is float and isinstance(value, int) and not isinstance(value, bool):
         value = float(value)
     # Compare exact types: bool is a subclass of int, but `true` is not an integer.
     if type(value) is not kind:
         hint = '; put it in quotes' if kind is str and value is not None else ''
-        raise ValueError(_wrong(parameter, value, describe_element(parameter) + hint))
+        raise ValueError(_invalid_value_text(parameter, value, describe_element(parameter) + hint))
     if isinstance(value, (int, float)) and not isinstance(value, bool):
         if not parameter.minimum <= value <= parameter.maximum:  # also rejects NaN
             given = _with_unit(parameter, value)
@@ -60,7 +60,7 @@ def _check_one(parameter: Parameter, value: object) -> bool | int | float | str:
             )
     if parameter.choices and value not in parameter.choices:
         hint = did_you_mean(str(value), parameter.choices)
-        raise ValueError(_wrong(parameter, value, describe_element(parameter) + hint))
+        raise ValueError(_invalid_value_text(parameter, value, describe_element(parameter) + hint))
     return cast('bool | int | float | str', value)
 
 
@@ -105,6 +105,6 @@ def _with_unit(parameter: Parameter, value: float) -> str:
     return f'{format_number(value)} {parameter.unit}'.rstrip()
 
 
-def _wrong(parameter: Parameter, value: object, wanted: str) -> str:
+def _invalid_value_text(parameter: Parameter, value: object, wanted: str) -> str:
     end = '' if wanted.endswith('?') else '.'
     return f'{parameter.name} is {value!r}, but must be {wanted}{end} {parameter.description}'

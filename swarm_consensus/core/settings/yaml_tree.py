@@ -142,7 +142,7 @@ def parse(text: str, shown: str, kind: str = 'swarm.yaml') -> tuple[Tree | None,
         raise SwarmFileError(shown, [Problem(0, 'nested too deeply')]) from None
     if node is None:
         return None, []
-    walk = _Walk(shown)
+    walk = _TreeBuilder(shown)
     return walk.tree(node, 0), walk.problems
 
 
@@ -208,7 +208,7 @@ def _syntax_problem(error: yaml.MarkedYAMLError, text: str, kind: str) -> Proble
     return Problem(line, f'not YAML: {problem}{context}')
 
 
-class _Walk:
+class _TreeBuilder:
     """Tree builder that detects duplicate keys, unknown tags and recursive aliases."""
 
     def __init__(self, shown: str) -> None:
@@ -228,9 +228,9 @@ class _Walk:
             message = 'nested too deeply or aliased too often'
             raise SwarmFileError(self._shown, [Problem(line, message)])
         if node.tag not in _PLAIN_TAGS:
-            self.problems.append(Problem(line, f'tag {_short(node.tag)} has no meaning here'))
+            self.problems.append(Problem(line, f'tag {_short_tag(node.tag)} has no meaning here'))
         if isinstance(node, yaml.MappingNode):
-            return self._fields(node, line, depth)
+            return self._build_mapping(node, line, depth)
         if isinstance(node, yaml.SequenceNode):
             brackets = bool(node.flow_style)
             return YamlList(
@@ -240,9 +240,9 @@ class _Walk:
         if any('\ud800' <= character <= '\udfff' for character in node.value):
             self.problems.append(Problem(line, 'an unpaired surrogate is not a valid character'))
         quoted = bool(node.style)
-        return Text(self._words(node, listed), quoted, node.tag == _NULL and not quoted, line)
+        return Text(self._scalar_text(node, listed), quoted, node.tag == _NULL and not quoted, line)
 
-    def _words(self, node: yaml.ScalarNode, listed: bool = False) -> str:
+    def _scalar_text(self, node: yaml.ScalarNode, listed: bool = False) -> str:
         """Return the text of a scalar and report likely typos that YAML accepts."""
         words = str(node.value)
         if node.style or not (message := mistyped(words, listed)):
@@ -250,7 +250,7 @@ class _Walk:
         self.problems.append(Problem(node.start_mark.line + 1, message))
         return straight(words)
 
-    def _fields(self, node: yaml.MappingNode, line: int, depth: int) -> Fields:
+    def _build_mapping(self, node: yaml.MappingNode, line: int, depth: int) -> Fields:
         fields: dict[str, YamlField] = {}
         merged: dict[str, YamlField] = {}
         for key_node, value_node in node.value:
@@ -259,10 +259,10 @@ class _Walk:
                 message = 'a key must be a word, not a list or a mapping'
                 self.problems.append(Problem(key_line, message))
                 continue
-            key = self._words(key_node)
+            key = self._scalar_text(key_node)
             value = self.tree(value_node, depth + 1)
             if key_node.tag == 'tag:yaml.org,2002:merge':
-                for field in self._merged(value, key_line):
+                for field in self._merged_fields(value, key_line):
                     merged.setdefault(field.key, field)
             elif key in fields:
                 first = fields[key].line
@@ -272,7 +272,7 @@ class _Walk:
                 fields[key] = YamlField(key, value, key_line)
         return Fields(tuple({**merged, **fields}.values()), line)
 
-    def _merged(self, value: Tree, line: int) -> Iterator[YamlField]:
+    def _merged_fields(self, value: Tree, line: int) -> Iterator[YamlField]:
         sources = value.items if isinstance(value, YamlList) else (value,)
         for source in sources:
             if isinstance(source, Fields):
@@ -283,6 +283,6 @@ class _Walk:
                 )
 
 
-def _short(tag: str) -> str:
+def _short_tag(tag: str) -> str:
     core = 'tag:yaml.org,2002:'
     return '!!' + tag.removeprefix(core) if tag.startswith(core) else tag

@@ -31,7 +31,7 @@ from swarm_consensus.core.client.attributes import methods_of
 from swarm_consensus.core.client.base_client import BaseClient
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.ros.convert import stamp_to_ns
-from swarm_consensus.core.ros.executor import program
+from swarm_consensus.core.ros.executor import node_main
 from swarm_consensus.core.ros.inference_status import inference_status
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
@@ -340,7 +340,7 @@ def _note(memory: RecalledMemory, now_s: float) -> str:
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run agent_node and return the exit code."""
-    return program(AgentNode, 'agent_node', __doc__, JUDGE_PARAMETERS, arguments)
+    return node_main(AgentNode, 'agent_node', __doc__, JUDGE_PARAMETERS, arguments)
 
 
 if __name__ == '__main__':

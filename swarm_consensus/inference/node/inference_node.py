@@ -20,7 +20,7 @@ from rclpy.task import Future
 
 from swarm_consensus.core.base.parameter import Value
 from swarm_consensus.core.patches.parking import YieldingFuture
-from swarm_consensus.core.ros.executor import program
+from swarm_consensus.core.ros.executor import node_main
 from swarm_consensus.core.ros.host_addresses import AddressWatch
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
@@ -444,7 +444,7 @@ class InferenceNode(ManagedNode):
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run inference_node; returns the exit code."""
-    return program(InferenceNode, 'inference_node', __doc__, INFERENCE_PARAMETERS, arguments)
+    return node_main(InferenceNode, 'inference_node', __doc__, INFERENCE_PARAMETERS, arguments)
 
 
 if __name__ == '__main__':

@@ -17,7 +17,7 @@ from rclpy.qos import QoSProfile, ReliabilityPolicy, qos_profile_sensor_data
 import yaml
 
 from swarm_consensus.core.base.parameter import Parameter
-from swarm_consensus.core.ros.executor import program
+from swarm_consensus.core.ros.executor import node_main
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.simulation.gazebo.bindings import Bindings
@@ -152,7 +152,7 @@ class GazeboBridge(ManagedNode):
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run gazebo_bridge and return the exit code."""
-    return program(GazeboBridge, GAZEBO_BRIDGE, __doc__, PARAMETERS, arguments)
+    return node_main(GazeboBridge, GAZEBO_BRIDGE, __doc__, PARAMETERS, arguments)
 
 
 if __name__ == '__main__':

@@ -26,7 +26,7 @@ from tf2_msgs.msg import TFMessage
 from swarm_consensus.core.base.parameter import Parameter
 from swarm_consensus.core.base.problems import PerceptionError
 from swarm_consensus.core.geometry.rigid import Transform, quaternion, quaternion_yaw
-from swarm_consensus.core.ros.executor import program
+from swarm_consensus.core.ros.executor import node_main
 from swarm_consensus.core.ros.managed import StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.core.ros.transform_topics import MOVING, steps_from_serialized
@@ -224,7 +224,7 @@ def _static(parent: str, child: str, pose: Transform) -> TransformStamped:
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run gazebo_node and return the exit code."""
-    return program(GazeboNode, GAZEBO_NODE, __doc__, PARAMETERS, arguments)
+    return node_main(GazeboNode, GAZEBO_NODE, __doc__, PARAMETERS, arguments)
 
 
 if __name__ == '__main__':

@@ -25,7 +25,7 @@ from tf2_msgs.msg import TFMessage
 
 from swarm_consensus.core.base.parameter import Value
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.ros.executor import program
+from swarm_consensus.core.ros.executor import node_main
 from swarm_consensus.core.ros.managed import StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.features.site.settings import SiteSettings
@@ -237,7 +237,7 @@ class SimNode(WorldNode):
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run sim_node and return the exit code."""
-    return program(SimNode, 'sim_node', __doc__, PARAMETERS, arguments)
+    return node_main(SimNode, 'sim_node', __doc__, PARAMETERS, arguments)
 
 
 if __name__ == '__main__':

@@ -9,7 +9,7 @@ import sys
 from typing import Any
 
 from swarm_consensus.core.graph.renaming import client_remappings
-from swarm_consensus.core.ros.executor import program
+from swarm_consensus.core.ros.executor import node_main
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.views.http.settings import (
@@ -82,7 +82,7 @@ class HttpNode(ManagedNode):
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run http_node; returns the exit code."""
-    return program(HttpNode, HTTP_NODE, __doc__, HTTP_PARAMETERS, arguments)
+    return node_main(HttpNode, HTTP_NODE, __doc__, HTTP_PARAMETERS, arguments)
 
 
 if __name__ == '__main__':

@@ -7,7 +7,7 @@ from rcl_interfaces.msg import Log
 from rclpy.logging import LoggingSeverity
 
 from swarm_consensus.core.health.finding import Severity
-from swarm_consensus.core.node.consensus_diagnostics import Sighted
+from swarm_consensus.core.node.consensus_diagnostics import DiagnosticExtras
 from swarm_consensus.features.tasks.node.convert import is_pause
 from swarm_consensus.msg import WorkerState
 from swarm_consensus.views.robot_reports import RobotReports
@@ -26,7 +26,7 @@ def report_worker(
 def report_status(
     reports: RobotReports,
     status: DiagnosticStatus,
-    seen: Sighted | None,
+    seen: DiagnosticExtras | None,
     stamp_s: float,
     now_s: float,
 ) -> None:

@@ -25,7 +25,10 @@ from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 
 from swarm_consensus.client import ObjectList, Status, SwarmClient
 from swarm_consensus.core.geometry.types import Point3
-from swarm_consensus.core.node.consensus_diagnostics import Sighted, sighted
+from swarm_consensus.core.node.consensus_diagnostics import (
+    DiagnosticExtras,
+    parse_diagnostic_extras,
+)
 from swarm_consensus.core.ros.convert import (
     decision_from_message,
     radio_from_message,
@@ -172,7 +175,7 @@ class SwarmObserver:
         self._work = WorkFollower(node, self._on_work)
         self._answers = AnswerReader(node)
         # Keyed by (swarm, robot), for all swarms.
-        self._sights: dict[tuple[str, str], Sighted] = {}
+        self._sights: dict[tuple[str, str], DiagnosticExtras] = {}
         self._detectors = Detectors()
         self._reports = RobotReports()
         self._odd: set[str] = set()
@@ -374,7 +377,7 @@ class SwarmObserver:
     def _on_diagnostics(self, message: DiagnosticArray) -> None:
         stamp_s = stamp_to_ns(message.header.stamp) / 1e9
         for each in message.status:
-            seen = sighted(each)
+            seen = parse_diagnostic_extras(each)
             with self._lock:
                 report_status(self._reports, each, seen, stamp_s, self._clock.now_s())
             if seen is not None:

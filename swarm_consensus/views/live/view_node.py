@@ -28,7 +28,7 @@ from std_msgs.msg import ColorRGBA
 from visualization_msgs.msg import Marker as MarkerMessage
 from visualization_msgs.msg import MarkerArray
 
-from swarm_consensus.core.ros.executor import program
+from swarm_consensus.core.ros.executor import node_main
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.views.live.swarm_observer import SwarmObserver
@@ -216,7 +216,7 @@ class ViewNode(ManagedNode):
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run view_node; returns the exit code."""
-    return program(ViewNode, 'view_node', __doc__, VIEW_PARAMETERS, arguments)
+    return node_main(ViewNode, 'view_node', __doc__, VIEW_PARAMETERS, arguments)
 
 
 if __name__ == '__main__':

@@ -24,7 +24,7 @@ from swarm_consensus.core.base.parameter import Parameter
 from swarm_consensus.core.graph.topic_names import resolve_topic, validate_topic
 from swarm_consensus.core.node.consensus_node import ConsensusNode
 from swarm_consensus.core.processes.parameter_file import prepare
-from swarm_consensus.core.ros.executor import begin
+from swarm_consensus.core.ros.executor import init_ros_for_node
 from swarm_consensus.core.ros.managed import SUCCESS
 from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.problems import SwarmFileError
@@ -117,7 +117,7 @@ def draw_file(random: Random) -> dict[str, Any]:
 def refusal(spec: NodeSpec, directory: Path) -> str:
     """Return why the real node refuses its parameters; '' if it accepts them."""
     arguments = list(prepare(spec, directory).ros_arguments('fatal'))
-    begin(args=arguments, signal_handler_options=SignalHandlerOptions.NO)
+    init_ros_for_node(args=arguments, signal_handler_options=SignalHandlerOptions.NO)
     try:
         node = NODES[spec.executable]()
         try:

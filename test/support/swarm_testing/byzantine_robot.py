@@ -32,15 +32,15 @@ class ByzantineNode(ConsensusNode):
     def configure(self) -> None:
         """Intercept the frames between the runtime and the topics."""
         super().configure()
-        assert self._frames is not None and self._config is not None
+        assert self._link is not None and self._config is not None
         assert self._swarm_keys is not None, 'a liar needs a valid key'
         self._random = Random(SEED)
         self._signer = Signer(self._swarm_keys.signing_key)
         self._receivers = [name for name in self._config.robots if name != self._config.robot]
-        self._send = self._frames.send
+        self._send = self._link.frames.send
         self._old: list[Statement] = []
         self._sequence = 0
-        self._frames.send = self._lie  # type: ignore[method-assign]
+        self._link.frames.send = self._lie  # type: ignore[method-assign]
 
     def _lie(self, frames: Sequence[Frame]) -> None:
         for frame in frames:

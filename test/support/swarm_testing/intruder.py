@@ -204,7 +204,7 @@ class Intruder:
 
     @contextmanager
     def _process(self, name: str) -> Iterator[_Process]:
-        self._links[name].forget()
+        self._links[name].discard_received()
         config = StationConfig(name, self._swarm, (self._robot,))
         process = _Process(self._links[name], config, self._keys[name])
         try:

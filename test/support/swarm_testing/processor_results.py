@@ -22,7 +22,7 @@ from swarm_consensus.cli.replay import describe
 from swarm_consensus.core.decisions.pooling import POOLING, Rows, Weights, bounded, pool
 from swarm_consensus.core.decisions.settings import SubjectSettings
 from swarm_consensus.core.node.consensus_settings import policy_from
-from swarm_consensus.core.node.recording import runtime_maker
+from swarm_consensus.core.node.recording import runtime_factory
 from swarm_consensus.core.raft.effects import Persist
 from swarm_consensus.core.raft.entry import Entry, EntryKind
 from swarm_consensus.core.recording.replay import replay
@@ -137,7 +137,7 @@ def results(directory: Path) -> dict[str, Any]:
         'mission_completes': _mission_completes(history, exact=False),
         'mission_is_exact': _mission_completes(history, exact=True),
         'replays': [
-            describe(replay(path, runtime_maker, rounding=RoundingFilter()), quiet=True)
+            describe(replay(path, runtime_factory, rounding=RoundingFilter()), quiet=True)
             for path in sorted(directory.glob('*.mcap'))
         ],
     }

@@ -10,7 +10,11 @@ from swarm_testing.virtual_swarm import LABELS, VirtualSwarm, policy
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Decision, Level, Status
-from swarm_consensus.core.node.consensus_diagnostics import correlation_values, diagnosis, sighted
+from swarm_consensus.core.node.consensus_diagnostics import (
+    correlation_values,
+    diagnosis,
+    parse_diagnostic_extras,
+)
 from swarm_consensus.core.runtime_types.events import RobotStatus, StatusReport
 from swarm_consensus.core.subjects.messages import DecisionMade
 from swarm_consensus.core.transport.frame import TrafficClass
@@ -379,7 +383,7 @@ def test_beliefs_together_use_a_valid_correlation_from_the_diagnostics(correlati
     diagnostic.values.extend(correlation_values({'sign': correlation}))
     picture = Picture()
     picture.tell_status(status, 0)
-    picture.tell_correlations('r1', sighted(diagnostic).correlations or {})
+    picture.tell_correlations('r1', parse_diagnostic_extras(diagnostic).correlations or {})
     for robot in 'ab':
         picture.tell_belief(robot, 'sign/7', LABELS, 0, logs(0.8, 0.1, 0.1), 0)
     assert picture.look(0).subjects[0].together[0] == pytest.approx(expected)

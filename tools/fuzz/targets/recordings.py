@@ -20,7 +20,7 @@ from fuzz.sandbox import FOLDER
 from fuzz.trees import mutate as mutate
 from swarm_consensus.cli.replay import describe
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.node.recording import runtime_maker, settings_of
+from swarm_consensus.core.node.recording import runtime_factory, settings_of
 from swarm_consensus.core.recording.journal import JournalWriter, read_journal
 from swarm_consensus.core.recording.mending import mend
 from swarm_consensus.core.recording.recorder import RecordedRuntime
@@ -59,7 +59,7 @@ def _record(frames: int) -> list[Any]:
         opened=opened,
         clock=world,
         transport=world,
-        make=runtime_maker(begun),
+        make=runtime_factory(begun),
         seed=1,
         wall_ns=lambda: 0,
     )
@@ -107,7 +107,7 @@ def run(data: bytes) -> None:
     except (msgspec.MsgspecError, ValueError, RecursionError):
         _new_file().write_bytes(data)
     try:
-        found = replay(_FILE, runtime_maker, pages_in, rounding=RoundingFilter())
+        found = replay(_FILE, runtime_factory, pages_in, rounding=RoundingFilter())
     except (ValueError, KeysError):
         pass
     else:

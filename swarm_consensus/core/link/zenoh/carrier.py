@@ -93,7 +93,7 @@ class ZenohLink:
                 taken.append(queue.popleft())
         return arrivals(taken, self._reaches)
 
-    def forget(self) -> None:
+    def discard_received(self) -> None:
         """Drop the frames that have arrived so far."""
         for queue in self._queues.values():
             queue.clear()
@@ -114,9 +114,9 @@ class ZenohLink:
             keys = [zenoh.KeyExpr(f'{_prefix(swarm)}/**')]
         for key in keys:
             # The session owns a subscriber with a callback. `indirect` would add a thread.
-            session.declare_subscriber(key, Callback(self._received, indirect=False))
+            session.declare_subscriber(key, Callback(self._on_sample, indirect=False))
 
-    def _received(self, sample: zenoh.Sample) -> None:
+    def _on_sample(self, sample: zenoh.Sample) -> None:
         data = sample.payload.to_bytes()
         self._queues.get(data[TRAFFIC_CLASS_AT], self._last_queue).append(data)
         self._keeper.has_received = True

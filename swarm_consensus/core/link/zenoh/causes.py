@@ -36,7 +36,7 @@ def connection_problems(
         endpoints = config.file_endpoints(network)
     elif not endpoints:
         try:
-            seen = [] if network.discovery == 'off' else _scouted(settings, addresses, is_own)
+            seen = [] if network.discovery == 'off' else _scout_peers(settings, addresses, is_own)
         except zenoh.ZError as error:
             yield f'Zenoh cannot look for peers: {config.cause_of(error)}'
             return
@@ -46,7 +46,7 @@ def connection_problems(
         if kind == 'peer' and config.uses_tls(endpoint) != bool(network.certificates):
             user = 'this member' if network.certificates else 'that peer'
             yield (
-                f'the Zenoh peer {_short(endpoint)} is not connected, because only {user} uses '
+                f'the Zenoh peer {_shorten(endpoint)} is not connected, because only {user} uses '
                 'TLS; set network.certificates on all robots and stations, or on none'
             )
         elif problem := _connection_problem(settings, kind, endpoint):
@@ -59,11 +59,11 @@ def _connection_problem(settings: LinkSettings, kind: str, endpoint: str) -> str
         zenoh.open(config.probe_config(settings, endpoint)).close()  # type: ignore[no-untyped-call]
     except zenoh.ZError as error:
         cause = config.cause_of(error)
-        return f'the Zenoh {kind} {_short(endpoint)} {_meaning(settings, cause)} ({cause})'
+        return f'the Zenoh {kind} {_shorten(endpoint)} {_explain_cause(settings, cause)} ({cause})'
     return ''
 
 
-def _meaning(settings: LinkSettings, cause: str) -> str:
+def _explain_cause(settings: LinkSettings, cause: str) -> str:
     folder = settings.network.certificates
     closed = any(text in cause for text in ('fatal alert', 'Read error', 'aborted by peer'))
     if folder:
@@ -85,7 +85,7 @@ def _meaning(settings: LinkSettings, cause: str) -> str:
     return 'cannot be reached'
 
 
-def _scouted(
+def _scout_peers(
     settings: LinkSettings, addresses: Mapping[str, str], is_own: Callable[[zenoh.ZenohId], bool]
 ) -> list[str]:
     """Return an endpoint of each peer that answers by multicast."""
@@ -99,5 +99,5 @@ def _scouted(
     return sorted({x.locators[0] for x in hellos if x.locators and not is_own(x.zid)})
 
 
-def _short(endpoint: str) -> str:
+def _shorten(endpoint: str) -> str:
     return endpoint.partition('?')[0]

@@ -39,8 +39,8 @@ def check_certificate(files: CertificateFiles) -> None:
     for file in files:
         if problem := missing(file):
             raise OSError(problem)
-    authorities = _certificates(files.authority)
-    chain = _certificates(files.certificate)
+    authorities = _read_certificates(files.authority)
+    chain = _read_certificates(files.certificate)
     try:
         key = load_pem_private_key(files.key.read_bytes(), None)
     except TypeError:
@@ -49,7 +49,7 @@ def check_certificate(files: CertificateFiles) -> None:
         raise ValueError(f'{files.key} is not a private key in PEM format') from None
     if key.public_key() != chain[0].public_key():
         raise ValueError(f'{files.key} is not the key of {files.certificate}')
-    if not any(_issued(each, authority) for each in chain for authority in authorities):
+    if not any(_is_issued_by(each, authority) for each in chain for authority in authorities):
         raise ValueError(f'{files.certificate} is not signed by the authority {files.authority}')
     if chain[0].version != x509.Version.v3:
         raise ValueError(
@@ -61,7 +61,8 @@ def check_certificate(files: CertificateFiles) -> None:
 def date_problem(files: CertificateFiles) -> str:
     """Return why a certificate is not valid now, or ''; the clock may yet be corrected."""
     try:
-        own, now = _certificates(files.certificate)[0], datetime.now(UTC)
+        own = _read_certificates(files.certificate)[0]
+        now = datetime.now(UTC)
     except (OSError, ValueError):
         # `check_certificate` reports these.
         return ''
@@ -78,14 +79,14 @@ def date_problem(files: CertificateFiles) -> str:
     )
 
 
-def _certificates(file: Path) -> list[x509.Certificate]:
+def _read_certificates(file: Path) -> list[x509.Certificate]:
     try:
         return x509.load_pem_x509_certificates(file.read_bytes())
     except (ValueError, x509.InvalidVersion):
         raise ValueError(f'{file} is not a certificate in PEM format') from None
 
 
-def _issued(certificate: x509.Certificate, authority: x509.Certificate) -> bool:
+def _is_issued_by(certificate: x509.Certificate, authority: x509.Certificate) -> bool:
     try:
         certificate.verify_directly_issued_by(authority)
     except (ValueError, TypeError, InvalidSignature):

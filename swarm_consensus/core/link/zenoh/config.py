@@ -149,7 +149,7 @@ def probe_config(settings: LinkSettings, endpoint: str) -> zenoh.Config:
     config = session_config(settings, {})
     # A client reports only that it could not connect.
     connect = {'endpoints': [endpoint], 'timeout_ms': 0, 'exit_on_failure': True}
-    return _with(config, {**_NO_DISCOVERY, 'mode': 'peer', 'connect': connect})
+    return _with_options(config, {**_NO_DISCOVERY, 'mode': 'peer', 'connect': connect})
 
 
 def session_config(settings: LinkSettings, options: Options) -> zenoh.Config:
@@ -172,10 +172,10 @@ def session_config(settings: LinkSettings, options: Options) -> zenoh.Config:
         options['qos/publication'] = [{'key_exprs': [f'{KEY_ROOT}/**'], 'config': quality}]
     if network.certificates:
         options |= _tls_options(settings)
-    return _with(config, options)
+    return _with_options(config, options)
 
 
-def _with(config: zenoh.Config, options: Options) -> zenoh.Config:
+def _with_options(config: zenoh.Config, options: Options) -> zenoh.Config:
     for path, option in options.items():
         config.insert_json5(path, json.dumps(option))
     return config

@@ -65,7 +65,7 @@ class SessionKeeper:
         self._closing = threading.Event()
         self._threads = [
             threading.Thread(target=self._run, args=(work,), name='zenoh', daemon=True)
-            for work in (self._keep_open, self._diagnose)
+            for work in (self._keep_open, self._diagnose_connection)
         ]
         for thread in self._threads:
             thread.start()
@@ -93,16 +93,16 @@ class SessionKeeper:
         self._names.wait()
         routers = self._settings.network.routers
         while not self._closing.is_set():
-            addresses = self._addresses()
+            addresses = self._usable_addresses()
             named = self._names.addresses()
-            session = self._open_client() if routers else self._open(addresses, named)
+            session = self._open_client() if routers else self._open_peer(addresses, named)
             if session is None:
                 self._closing.wait(CHECK_PERIOD_S)
                 continue
             try:
                 self._opened(session)
                 self.session = session
-                self._watch(session, addresses, named)
+                self._monitor_session(session, addresses, named)
             finally:
                 with self.lock:
                     self.session = None
@@ -111,7 +111,7 @@ class SessionKeeper:
                 closer.start()
                 closer.join(CLOSE_S_MAX if self._closing.is_set() else CHECK_PERIOD_S)
 
-    def _addresses(self) -> dict[str, str]:
+    def _usable_addresses(self) -> dict[str, str]:
         """Return the address of each interface that the link may use, except loopback."""
         network = self._settings.network
         if config.stays_on_loopback(network):
@@ -119,7 +119,9 @@ class SessionKeeper:
         found = interface_addresses().items()
         return dict(each for each in found if network.interface in ('', *each))
 
-    def _open(self, addresses: Mapping[str, str], named: Sequence[str]) -> zenoh.Session | None:
+    def _open_peer(
+        self, addresses: Mapping[str, str], named: Sequence[str]
+    ) -> zenoh.Session | None:
         """Return a new session of a peer, or None after setting the problem."""
         settings = self._settings
         # Only one member on a host can have the fixed port; stations leave it to the robot.
@@ -147,7 +149,7 @@ class SessionKeeper:
             try:
                 session = zenoh.open(config.session_config(self._settings, options))
             except zenoh.ZError:
-                # This error has no cause; `_diagnose` finds it.
+                # This error has no cause; `_diagnose_connection` finds it.
                 if self._closing.is_set():
                     break
             else:
@@ -155,7 +157,7 @@ class SessionKeeper:
                 return session
         return None
 
-    def _watch(
+    def _monitor_session(
         self, session: zenoh.Session, addresses: Mapping[str, str], named: Sequence[str]
     ) -> None:
         """Wait until the session must be closed."""
@@ -177,7 +179,7 @@ class SessionKeeper:
             heard |= received
             unanswered = 0 if received else unanswered + (heard and sent)
             unconnected = 0 if self._connected else unconnected + 1
-            gained = set(self._addresses().values()) - set(addresses.values())
+            gained = set(self._usable_addresses().values()) - set(addresses.values())
             if gained or unanswered >= UNANSWERED_MAX or unconnected >= unconnected_max:
                 return
             # The endpoints of an open session cannot be changed.
@@ -186,19 +188,19 @@ class SessionKeeper:
             if missed >= missed_max:
                 return
 
-    def _diagnose(self) -> None:
+    def _diagnose_connection(self) -> None:
         while not self._closing.wait(DIAGNOSIS_PERIODS * CHECK_PERIOD_S):
             causes = []
             if not self._connected:
-                own = self._addresses()
+                own = self._usable_addresses()
                 named = self._names.addresses()
-                for cause in connection_problems(self._settings, own, named, self._is_own):
+                for cause in connection_problems(self._settings, own, named, self._is_own_session):
                     if self._closing.is_set():
                         return
                     causes.append(cause)
             self._causes = tuple(causes)
 
-    def _is_own(self, zid: zenoh.ZenohId) -> bool:
+    def _is_own_session(self, zid: zenoh.ZenohId) -> bool:
         with self.lock:
             return self.session is not None and str(self.session.zid()) == str(zid)
 

@@ -116,7 +116,7 @@ class BackupServices(NodePart):
         capture.read(
             request.offset,
             min(request.size_max or PIECE_BYTES_MAX, PIECE_BYTES_MAX),
-            lambda result: self._requests.in_turn(piece.set_result, result),
+            lambda result: self._requests.call_in_order(piece.set_result, result),
         ).add_done_callback(self._check)
         return await piece
 

@@ -135,7 +135,7 @@ class StreamServices(NodePart):
         super().begin(driver)
         if self._keeps_trail:
             driver.put(TrailRequest())
-        others = self._taps.left
+        others = self._taps.unpublished_topics
         if others:
             self._capture = Capture(self._node, others, self._keep_captured)
             self._every(POLL_S, self._capture.poll)
@@ -333,5 +333,5 @@ class StreamServices(NodePart):
 
     def _response(self, serve: Callable[[Any, Any], None], request: object) -> YieldingFuture[Any]:
         answered: YieldingFuture[Any] = YieldingFuture()
-        serve(request, partial(self._requests.in_turn, answered.set_result))
+        serve(request, partial(self._requests.call_in_order, answered.set_result))
         return answered

@@ -127,10 +127,10 @@ class MissionServices(NodePart):
         """Return a description of the registered mission code."""
         return code_of(self._registry)
 
-    def leave(self, *, heard: bool) -> Callable[[], bool]:
+    def leave(self, *, callbacks_run: bool) -> Callable[[], bool]:
         """Cancel all goals, which their servers would otherwise keep running."""
         self._end_activities()
-        until = time.monotonic() + (LEAVE_S if heard else 0.0)
+        until = time.monotonic() + (LEAVE_S if callbacks_run else 0.0)
         return lambda: not self._actions.unconfirmed() or time.monotonic() >= until
 
     def _end_activities(self) -> None:
@@ -158,7 +158,7 @@ class MissionServices(NodePart):
                 threads.deliver(output)
             return
         if output.key != EVENTS_KEY:
-            self._requests.in_turn(self._advance, output)
+            self._requests.call_in_order(self._advance, output)
         elif output.view is not None:
             self._events.publish(convert.state_to_message(output.view))
 
@@ -271,7 +271,7 @@ class MissionServices(NodePart):
     async def on_run(self, goal: ServerGoalHandle) -> RunMission.Result:
         """Begin the mission of a goal, and watch it until it ends."""
         request = goal.request
-        if reason := await self._node.refusal():
+        if reason := await self._node.refusal_reason():
             return _not_begun(goal, Status.REFUSED, reason)
         try:
             data = payload(request.input, 'the input')

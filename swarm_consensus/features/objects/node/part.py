@@ -279,7 +279,7 @@ class ObjectPart(NodePart):
         """Process the first page after a pause immediately; thread-safe."""
         before_s, self._page_s = self._page_s, time.monotonic()
         if self._page_s - before_s >= PERIOD_S:
-            self._requests.in_turn(lambda _: self._step_map(), None)
+            self._requests.call_in_order(lambda _: self._step_map(), None)
 
     def _on_camera(self, frame: str, camera: Camera) -> None:
         self.tracking.know_camera(frame, *camera.field_of_view)

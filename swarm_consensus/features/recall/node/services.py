@@ -271,7 +271,7 @@ class MemoryServices(NodePart):
             response.reason = str(error)
             return response
         written: YieldingFuture[int | str] = YieldingFuture()
-        worker.add(memory, lambda result: self._requests.in_turn(written.set_result, result))
+        worker.add(memory, lambda result: self._requests.call_in_order(written.set_result, result))
         result = await written
         if isinstance(result, str):
             response.reason = result

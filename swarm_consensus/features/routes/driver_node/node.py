@@ -25,7 +25,7 @@ from std_srvs.srv import Trigger
 from swarm_consensus import msg
 from swarm_consensus.core.base.problems import PerceptionError
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.ros.executor import program
+from swarm_consensus.core.ros.executor import node_main
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.core.ros.simulated_time import SimulatedClock
@@ -315,7 +315,7 @@ class RouteDriverNode(ManagedNode):
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run route_driver and return the exit code."""
-    return program(RouteDriverNode, ROUTE_DRIVER, __doc__, ROUTE_DRIVER_PARAMETERS, arguments)
+    return node_main(RouteDriverNode, ROUTE_DRIVER, __doc__, ROUTE_DRIVER_PARAMETERS, arguments)
 
 
 if __name__ == '__main__':

@@ -21,7 +21,7 @@ from swarm_consensus.core.link.port import FrameLink, open_link
 from swarm_consensus.core.loop.driver import Driver, MonotonicClock
 from swarm_consensus.core.processes.domains import link_domain
 from swarm_consensus.core.processes.parameter_file import lasting_tool_environment
-from swarm_consensus.core.ros.executor import program
+from swarm_consensus.core.ros.executor import node_main
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.core.runtime_types.events import Notice, Output
@@ -197,7 +197,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     """Run station_node; returns the exit code."""
     # The graph acts with a key, so it stays on loopback whichever environment starts the node.
     os.environ.update(lasting_tool_environment(station_graph(NetworkSettings(link='private'), -1)))
-    return program(StationNode, STATION_NODE, __doc__, STATION_PARAMETERS, arguments)
+    return node_main(StationNode, STATION_NODE, __doc__, STATION_PARAMETERS, arguments)
 
 
 if __name__ == '__main__':

@@ -25,7 +25,7 @@ from rclpy.task import Future
 from std_msgs.msg import String
 
 from swarm_consensus.core.base.units import MILLISECOND, MS_PER_S
-from swarm_consensus.core.ros.executor import program
+from swarm_consensus.core.ros.executor import node_main
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
@@ -293,7 +293,9 @@ def _now_ms() -> int:
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run velocity_gate; returns the exit code."""
-    return program(VelocityGateNode, 'velocity_gate', __doc__, VELOCITY_GATE_PARAMETERS, arguments)
+    return node_main(
+        VelocityGateNode, 'velocity_gate', __doc__, VELOCITY_GATE_PARAMETERS, arguments
+    )
 
 
 if __name__ == '__main__':

@@ -80,9 +80,9 @@ class TaskInterface(LazyPart['TaskServices']):
             self._context, self._events, self._orders, self._steps, self._directives
         )
 
-    def leave(self, *, heard: bool) -> Callable[[], bool]:
+    def leave(self, *, callbacks_run: bool) -> Callable[[], bool]:
         """Always hand back tasks: the log may still assign some from the previous boot."""
-        return self.load().leave(heard=heard)
+        return self.load().leave(callbacks_run=callbacks_run)
 
     def _on_condition(self, message: WorkerCondition) -> None:
         self.load().on_condition(message)

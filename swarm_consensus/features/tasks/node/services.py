@@ -93,10 +93,10 @@ class TaskServices(NodePart):
         self._handed_back.clear()
         self._deadline = None
 
-    def leave(self, *, heard: bool) -> Callable[[], bool]:
+    def leave(self, *, callbacks_run: bool) -> Callable[[], bool]:
         """Hand back this robot's tasks, so that peers need not wait for it to time out."""
         if self._driver is not None and not self._handed_back.is_set():
-            self._driver.put(DrainRequest(heard))
+            self._driver.put(DrainRequest(callbacks_run))
             if self._deadline is None:
                 self._deadline = DepartureDeadline(self._leave_s, self._node.get_clock().now)
         deadline = self._deadline

@@ -25,7 +25,7 @@ from std_msgs.msg import String
 from swarm_consensus.core.client.attributes import methods_of
 from swarm_consensus.core.client.base_client import BaseClient
 from swarm_consensus.core.node.departure import DepartureDeadline
-from swarm_consensus.core.ros.executor import program
+from swarm_consensus.core.ros.executor import node_main
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.core.ros.same_fields import from_message
@@ -347,7 +347,7 @@ class NavWorker(ManagedNode):
             self._client = None
             self._serving = None
         if not serving.cancelled() and (error := serving.exception()) is not None:
-            self.give_up(f'the robot cannot take tasks: {error}')
+            self.exit_with_error(f'the robot cannot take tasks: {error}')
 
     def _paused(self) -> DutyReason | None:
         """Update the availability, and return its pause; `serve` calls this callback first."""
@@ -372,7 +372,7 @@ def _code_of(refusal: TaskRefusal | None) -> str | None:
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run nav_worker and return the exit code."""
-    return program(NavWorker, 'nav_worker', __doc__, NAV_WORKER_PARAMETERS, arguments)
+    return node_main(NavWorker, 'nav_worker', __doc__, NAV_WORKER_PARAMETERS, arguments)
 
 
 if __name__ == '__main__':

@@ -16,7 +16,7 @@ from rclpy.qos import QoSProfile, ReliabilityPolicy
 from rclpy.serialization import deserialize_message
 
 from swarm_consensus.core.health.machine import MACHINE, MachineReport
-from swarm_consensus.core.node.consensus_diagnostics import sighted
+from swarm_consensus.core.node.consensus_diagnostics import parse_diagnostic_extras
 from swarm_consensus.views.console.event_log import NO_EVENT_LOG, event_log_reader
 from swarm_consensus.views.console.panel import Panel, PanelContext
 from swarm_consensus.views.console.web_requests import json_response, refusal
@@ -60,7 +60,7 @@ class HistoryPanel(Panel):
             except msgspec.DecodeError:
                 # Any node may publish diagnostics.
                 continue
-            if (seen := sighted(status)) is not None:
+            if (seen := parse_diagnostic_extras(status)) is not None:
                 self._clocks.tell(seen.swarm, seen.robot, report.time_ns / 1e9 - now_s)
 
     def routes(self) -> list[web.RouteDef]:

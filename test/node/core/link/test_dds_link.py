@@ -133,7 +133,7 @@ def test_urgent_frames_come_first_and_a_simulated_radio_applies(join):
         wait_until(lambda: b'last' in [each.batch for each in b.take(1000)])
     a.send([frame('', b'forgotten')])
     b.wait(WAIT_S)
-    b.forget()
+    b.discard_received()
 
     a.send([frame('', b'bulk', TrafficClass.BULK), frame('', b'belief', TrafficClass.BELIEF)])
     a.send([frame('', b'log'), frame('', b'lost', sender='far')])

@@ -68,7 +68,7 @@ def test_frame_or_earlier_wake_call_interrupts_the_wait(link):
 def test_frames_received_before_start_are_discarded(link):
     topics, send = link
     send(LOG, BELIEF, BULK, BULK)
-    topics.forget()
+    topics.discard_received()
     send(BELIEF)
     assert classes(topics.take(10)) == [BELIEF]
 
@@ -83,7 +83,7 @@ def test_watched_subscription_interrupts_the_wait_and_drops_stale_messages(ros_e
         probe.wait_for(publisher.get_subscription_count)
         publisher.publish(Belief(subject='old'))
         assert publisher.wait_for_all_acked()
-        topics.forget()
+        topics.discard_received()
         publisher.publish(Belief(subject='new'))
         topics.wait(WAIT_S)
         assert topics.take(10) == []

@@ -22,7 +22,7 @@ from swarm_testing.robot_processes import RobotProcesses
 from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.core.processes.middleware import FASTDDS_PROFILES, without_shared_memory
 from swarm_consensus.core.ros import host_addresses
-from swarm_consensus.core.ros.host_addresses import LOOK_S, LOOKS, AddressWatch, reaches_out
+from swarm_consensus.core.ros.host_addresses import LOOK_S, LOOKS, AddressWatch, reaches_other_hosts
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 
@@ -158,7 +158,7 @@ def test_cyclone_configuration_is_restored_when_the_network_goes_down(monkeypatc
     monkeypatch.setenv('CYCLONEDDS_URI', '')
     for addresses, told in (({ELSEWHERE}, True), (set(), False)):
         monkeypatch.setattr(host_addresses, 'host_addresses', lambda it=addresses: it)
-        with host_addresses.loopback_too():
+        with host_addresses.cyclone_with_loopback():
             assert bool(os.environ['CYCLONEDDS_URI']) is told
         assert os.environ['CYCLONEDDS_URI'] == ''
 
@@ -178,7 +178,7 @@ def test_static_peers_count_as_remote_discovery(monkeypatch, reach, peers, only_
     monkeypatch.setenv('ROS_AUTOMATIC_DISCOVERY_RANGE', reach)
     monkeypatch.setenv('ROS_STATIC_PEERS', peers)
     monkeypatch.setenv('ROS_LOCALHOST_ONLY', only_here)
-    assert reaches_out() is out
+    assert reaches_other_hosts() is out
 
 
 def test_localhost_dds_profile_does_not_count_as_remote_discovery(monkeypatch, tmp_path):
@@ -188,7 +188,7 @@ def test_localhost_dds_profile_does_not_count_as_remote_discovery(monkeypatch, t
     for name, text in network_variables(without_shared_memory(network), tmp_path).items():
         monkeypatch.setenv(name, text)
     assert os.environ['ROS_AUTOMATIC_DISCOVERY_RANGE'] == 'SYSTEM_DEFAULT'
-    assert not reaches_out()
+    assert not reaches_other_hosts()
 
 
 class Told(ManagedNode):
@@ -198,7 +198,7 @@ class Told(ManagedNode):
         super().__init__('told')
         self.reasons: list[str] = []
 
-    def start_anew(self, reason: str) -> None:
+    def restart_process(self, reason: str) -> None:
         self.reasons.append(reason)
 
 
@@ -239,7 +239,7 @@ def test_address_change_restarts_a_node_only_when_needed(node, known, looks, alo
         node, frozenset(known), lambda: next(alone), 'nobody is heard', lambda: next(given)
     )
     for _ in looks:
-        watch.look()
+        watch.check_addresses()
     watch.close()
     assert bool(node.reasons) is anew
 
@@ -249,6 +249,6 @@ def test_a_node_under_a_lifecycle_manager_is_not_restarted_for_a_changed_address
     node.start()
     watch = AddressWatch(node, frozenset('a'), lambda: True, 'alone', lambda: frozenset('b'))
     for _ in range(LOOKS):
-        watch.look()
+        watch.check_addresses()
     watch.close()
     assert not node.reasons

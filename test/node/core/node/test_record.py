@@ -13,7 +13,7 @@ from swarm_testing.robot_processes import SUPPORT, RobotProcesses
 from swarm_testing.swarm_probe import SwarmProbe
 
 from swarm_consensus.client import SwarmClient
-from swarm_consensus.core.node.recording import runtime_maker
+from swarm_consensus.core.node.recording import runtime_factory
 from swarm_consensus.core.recording.replay import ReplayResult, replay
 
 
@@ -23,7 +23,7 @@ def recordings(folder: Path, robot: str) -> list[Path]:
 
 
 def again(path: Path) -> ReplayResult:
-    found = replay(path, runtime_maker)
+    found = replay(path, runtime_factory)
     assert found.divergence is None, (path.name, found.divergence)
     return found
 

@@ -20,7 +20,7 @@ class Stuck(ManagedNode):
     def activate(self):
         print('now active')
         if case == 'anew':
-            self.create_timer(0.01, lambda: self.start_anew('another network'))
+            self.create_timer(0.01, lambda: self.restart_process('another network'))
 
     def deactivate(self):
         time.sleep(2.5)

@@ -26,7 +26,7 @@ from swarm_testing.swarm_probe import SwarmProbe
 from swarm_consensus.cli.main import main
 from swarm_consensus.client import Status, SwarmClient
 from swarm_consensus.core.client import calls as client_calls
-from swarm_consensus.core.node.recording import runtime_maker
+from swarm_consensus.core.node.recording import runtime_factory
 from swarm_consensus.core.recording.replay import replay
 from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 
@@ -213,7 +213,7 @@ def test_a_released_robot_acknowledges_repairs_at_all_levels_and_is_replayed(
                 probe.wait_for_decision(subject)
     assert swarm['robot_2'].interrupt() == 0
     (recording,) = (tmp_path / 'records').rglob('robot_2*.mcap')
-    found = replay(recording, runtime_maker)
+    found = replay(recording, runtime_factory)
     assert found.whole and found.divergence is None
 
 

@@ -72,7 +72,7 @@ class Robot(ManagedNode):
         self._folder.mkdir()
 
     def configure(self) -> None:
-        requests: Any = SimpleNamespace(ask=None, in_turn=lambda *_: None)
+        requests: Any = SimpleNamespace(ask=None, call_in_order=lambda *_: None)
         config: Any = SimpleNamespace(robot=self.name, robots=ROBOTS, policies=())
         config.of = lambda settings: settings()
         self.part: Any = ObjectPart(

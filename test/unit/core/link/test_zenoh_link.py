@@ -133,7 +133,7 @@ def test_wait_returns_on_wakeup_or_frame(member):
     waiting.start()
     wait_until(lambda: one.send([frame('robot_1')]) or not waiting.is_alive())
     assert time.monotonic() - began < WAIT_S
-    two.forget()
+    two.discard_received()
 
 
 @pytest.mark.slow

@@ -7,7 +7,11 @@ from dataclasses import replace
 from diagnostic_msgs.msg import DiagnosticStatus
 from swarm_testing.virtual_swarm import VirtualSwarm
 
-from swarm_consensus.core.node.consensus_diagnostics import ADMISSION, diagnosis, sighted
+from swarm_consensus.core.node.consensus_diagnostics import (
+    ADMISSION,
+    diagnosis,
+    parse_diagnostic_extras,
+)
 from swarm_consensus.core.runtime_types.events import PeerLink, RadioStatus
 from swarm_consensus.views.picture import Picture
 
@@ -40,12 +44,12 @@ def test_diagnostics_carry_belief_health_and_admission_problem() -> None:
         admission='r1 is not in the swarm.yaml of r2',
     )
     diagnostic = diagnosis(status, '/r1/consensus_node')
-    seen = sighted(diagnostic)
+    seen = parse_diagnostic_extras(diagnostic)
     assert seen is not None and (seen.swarm, seen.robot) == ('zoo', 'r1')
     assert (seen.sees, seen.problems) == (status.sees, status.sight_problems)
     assert seen.admission == diagnostic.message == status.admission
     diagnostic.values = [pair for pair in diagnostic.values if pair.key != ADMISSION]
-    seen = sighted(diagnostic)
+    seen = parse_diagnostic_extras(diagnostic)
     assert seen is not None and (seen.sees, seen.admission) == ('no frame', '')
     picture = Picture()
     picture.tell_status(status, 0)

@@ -19,6 +19,6 @@ def test_shutdown_wait_ends_early_when_clock_stops(
     context.node.get_clock().now = lambda: min(now_s, clock_stops_s)
     services = TaskServices(context, Mock(), Mock(), Mock(), Mock())
     services.begin(Mock())
-    while not services.leave(heard=True)():
+    while not services.leave(callbacks_run=True)():
         now_s += 0.25
     assert now_s == left_s

@@ -28,7 +28,7 @@ def test_lifecycle_without_requests_does_not_load_part():
     lazy.begin(Mock())
     assert lazy.runtime_arguments(FOLDER, 1) == {}
     assert not lazy.handles(StopNotification)
-    assert lazy.leave(heard=True)()
+    assert lazy.leave(callbacks_run=True)()
     lazy.end()
     lazy.destroy()
     assert not lazy.creations.called

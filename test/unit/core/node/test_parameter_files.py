@@ -10,7 +10,7 @@ import pytest
 import rclpy
 
 from swarm_consensus.core.base.parameter import Parameter
-from swarm_consensus.core.ros.executor import begin
+from swarm_consensus.core.ros.executor import init_ros_for_node
 from swarm_consensus.core.ros.managed import StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
 
@@ -44,7 +44,7 @@ def read(
         arguments = ['node', '--ros-args', *more, '--params-file', str(file)]
         monkeypatch.setattr(sys, 'argv', arguments)
         try:
-            begin()
+            init_ros_for_node()
             node = rclpy.create_node('camera', namespace='/scout')
             try:
                 return NodeParameters(node).declare(PARAMETERS)

@@ -99,11 +99,11 @@ def test_immediate_response_bypasses_executor(requests: RuntimeRequests, executo
 def test_queued_responses_keep_their_order(requests: RuntimeRequests, executor: Executor):
     """The last feedback of a goal comes before its result."""
     seen: list[Any] = []
-    requests.in_turn(seen.append, 'feedback')
-    requests.in_turn(seen.append, 'result')
+    requests.call_in_order(seen.append, 'feedback')
+    requests.call_in_order(seen.append, 'result')
     assert seen == [], 'only the thread of the executor calls back'
     executor.run()
-    requests.in_turn(seen.append, 'later')
+    requests.call_in_order(seen.append, 'later')
     executor.run()
     assert seen == ['feedback', 'result', 'later']
 

@@ -17,7 +17,7 @@ from swarm_consensus.core.base.behaviour import behaviour_of
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.decisions.types import Decision, Level, Status
 from swarm_consensus.core.loop.robot import RobotRuntime
-from swarm_consensus.core.node.recording import runtime_maker
+from swarm_consensus.core.node.recording import runtime_factory
 from swarm_consensus.core.recording.comparer import NO_OUTPUT, CallEffects, Diverged
 from swarm_consensus.core.recording.corrections import (
     CorrectionComparer,
@@ -127,7 +127,7 @@ def test_released_recordings_replay_to_their_end(recordings, capsys, release, na
     assert main(['replay', str(folder / 'blind')]) == 0
     for level in LEVELS:
         for robot in released_recordings.ROBOTS:
-            found = replay(folder / level / f'{robot}.mcap', runtime_maker)
+            found = replay(folder / level / f'{robot}.mcap', runtime_factory)
             assert found.whole and found.divergence is None, (level, robot)
             assert not (found.correction and found.correction.unexplained), (level, robot)
     assert main(['replay', str(folder / 'committed' / 'r1.mcap')]) == 1

@@ -29,7 +29,7 @@ from swarm_consensus.core.base.blobs import HASH_BYTES, Blob
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.core.loop.robot import RobotRuntime
-from swarm_consensus.core.node.recording import KNOWN_FORMAT, runtime_maker
+from swarm_consensus.core.node.recording import KNOWN_FORMAT, runtime_factory
 from swarm_consensus.core.raft.effects import Persist
 from swarm_consensus.core.raft.entry import Restored
 from swarm_consensus.core.recording.comparer import compare_outputs
@@ -535,7 +535,7 @@ def test_recording_of_another_release_is_read_but_not_replayed(
     studio.swarm.run(1.0)
     studio.swarm.world.runtime(leader).close()
     path = next(path for path, config in studio.configs.items() if config.robot == leader)
-    again, read = studio.replay(path), replay(path, runtime_maker)
+    again, read = studio.replay(path), replay(path, runtime_factory)
     assert [decision.subject for decision in read.decisions] == [subject]
     assert read == replace(again, other_release=True)
     assert main(['replay', str(path)]) == 1
@@ -547,7 +547,7 @@ def test_a_replay_ignores_the_frames_that_the_recorded_release_ignored(recorded,
     """Release 0.2, whose recordings name no format, drops the frames of format 14 unread."""
     settings = {each.name: each.default for each in CONSENSUS_PARAMETERS}
     settings |= {'swarm': 'zoo', 'robot': 'r1', 'robots': ['r1', 'r2'], **recorded}
-    make = runtime_maker(RecordingHeader('r1', settings, 1, Restored(), (), False, 0, None))
+    make = runtime_factory(RecordingHeader('r1', settings, 1, Restored(), (), False, 0, None))
     clock = SimpleNamespace(now_ns=lambda: 0)
     runtime = make(clock, SimpleNamespace(send=lambda frames: None), MemoryStorage(), Random(0))
     header = FrameHeader(VERSION, 0, swarm_hash('zoo'), 'r2', f'{FORMAT_MARK}14', 1, 1, 1)

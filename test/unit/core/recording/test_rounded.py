@@ -13,7 +13,7 @@ from swarm_testing.float_recordings import record
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.core.decisions.fusion import RULES
-from swarm_consensus.core.node.recording import runtime_maker
+from swarm_consensus.core.node.recording import runtime_factory
 from swarm_consensus.core.recording.journal import JournalWriter, read_journal
 from swarm_consensus.core.recording.recorder import RecordedCall
 from swarm_consensus.core.recording.replay import replay
@@ -64,7 +64,7 @@ def test_own_proposal_is_recognized_with_its_recorded_confidence(recordings, mon
     fuse = RULES['log_linear']
     monkeypatch.setitem(RULES, 'log_linear', lambda *evidence: last_bit(fuse(*evidence)))
     results = [
-        replay(path, runtime_maker, lambda _, seen: seen, rounding=RoundingFilter())
+        replay(path, runtime_factory, lambda _, seen: seen, rounding=RoundingFilter())
         for path in recordings.iterdir()
     ]
     assert [result.divergence for result in results] == [None, None]
@@ -78,7 +78,7 @@ def test_own_proposal_is_recognized_with_its_recorded_confidence(recordings, mon
 def test_frames_differ_without_the_recorded_messages(recordings, tmp_path, monkeypatch) -> None:
     change_exp(monkeypatch, last_bit)
     copies = [with_messages(path, tmp_path / path.name, []) for path in recordings.iterdir()]
-    results = [replay(path, runtime_maker, rounding=RoundingFilter()) for path in copies]
+    results = [replay(path, runtime_factory, rounding=RoundingFilter()) for path in copies]
     assert 'sends frames' in {result.divergence.what for result in results if result.divergence}
 
 

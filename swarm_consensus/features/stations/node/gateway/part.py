@@ -130,9 +130,9 @@ class Gateway(NodePart):
     def deliver(self, output: CallOpened | CallClosed) -> None:
         """Pass a call to the executor thread."""
         if isinstance(output, CallOpened):
-            self._requests.in_turn(self._open, output)
+            self._requests.call_in_order(self._open, output)
         else:
-            self._requests.in_turn(self._close, output.call)
+            self._requests.call_in_order(self._close, output.call)
 
     def _open(self, call: CallOpened) -> None:
         if self._driver is None:

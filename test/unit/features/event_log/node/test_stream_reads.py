@@ -71,5 +71,5 @@ def test_message_is_recorded_before_it_is_published():
     order, taps = [], TopicTaps()
     taps.add('/decision', lambda *_: order.append('tap'))
     publisher = MagicMock(publish=lambda _: order.append('publish'))
-    taps.tap(str, '/decision', publisher).publish('message')
+    taps.attach(str, '/decision', publisher).publish('message')
     assert order == ['tap', 'publish']
