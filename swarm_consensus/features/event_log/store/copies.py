@@ -15,6 +15,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 
+from swarm_consensus.core.base.backoff import Backoff
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.features.event_log.protocol import batches
 from swarm_consensus.features.event_log.protocol.holders import ReplicationView, holders
@@ -76,7 +77,7 @@ class Copies:
         self._view = ReplicationView()
         self._question = CopyQuery(floor + 1, now_ns)
         self._tell_ns = now_ns
-        self._pause_ns = TELL_NS
+        self._backoff_ns = Backoff(TELL_NS, TELL_NS_MAX)
         self.due_ns = now_ns
         self.sent: list[Letter] = []
         self._partitions = {
@@ -199,7 +200,7 @@ class Copies:
     # -- announcing holdings -----------------------------------------------------------------------
 
     def _tell_soon(self, now_ns: int, within_ns: int) -> None:
-        self._pause_ns = TELL_NS
+        self._backoff_ns.reset()
         self._tell_ns = min(self._tell_ns, now_ns + within_ns)
         self.due_ns = min(self.due_ns, self._tell_ns)
 
@@ -211,8 +212,8 @@ class Copies:
             part = found[at : at + HOLDINGS_MAX // 4]
             self._send((), StreamHoldings(tuple(part)))
         if any(map(self._is_missed, self._partitions.values())):
-            self._tell_ns = now_ns + self._pause_ns
-            self._pause_ns = min(2 * self._pause_ns, TELL_NS_MAX)
+            self._tell_ns = now_ns + self._backoff_ns.delay
+            self._backoff_ns.double()
         else:
             self._tell_ns = now_ns + CALM_NS
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import OrderedDict
 
+from swarm_consensus.core.base.backoff import Backoff
 from swarm_consensus.core.base.garbage import release_free_memory
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
@@ -34,7 +35,7 @@ class IncomingBatch:
         self.source = source
         self.offset = offset
         self.due_ns = now_ns + PIECE_NS
-        self._wait_ns = PIECE_NS
+        self._backoff_ns = Backoff(PIECE_NS, PIECE_NS_MAX)
         # End offset and piece count; a restarted sender may build a different batch.
         self._form = (0, 0)
         self._pieces: dict[int, bytes] = {}
@@ -47,7 +48,7 @@ class IncomingBatch:
             self._pieces.clear()
         if piece.number < piece.count:
             self._pieces[piece.number] = piece.data
-        self.due_ns = now_ns + self._wait_ns
+        self.due_ns = now_ns + self._backoff_ns.delay
         if len(self._pieces) < piece.count:
             return None
         data = b''.join([self._pieces.pop(number) for number in range(piece.count)])
@@ -58,8 +59,8 @@ class IncomingBatch:
 
     def missing(self, now_ns: int) -> tuple[int, ...]:
         """Return the piece numbers to request again; () requests all of them."""
-        self._wait_ns = min(2 * self._wait_ns, PIECE_NS_MAX)
-        self.due_ns = now_ns + self._wait_ns
+        self._backoff_ns.double()
+        self.due_ns = now_ns + self._backoff_ns.delay
         if not self._pieces:
             return ()
         numbers = range(self._form[1])

@@ -24,6 +24,7 @@ from rclpy.callback_groups import CallbackGroup
 from rclpy.clock import Clock, ClockType
 from rclpy.node import Node
 
+from swarm_consensus.core.base.backoff import Backoff
 from swarm_consensus.core.patches.action_client import ActionClient, goal_id
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.ros.message_fields import fill, plain
@@ -332,7 +333,7 @@ class _Goal:
         there = now
         look = now + _LOOK_S
         again = now + RENEW_S
-        renew = RENEW_S
+        renewal_s = Backoff(RENEW_S, RENEW_LONGEST_S)
         ask()
         while not done.wait(_POLL_S):
             if self._closed.is_set():
@@ -349,8 +350,8 @@ class _Goal:
             elif now - there > AWAY_S:
                 raise self._unknown('is gone')
             if now >= again:
-                renew = min(2 * renew, RENEW_LONGEST_S)
-                again = now + renew
+                renewal_s.double()
+                again = now + renewal_s.delay
                 if cancelled:
                     handle.cancel_goal_async()
                 ask()

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections import Counter
 from random import Random
 
+from swarm_consensus.core.base.backoff import Backoff
 from swarm_consensus.features.shared_state.protocol.config import BACKOFF_MAX, ReplicaConfig
 from swarm_consensus.features.shared_state.protocol.context import Context
 from swarm_consensus.features.shared_state.protocol.deltas import SPAN_WIRE_BYTES
@@ -51,7 +52,7 @@ class AntiEntropy:
         self._state = state
         self._dropped = dropped
         self._ticks = 0
-        self._interval = config.digest_ticks
+        self._backoff_ticks = Backoff(config.digest_ticks, BACKOFF_MAX * config.digest_ticks)
         # Spread out the first digests of robots that start together.
         self._digest_tick = random.randrange(config.digest_ticks)
         # Robots whose digest differed, the newest last.
@@ -72,10 +73,10 @@ class AntiEntropy:
 
     def changed(self) -> None:
         """Schedule a digest soon after a change."""
-        self._interval = self._config.digest_ticks
-        latest = self._ticks + self._interval
+        self._backoff_ticks.reset()
+        latest = self._ticks + self._backoff_ticks.delay
         if self._digest_tick > latest:
-            self._digest_tick = latest - self._random.randrange(self._interval)
+            self._digest_tick = latest - self._random.randrange(self._backoff_ticks.delay)
 
     # -- time -------------------------------------------------------------------------------------
 
@@ -113,9 +114,10 @@ class AntiEntropy:
 
     def _tell(self) -> None:
         self._send.append(ReplicaSend(self._digest()))
-        spread = self._random.randrange(-(self._interval // 4), self._interval // 4 + 1)
-        self._digest_tick = self._ticks + max(1, self._interval + spread)
-        self._interval = min(2 * self._interval, BACKOFF_MAX * self._config.digest_ticks)
+        interval = self._backoff_ticks.delay
+        spread = self._random.randrange(-(interval // 4), interval // 4 + 1)
+        self._digest_tick = self._ticks + max(1, interval + spread)
+        self._backoff_ticks.double()
 
     def _digest(self) -> StateDigest:
         state = self._state
