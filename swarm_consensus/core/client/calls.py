@@ -16,6 +16,7 @@ from rclpy.action import ActionClient
 from rclpy.action.client import ClientGoalHandle
 from rclpy.task import Future
 
+from swarm_consensus.core.base.backoff import Backoff
 from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.core.patches.polling_future import PollingFuture
 
@@ -308,7 +309,7 @@ class LastingGoalCall(GoalCall[T]):
         self._unreachable_s_max = discovery_timeout
         self._unreachable_since: float | None = None
         self._check_at = 0.0
-        self._renew = RENEW_S
+        self._renewal_s = Backoff(RENEW_S, RENEW_LASTING_S)
 
     def advance(self, now: float) -> None:
         super().advance(now)
@@ -331,7 +332,7 @@ class LastingGoalCall(GoalCall[T]):
             sent = self._client.send_goal_async(self._goal(left), on_feedback)
             sent.add_done_callback(lambda done: self.run_guarded(self._on_goal_response, done))
         else:
-            self._renew = min(2 * self._renew, RENEW_LASTING_S)
+            self._renewal_s.double()
             self._await_result(handle)
 
     def _on_goal_response(self, sent: Future) -> None:
@@ -346,11 +347,11 @@ class LastingGoalCall(GoalCall[T]):
             self.finish(self._rejected)
         else:
             self._handle = handle
-            self._renew = RENEW_S
+            self._renewal_s.reset()
             self._await_result(handle)
 
     def _await_result(self, handle: ClientGoalHandle) -> None:
-        self.schedule_resend(self._renew)
+        self.schedule_resend(self._renewal_s.delay)
         handle.get_result_async().add_done_callback(lambda result: self._on_result(handle, result))
 
     def _on_result(self, handle: ClientGoalHandle, result: Future) -> None:

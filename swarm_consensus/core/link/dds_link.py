@@ -21,6 +21,7 @@ import time
 
 import msgspec
 
+from swarm_consensus.core.base.backoff import Backoff
 from swarm_consensus.core.link.arrivals import Reaches, arrivals
 from swarm_consensus.core.link.relay_protocol import (
     EXIT_NEW_ADDRESS,
@@ -152,7 +153,7 @@ class DdsLink:
 
     def _supervise_relay(self) -> None:
         """Run one relay after another until the link is closed."""
-        retry_s = RETRY_S_MIN
+        backoff_s = Backoff(RETRY_S_MIN, RETRY_S_MAX)
         while not self._closed.is_set():
             began_s = time.monotonic()
             try:
@@ -165,9 +166,9 @@ class DdsLink:
             self._unreported.append(self._problem)
             self._started.set()
             if code == EXIT_NEW_ADDRESS or time.monotonic() - began_s > RETRY_S_MAX:
-                retry_s = RETRY_S_MIN
-            self._closed.wait(retry_s)
-            retry_s = min(2 * retry_s, RETRY_S_MAX)
+                backoff_s.reset()
+            self._closed.wait(backoff_s.delay)
+            backoff_s.double()
 
     def _run_relay(self) -> tuple[int, str]:
         """Return the exit code of a relay, and why it has ended."""

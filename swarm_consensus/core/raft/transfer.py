@@ -15,6 +15,7 @@ unless the caller knows that the others cannot reach that robot.
 
 from __future__ import annotations
 
+from swarm_consensus.core.base.backoff import Backoff
 from swarm_consensus.core.raft.config import HANDOVER_TIMEOUTS, HANDOVER_TIMEOUTS_MAX
 from swarm_consensus.core.raft.effects import TransferEnd, TransferResult
 from swarm_consensus.core.raft.messages import TimeoutNow
@@ -54,7 +55,7 @@ class LeaderTransfer:
         self.due = 0
         self._timeout_now_at = 0
         self._handover_at = 0
-        self._handover_timeouts = HANDOVER_TIMEOUTS
+        self._handover_timeouts = Backoff(HANDOVER_TIMEOUTS, HANDOVER_TIMEOUTS_MAX)
 
     def on_role_ending(self) -> None:
         """After stepping down, wait to see whether the target is elected."""
@@ -132,11 +133,13 @@ class LeaderTransfer:
 
     def on_elected(self) -> None:
         """Restart the wait for a priority handover."""
-        self._handover_timeouts = HANDOVER_TIMEOUTS
+        self._handover_timeouts.reset()
         self._postpone_handover()
 
     def _postpone_handover(self) -> None:
-        self._handover_at = self._state.now + self._handover_timeouts * self._config.election_ticks
+        self._handover_at = (
+            self._state.now + self._handover_timeouts.delay * self._config.election_ticks
+        )
 
     def transfer_by_priority(self) -> None:
         """Start a transfer to the eligible voter with the highest priority above this robot's."""
@@ -149,7 +152,7 @@ class LeaderTransfer:
         )
         if successor:
             self._start(successor, asked=False)
-            self._handover_timeouts = min(2 * self._handover_timeouts, HANDOVER_TIMEOUTS_MAX)
+            self._handover_timeouts.double()
             self._postpone_handover()
 
     def _finish(self, end: TransferEnd) -> None:

@@ -24,6 +24,7 @@ from dataclasses import dataclass, field
 from itertools import islice
 from typing import Annotated
 
+from swarm_consensus.core.base.backoff import Backoff
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.transport.budget import TokenBucket, wire_bytes
@@ -141,7 +142,7 @@ class OutgoingLane:
         self._transfers: deque[_Transfer] = deque()
         self._queue_bytes = 0
         self._run = 1
-        self._hold_ns = HOLD_NS_MIN
+        self._hold_ns = Backoff(HOLD_NS_MIN, HOLD_NS_MAX)
         self._grow_from_ns = 0
         self._round_trip_ns = 0
         self._arrived_us = -1
@@ -341,10 +342,10 @@ class OutgoingLane:
             for mask, stamp_us in flights:
                 if stamp_us < before_us:
                     transfer.unsent |= mask & transfer.unacked
-                    self._grow_from_ns = now_ns + self._hold_ns
+                    self._grow_from_ns = now_ns + self._hold_ns.delay
                     if self._run > 1:
                         self._run = 1
-                        self._hold_ns = min(2 * self._hold_ns, HOLD_NS_MAX)
+                        self._hold_ns.double()
 
     def _fill_window(self, transfers: list[_Transfer], now_ns: int) -> list[BatchPiece]:
         silent = self._timeouts >= BACKOFF_TIMEOUTS

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections import deque
 
+from swarm_consensus.core.base.backoff import Backoff
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.transport.budget import TokenBucket
 
@@ -55,7 +56,7 @@ class RepairGate:
         self._peer = ''
         self._fast_until_ns = 0
         self._other_fast_until_ns = 0
-        self._hold_ns = HOLD_NS_MIN
+        self._hold_ns = Backoff(HOLD_NS_MIN, HOLD_NS_MAX)
         self._off_since_ns = -HOLD_NS_MAX
         self._off_until_ns = -HOLD_NS_MAX
         self._bucket = TokenBucket(BYTES_PER_SECOND, BYTES_PER_SECOND, 0)
@@ -114,6 +115,9 @@ class RepairGate:
         """Switch fast repair off, or keep it off."""
         if not self._is_suspended(now_ns):
             again = now_ns < self._off_until_ns + HOLD_NS_MAX
-            self._hold_ns = min(2 * self._hold_ns, HOLD_NS_MAX) if again else HOLD_NS_MIN
+            if again:
+                self._hold_ns.double()
+            else:
+                self._hold_ns.reset()
             self._off_since_ns = now_ns
-        self._off_until_ns = now_ns + self._hold_ns
+        self._off_until_ns = now_ns + self._hold_ns.delay

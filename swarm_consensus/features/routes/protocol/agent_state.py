@@ -11,6 +11,7 @@ from enum import Enum, auto
 import math
 from random import Random
 
+from swarm_consensus.core.base.backoff import Backoff
 from swarm_consensus.core.base.units import to_metres
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.geometry.types import Point, PointMm
@@ -252,8 +253,7 @@ class RouteRetries:
         self._random = random
         # The agent sends no request before this time.
         self.not_before_s = 0.0
-        # The next delay, without its jitter: RETRY_S <= _backoff_s <= RETRY_MAX_S.
-        self._backoff_s = RETRY_S
+        self._backoff_s = Backoff(RETRY_S, RETRY_MAX_S)
         # The proposals that were refused since the robot's route last changed.
         self.refusals = 0
         # The robots that want the floor on which this robot's route ends.
@@ -266,12 +266,12 @@ class RouteRetries:
     def reset(self) -> None:
         """End the present delay, and start the backoff again."""
         self.allow_now()
-        self._backoff_s = RETRY_S
+        self._backoff_s.reset()
 
     def back_off(self, now_s: float) -> None:
         """Delay the next request, and double the delay after that."""
-        self.not_before_s = now_s + self._backoff_s * self._random.uniform(0.75, 1.25)
-        self._backoff_s = min(2 * self._backoff_s, RETRY_MAX_S)
+        self.not_before_s = now_s + self._backoff_s.delay * self._random.uniform(0.75, 1.25)
+        self._backoff_s.double()
 
     def avoid_rivals(self, now_s: float, rivals: int) -> None:
         """Delay the next request at random, so that robots which propose at once take turns."""

@@ -15,6 +15,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from enum import Enum, auto
 from typing import Annotated
 
+from swarm_consensus.core.base.backoff import Backoff
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import value
 from swarm_consensus.features.stop.protocol.active_stops import ActiveStops
@@ -120,7 +121,7 @@ class FleetStop:
         # Peers may still rely on a report from the previous boot.
         self._rest_until = config.grace_ticks
         self._must_broadcast = bool(self.active.by_robot)
-        self._repeat_ticks = 1
+        self._repeat_ticks = Backoff(1, config.repeat_ticks_max)
         self._repeat_at = 0
         self._poll_at = 0
         self._gate = _NO_GATE
@@ -404,7 +405,7 @@ class FleetStop:
         if not self.active.add(stop):
             return
         self._must_broadcast = True
-        self._repeat_ticks = 1
+        self._repeat_ticks.reset()
 
     def on_peer_reconnected(self) -> None:
         """Resend the active stops because a robot has reconnected."""
@@ -438,8 +439,8 @@ class FleetStop:
                 self._rest_until = self._now + self._config.grace_ticks
             reports = (survey.create_report(motion, self._now), *reports)
         self._must_broadcast = False
-        self._repeat_at = self._now + self._repeat_ticks
-        self._repeat_ticks = min(2 * self._repeat_ticks, self._config.repeat_ticks_max)
+        self._repeat_at = self._now + self._repeat_ticks.delay
+        self._repeat_ticks.double()
         return StopNews(self.stops, survey.take_questions()[:STOPS_MAX], reports[:STOPS_MAX])
 
     def attach_hold_reasons(self, news: StopNews) -> StopNews | HoldNews:
