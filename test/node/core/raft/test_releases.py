@@ -37,7 +37,9 @@ from swarm_consensus.client import Status, SwarmClient
 
 async def main(robot, run, wait):
     async with SwarmClient.connect(robot, timeout=wait) as swarm, asyncio.timeout(wait):
-        while not swarm._bridge._running_thread().client._connection.channels.robots[0].services:
+        # Released clients have the first name.
+        thread = getattr(swarm._bridge, '_running', None) or swarm._bridge._running_thread
+        while not thread().client._connection.channels.robots[0].services:
             await swarm.get('runs', linearizable=False)
             await asyncio.sleep(0.02)
         # Each run repeats the named requests of the earlier runs, which must count once.
