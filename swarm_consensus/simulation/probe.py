@@ -101,7 +101,7 @@ class Probe:
     @property
     def lost(self) -> bool:
         """Return whether this robot lost its log and no membership change has handled that yet."""
-        return bool(self._raft.loss_token)
+        return bool(self._raft.lost_log_token)
 
     @property
     def listens(self) -> bool:

@@ -343,7 +343,7 @@ class Subjects:
             pending.label = label
             pending.since_ns = since_ns
 
-    def mark_answered(self, subject: str) -> None:
+    def mark_evictable(self, subject: str) -> None:
         """Record that a fused subject has its answer; it stays pending, to follow each expiry."""
         self._judged.setdefault(subject)
 
@@ -406,10 +406,10 @@ class Subjects:
         opened = self._open.get(subject)
         return None if opened is None else opened.table.fused(opened.policy, now_ns)
 
-    def contest(self, subject: str, now_ns: int) -> Contest | None:
+    def leading_labels_fusion(self, subject: str, now_ns: int) -> Contest | None:
         """Return the reduced pool of the locally held evidence, if there is one."""
         opened = self._open.get(subject)
-        return None if opened is None else opened.table.contest(opened.policy, now_ns)
+        return None if opened is None else opened.table.leading_labels_fusion(opened.policy, now_ns)
 
     def quorum_fusion(self, subject: str, now_ns: int) -> Fused | None:
         """Return the swarm's fused evidence if a quorum has contributed, or else None."""

@@ -136,7 +136,7 @@ class BeliefTable:
 
     def fused(self, policy: Policy, now_ns: int) -> Fused | None:
         """Return the fusion of the unexpired beliefs, or None if there is none."""
-        pool = self._cached_pool(policy, now_ns)
+        pool = self._cached_unexpired_beliefs(policy, now_ns)
         if pool.beliefs and not pool.is_fused:
             self._fuse(pool, policy, now_ns)
         if pool.leading is None:
@@ -166,18 +166,18 @@ class BeliefTable:
 
     def unexpired_beliefs(self, policy: Policy, now_ns: int) -> dict[str, HeldBelief]:
         """Return the unexpired beliefs, sorted by robot; the caller must not change the result."""
-        return self._cached_pool(policy, now_ns).beliefs
+        return self._cached_unexpired_beliefs(policy, now_ns).beliefs
 
     def next_expiry_ns(self, policy: Policy, now_ns: int) -> int | None:
         """Return when the next belief expires, or None if none will."""
-        pool = self._cached_pool(policy, now_ns)
+        pool = self._cached_unexpired_beliefs(policy, now_ns)
         if not pool.beliefs or not policy.evidence_age_max_ns:
             return None
         return pool.oldest_born_ns + policy.evidence_age_max_ns + 1
 
-    def contest(self, policy: Policy, now_ns: int) -> Contest | None:
+    def leading_labels_fusion(self, policy: Policy, now_ns: int) -> Contest | None:
         """Return the fusion of the leading labels; None without beliefs or a rule of POOLS."""
-        pool = self._cached_pool(policy, now_ns)
+        pool = self._cached_unexpired_beliefs(policy, now_ns)
         if pool.contest is None and pool.beliefs and policy.fusion in POOLS:
             bounds = [belief.bounds for belief in pool.beliefs.values()]
             divisor = design_effect(len(bounds), policy.correlation)
@@ -185,7 +185,7 @@ class BeliefTable:
             pool.contest = contest_of(policy.fusion, bounds, weights)
         return pool.contest
 
-    def _cached_pool(self, policy: Policy, now_ns: int) -> _Pool:
+    def _cached_unexpired_beliefs(self, policy: Policy, now_ns: int) -> _Pool:
         limit_ns = policy.evidence_age_max_ns
         key = (policy.fusion, policy.correlation, limit_ns, policy.half_life_ns)
         pool = self._pools.get(key)
@@ -219,7 +219,7 @@ class BeliefTable:
     def _best_label(self, pool: _Pool, weights: Floats, policy: Policy, now_ns: int) -> BestLabel:
         beliefs = pool.beliefs.values()
         has_summary = any(belief.is_summary for belief in beliefs)
-        if has_summary and (contest := self.contest(policy, now_ns)) is not None:
+        if has_summary and (contest := self.leading_labels_fusion(policy, now_ns)) is not None:
             best = BestLabel(contest.contenders[0], contest.confidence(policy.fusion))
             if contest.guess is None:
                 return best

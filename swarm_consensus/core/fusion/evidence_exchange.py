@@ -330,7 +330,7 @@ class EvidenceExchange(Feature):
             ticks = min(ticks, ticks_until(due_ns, now_ns, self._config.tick_ns))
         return ticks
 
-    def set_resend_interval(self, resend_ns: int) -> None:
+    def set_sync_interval(self, resend_ns: int) -> None:
         """Set the interval at which robots compare their evidence."""
         ticks = hello_ticks(self._config, resend_ns)
         self._relay.hello_ticks = ticks

@@ -177,7 +177,7 @@ class OwnBeliefs:
         sent = self._coordinator.subjects.beliefs(subject, now_ns).get(self._config.robot)
         if not stream.withheld and not _may_refine(stream, sent):
             return
-        form = self._choose_form(policy, now_ns, is_first=sent is None)
+        form = self._choose_summary_or_whole(policy, now_ns, is_first=sent is None)
         if form is _Form.ALWAYS_WHOLE:
             self._publish(stream, stream.newest, None, now_ns)
             return
@@ -203,20 +203,24 @@ class OwnBeliefs:
         elif stream.withheld:
             self._renewals.set(subject, stream.renewal_ns)
 
-    def _choose_form(self, policy: Policy, now_ns: int, *, is_first: bool) -> _Form:
+    def _choose_summary_or_whole(self, policy: Policy, now_ns: int, *, is_first: bool) -> _Form:
         coordinator = self._coordinator
         # Averaging sends sums at its own pace.
         if policy.gossip is Gossip.AVERAGING or not coordinator.peers_keep_tables():
             return _Form.ALWAYS_WHOLE
         has_summary = len(policy.labels) > WHOLE_LABELS_MAX and _is_pooled(policy)
-        if has_summary and coordinator.policies_differ and self._has_other_rule(policy, now_ns):
+        if (
+            has_summary
+            and coordinator.policies_differ
+            and self._any_voter_needs_whole_beliefs(policy, now_ns)
+        ):
             return _Form.ALWAYS_WHOLE
         # Most final decisions are made from the first beliefs, and then have the exact confidence.
         if has_summary and (policy.is_revisable or not is_first):
             return _Form.SUMMARY
         return _Form.ALWAYS_WHOLE if is_first else _Form.WHOLE
 
-    def _has_other_rule(self, own: Policy, now_ns: int) -> bool:
+    def _any_voter_needs_whole_beliefs(self, own: Policy, now_ns: int) -> bool:
         """Return whether a voter fuses a subject by a rule that cannot use summaries."""
         tally = self._coordinator.electorate(own.level, now_ns).count_by_policy(own.name, own)
         return any(policy is not None and not _is_pooled(policy) for policy, _ in tally)

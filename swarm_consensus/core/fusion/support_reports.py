@@ -75,7 +75,7 @@ class SupportReports:
             and reported.is_valid_for(len(policy.labels))
         ):
             return reported
-        return self._coordinator.subjects.contest(subject, now_ns)
+        return self._coordinator.subjects.leading_labels_fusion(subject, now_ns)
 
     def close(self, subject: str) -> None:
         """Drop the state of a subject that is no longer open; its last report is still sent."""
@@ -110,7 +110,7 @@ class SupportReports:
         reported = self._reported.get(subject)
         if self._firm_label(subject) != ('' if reported is None else reported.firm_label):
             return now_ns
-        contest = self._coordinator.subjects.contest(subject, now_ns)
+        contest = self._coordinator.subjects.leading_labels_fusion(subject, now_ns)
         if reported is not None and _has_moved(contest, reported.contest, policy):
             return min(routine_ns, reported.sent_ns + self._core.config.belief_resend_ns)
         return routine_ns
@@ -123,7 +123,7 @@ class SupportReports:
         learners = tuple(robot for robot in core.members.alive(now_ns) if robot not in voters)
         if policy is None or not supports or not learners:
             return
-        contest = self._coordinator.subjects.contest(subject, now_ns)
+        contest = self._coordinator.subjects.leading_labels_fusion(subject, now_ns)
         told = tuple(_as_reported(support, now_ns) for support in supports)
         report = SupportReport(subject, policy.labels_hash, told, contest)
         core.sender.offer(report, learners, f'support {subject}')

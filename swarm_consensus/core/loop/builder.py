@@ -219,7 +219,7 @@ def _input_handlers(
 
     def on_tuned(settings: Tuned, now_ns: int, outputs: list[Output]) -> None:
         core.coordinator.weight = settings.weight
-        evidence.set_resend_interval(settings.belief_resend_ns)
+        evidence.set_sync_interval(settings.belief_resend_ns)
         reporter.period_ns = settings.status_period_ns
 
     return {

@@ -241,7 +241,7 @@ class FrameReceiver:
         nonce = frame.header.nonce
         if self._name_claim.probing or robot not in self._core.log_members.robots:
             return
-        promise = self._core.raft.promise_of(robot)
+        promise = self._core.raft.required_disk_state(robot)
         audience = self._sender.overlay.audience
         if audience and robot not in audience and not promise.term:
             if self._config.robot not in self._core.raft.membership.voters:

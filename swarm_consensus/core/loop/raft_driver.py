@@ -66,7 +66,7 @@ class RaftDriver:
         sender = self._sender
         while True:
             if sender.budgeted:
-                self._raft.set_backpressure(
+                self._raft.set_sending_paused(
                     sender.has_backlog(TrafficClass.LOG), sender.has_backlog(TrafficClass.BULK)
                 )
             effects = self._unwritten or self._raft.take_effects()
@@ -84,7 +84,7 @@ class RaftDriver:
                 if self._unwritten is not None:
                     self._unwritten = None
                     self._pass_missed_ticks()
-                if (end := effects.persist.end) is not None:
+                if (end := effects.persist.last_index_and_term) is not None:
                     self._raft.on_persisted(*end)
             for send in effects.send_after:
                 sender.offer(send.message, send.to)
@@ -157,7 +157,7 @@ class RaftDriver:
         if self._unwritten is not None:
             self._missed_ticks += ticks
             return
-        self._raft.set_direct(self._core.members.direct)
+        self._raft.set_unicast(self._core.members.direct)
         self._sender.links.voters = self._raft.membership.voters
         self._raft.pass_time(min(ticks, self._lease_ticks_max if self._uses_leases else ticks_max))
 

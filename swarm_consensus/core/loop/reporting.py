@@ -95,7 +95,7 @@ class Reporter:
             handover,
             raft.has_quorum,
             raft.membership,
-            raft.loss_token,
+            raft.lost_log_token,
             raft.excluded_by,
             self._swim.change_count,
         )

@@ -101,7 +101,7 @@ class Roaming(Feature):
     def _resend_missed(self, robot: str, gap_ns: int) -> None:
         self._evidence.resync(robot, gap_ns)
         if self._agreed is not None:
-            self._agreed.resend()
+            self._agreed.retransmit_stalled()
 
     def _overdue_ns(self) -> int:
         """Return when the silence becomes a gap: half a tick after the next heartbeat is due."""

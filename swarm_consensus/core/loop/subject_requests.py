@@ -202,13 +202,13 @@ class SubjectRequests(Feature):
         if policy is None:
             self._coordinator.dropped['NO_POLICY'] += 1
             return
-        self._coordinator.note_evidence(belief.subject, now_ns)
+        self._coordinator.record_subject_seen(belief.subject, now_ns)
         self._timing.record(
             belief, policy, now_ns, is_final=self._coordinator.is_final(belief.subject)
         )
         if policy.level is Level.AGREED and not self._agreed_handler.on_belief(belief, now_ns):
             return
-        if self._coordinator.has_table(policy):
+        if self._coordinator.exchanges_beliefs(policy):
             self._evidence.on_own_belief(belief, policy, now_ns)
 
     def findings(self, now_ns: int) -> Iterable[Finding]:

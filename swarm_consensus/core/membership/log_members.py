@@ -89,6 +89,6 @@ class LogMembers:
         if type(message) in _OF_RAFT:
             if isinstance(message, VoteRequest) and not self._raft.last_index:
                 return False
-            self._raft.allow_peer(sender)
+            self._raft.add_known_robot(sender)
             return True
         return log_guests and {sender, self._config.robot} <= self.robots

@@ -41,8 +41,8 @@ def history_report(
 
     :param nonce: nonce of the probing boot, which prevents replay of earlier answers.
     :param incarnation: newest boot seen from the robot; 0 if none was seen.
-    :param promise: result of `Raft.promise_of`, so any vote is for the robot itself or for the
-        sender.
+    :param promise: result of `Raft.required_disk_state`, so any vote is for the robot itself or
+        for the sender.
     """
     newest = NameInUse('', incarnation, nonce)
     if not promise.term:

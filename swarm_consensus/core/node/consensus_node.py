@@ -212,7 +212,7 @@ class ConsensusNode(ManagedNode):
             callback = self._name_conflicts.guard_service(callback, name in _URGENT_SERVICES)
         return super().create_service(kind, name, callback, **options)
 
-    async def refusal_reason(self) -> str:
+    async def goal_rejection_reason(self) -> str:
         """Return why this robot currently rejects goals, or '' if it accepts them."""
         return '' if self._name_conflicts is None else await self._name_conflicts.refusal_reason()
 
@@ -249,7 +249,7 @@ class ConsensusNode(ManagedNode):
                 part.begin(driver)
             driver.start()
         except Exception as error:
-            self._end_parts()
+            self._deactivate_parts()
             if isinstance(error, (StorageError, TimeoutError, OSError)):
                 raise StartError(
                     str(error), lasting=isinstance(error, PERMANENT_STORAGE_ERRORS)
@@ -364,10 +364,10 @@ class ConsensusNode(ManagedNode):
         self._driver = None
         if driver is not None:
             driver.stop()
-        self._end_parts()
+        self._deactivate_parts()
         self._runtime = None
 
-    def _end_parts(self) -> None:
+    def _deactivate_parts(self) -> None:
         if self._channel is not None:
             self._channel.close()
         if self._simulation is not None:

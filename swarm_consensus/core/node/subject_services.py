@@ -177,7 +177,7 @@ class SubjectServices(NodePart):
                 timeout_ns=duration_ns(wanted.timeout),
             )
 
-        refusal = await self._node.refusal_reason()
+        refusal = await self._node.goal_rejection_reason()
         answer = None if refusal else await self._ask(request)
         self._goals.pop(asked, None)
         decision = (

@@ -52,7 +52,7 @@ class RaftConfig:
         each). A single entry is sent regardless of size.
     :param append_target_bytes: size at which an append takes no more entries, for callers that may
         delay appends but not heartbeats (as a byte budget does) and report this with
-        `Raft.set_backpressure`. 0 if messages are sent in creation order.
+        `Raft.set_sending_paused`. 0 if messages are sent in creation order.
     :param inflight_appends_max: maximum number of unacknowledged appends per follower. Multiplied
         by append_bytes_max, it bounds the bytes in flight.
     :param entry_bytes_max: maximum payload of a proposal; larger ones are refused. Must fit in an

@@ -65,7 +65,7 @@ class Persist:
     snapshot_part: SnapshotPart | None = None
 
     @property
-    def end(self) -> tuple[int, int] | None:
+    def last_index_and_term(self) -> tuple[int, int] | None:
         """Return the (index, term) to pass to `Raft.on_persisted` once durable, or None."""
         if self.entries:
             return self.entries[-1].index, self.entries[-1].term

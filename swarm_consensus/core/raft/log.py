@@ -321,8 +321,8 @@ class RaftLog:
     def _save_snapshot(self, hard_state: HardState | None, entries: tuple[Entry, ...]) -> Persist:
         self._unsaved_snapshot = False
         persist = Persist(hard_state, entries, self.snapshot)
-        if persist.end is not None:
-            self._writes.append(_Write(*persist.end))
+        if persist.last_index_and_term is not None:
+            self._writes.append(_Write(*persist.last_index_and_term))
         return persist
 
     def on_persisted(self, index: int, term: int) -> bool:

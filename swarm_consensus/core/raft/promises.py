@@ -76,7 +76,7 @@ class PromiseTracker:
         self._promises: dict[str, Promise] = {}
         self._readmitted = state.membership.readmitted
 
-    def promise_of(self, robot: str) -> Promise:
+    def required_disk_state(self, robot: str) -> Promise:
         """Return the state that another robot's disk is known to need."""
         return _merge_promises(self._promises.get(robot, Promise()), self._current_promise(robot))
 

@@ -6,7 +6,7 @@ The Raft state machine of one robot, and its usage.
         raft.tick() / raft.receive(message) / raft.propose(...) / raft.read(...)   # any number
         while (effects := raft.take_effects()) is not None:
             ...  # carry out, in the order written in effects.py
-            raft.on_persisted(*effects.persist.end)  # once it is durable, if it has an end
+            raft.on_persisted(*effects.persist.last_index_and_term)  # once durable, unless None
 
 State changes only in these calls. Batching inputs before `take_effects` gives fewer, larger
 messages; calling it after every input gives the lowest latency.
@@ -239,7 +239,7 @@ class Raft:
         :param deadline_ticks: ticks until it fails as UNKNOWN, or as NO_QUORUM if it never left
             this robot; 0 uses config.proposal_ticks.
         """
-        self._proposals.start(request_id, data, self._deadline(deadline_ticks))
+        self._proposals.start(request_id, data, self._request_deadline_tick(deadline_ticks))
 
     def on_proposal_applied(self, request_id: str, index: int, term: int) -> None:
         """
@@ -257,7 +257,7 @@ class Raft:
         :param request_id: unique among this robot's pending reads.
         :param deadline_ticks: ticks until the read is refused; 0 uses config.proposal_ticks.
         """
-        self._reads.start(request_id, self._deadline(deadline_ticks))
+        self._reads.start(request_id, self._request_deadline_tick(deadline_ticks))
 
     def transfer_leadership(self, target: str = '') -> None:
         """
@@ -292,15 +292,17 @@ class Raft:
         :param deadline_ticks: ticks until it fails as UNKNOWN, or as NOT_LEADER if it never left
             this robot; 0 uses config.proposal_ticks.
         """
-        self._changes.start(request_id, voters, learners, self._deadline(deadline_ticks))
+        self._changes.start(
+            request_id, voters, learners, self._request_deadline_tick(deadline_ticks)
+        )
 
-    def _deadline(self, deadline_ticks: int) -> int:
+    def _request_deadline_tick(self, deadline_ticks: int) -> int:
         ticks = deadline_ticks or self._state.config.proposal_ticks
         return self._state.now + (ticks if ticks > 0 else 1)
 
     # -- reports of the caller ----------------------------------------------------------------
 
-    def set_backpressure(self, appends: bool, pieces: bool) -> None:
+    def set_sending_paused(self, appends: bool, pieces: bool) -> None:
         """
         Report which outgoing messages are still queued; see config.append_target_bytes.
 
@@ -324,13 +326,13 @@ class Raft:
         if self._state.role is _LEADER:
             self._replicator.resync(robot)
 
-    def set_direct(self, direct: bool) -> None:
+    def set_unicast(self, direct: bool) -> None:
         """Set whether each recipient of a message costs a packet; see learners.py."""
         if direct != self.host.direct:
             self.host.direct = direct
             self._replicator.on_direct_changed()
 
-    def allow_peer(self, robot: str) -> None:
+    def add_known_robot(self, robot: str) -> None:
         """Accept messages from a robot that is in neither the configuration nor the log."""
         if robot not in self._state.known_robots:
             self._state.known_robots |= {robot}
@@ -466,7 +468,7 @@ class Raft:
         )
 
     @property
-    def loss_token(self) -> str:
+    def lost_log_token(self) -> str:
         """Return `HardState.lost`."""
         return self._state.lost
 
@@ -551,6 +553,6 @@ class Raft:
         """All other members if this robot is the leader; otherwise ()."""
         return self._replicator.names
 
-    def promise_of(self, robot: str) -> Promise:
+    def required_disk_state(self, robot: str) -> Promise:
         """Return the state that another robot's disk is known to need."""
-        return self._promises.promise_of(robot)
+        return self._promises.required_disk_state(robot)

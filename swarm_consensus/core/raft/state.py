@@ -25,7 +25,7 @@ _Listeners = Sequence[Callable[[], None]]
 @dataclass(slots=True, eq=False, repr=False)
 class RaftHost:
     """
-    What Raft asks its caller, and what the caller has set with `set_backpressure` and `set_direct`.
+    What Raft asks its caller, and the values of `set_sending_paused` and `set_unicast`.
 
     :ivar in_transit: returns whether the link to a robot is still delivering appends (or, with
         True, snapshot chunks). These are not resent.

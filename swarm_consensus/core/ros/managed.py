@@ -110,7 +110,7 @@ class ManagedNode(LifecycleNode):
             callback = partial(filter_clock, self, topic, callback)
         return super().create_subscription(msg_type, topic, callback, *arguments, **options)
 
-    async def refusal_reason(self) -> str:
+    async def goal_rejection_reason(self) -> str:
         """Return why this node currently rejects goals, or '' if it accepts them."""
         return ''
 

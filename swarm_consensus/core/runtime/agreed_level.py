@@ -51,7 +51,7 @@ class AgreedLevel(Feature):
         """Return when the loop must wake up between two ticks; None if it need not."""
         raise NotImplementedError
 
-    def resend(self) -> None:
+    def retransmit_stalled(self) -> None:
         """Retransmit the stalled agreements."""
         raise NotImplementedError
 

@@ -137,7 +137,7 @@ class DecisionCoordinator:
         if outcome is not EvidenceResult.ACCEPTED:
             self.dropped[outcome.name] += 1
         if evidence.robot != self._config.robot:
-            self.note_evidence(evidence.subject, now_ns)
+            self.record_subject_seen(evidence.subject, now_ns)
             self.subjects.absences.on_evidence(evidence.robot)
             self.belief_health.on_peer_evidence(evidence.robot, evidence.subject, outcome, now_ns)
         return outcome
@@ -148,7 +148,7 @@ class DecisionCoordinator:
         policy = self.policies.find(evidence.subject)
         if policy is not None and policy.level is Level.AGREED:
             weight = self.agreed_weight(evidence.robot)
-            if weight is None or not self.has_table(policy):
+            if weight is None or not self.exchanges_beliefs(policy):
                 return EvidenceResult.AGREED
             evidence = replace(evidence, weight=weight)
         elif self.is_final(evidence.subject):
@@ -159,7 +159,7 @@ class DecisionCoordinator:
         """Set the swarm-wide fused result of a subject; None if it is currently unknown."""
         if fused is not None:
             self.belief_health.on_subject_observed(subject, now_ns)
-            self.note_evidence(subject, now_ns)
+            self.record_subject_seen(subject, now_ns)
         self.subjects.set_swarm_fusion(subject, fused, now_ns)
 
     def remove_robots(self, robots: Collection[str]) -> list[str]:
@@ -250,7 +250,7 @@ class DecisionCoordinator:
     def _refresh_support(self, subject: str, now_ns: int) -> None:
         """Let the remaining beliefs support a decision, after the oldest has expired."""
         policy = self.policies.find(subject)
-        if policy is not None and self.support.can_expire(subject):
+        if policy is not None and self.support.has_pending_expiry(subject):
             self._record_support(subject, policy, now_ns)
 
     def _put_at_rest(self, subject: str, now_ns: int) -> None:
@@ -305,7 +305,7 @@ class DecisionCoordinator:
         return replace(answer, voters=verdict.voters, latency_s=latency_s, robots=verdict.robots)
 
     def _decide_fused(self, subject: str, verdict: Verdict, now_ns: int) -> Decision | None:
-        self.subjects.mark_answered(subject)
+        self.subjects.mark_evictable(subject)
         if self._fused.is_unchanged(subject, verdict):
             return None
         has_same_basis = self._fused.has_same_basis(subject, verdict)
@@ -315,10 +315,10 @@ class DecisionCoordinator:
             reason=verdict.reason or low_confidence_reason(self.belief_health, subject, verdict),
             latency_ns=self.subjects.elapsed_ns(subject, now_ns) or 0,
         )
-        self.note_evidence(subject, now_ns)
+        self.record_subject_seen(subject, now_ns)
         if not has_same_basis:
             # With averaging, each robot holds only its own evidence.
-            votes = self._votes_of(subject, verdict.voters or (self._config.robot,), now_ns)
+            votes = self._evidence_of(subject, verdict.voters or (self._config.robot,), now_ns)
             self._report_evidence(decision, votes, exact=True)
         return self.support.prepare_publication(decision, now_ns)
 
@@ -328,7 +328,7 @@ class DecisionCoordinator:
         if verdict.status is Status.NO_QUORUM:
             evaluation.answers.append(self.attempts.fail_if_overdue(subject, UNCONFIRMED, now_ns))
         elif is_due and not self.has_partial_evidence:
-            votes = self._votes_of(subject, verdict.voters, now_ns)
+            votes = self._evidence_of(subject, verdict.voters, now_ns)
             elapsed_ns = self.subjects.elapsed_ns(subject, now_ns) or 0
             evaluation.proposals.append(self.attempts.propose(subject, verdict, votes, elapsed_ns))
 
@@ -346,7 +346,7 @@ class DecisionCoordinator:
         subject = decision.subject
         if (votes := self.attempts.votes_of(decision)) is not None:
             self._report_evidence(decision, votes, exact=True)
-        elif votes := self._votes_of(subject, decision.voters, now_ns):
+        elif votes := self._evidence_of(subject, decision.voters, now_ns):
             self._report_evidence(decision, votes, exact=False)
         self.attempts.end(subject)
         reason = decision.reason or low_confidence_reason(self.belief_health, subject, decision)
@@ -405,7 +405,7 @@ class DecisionCoordinator:
         current = self.decision_in_force(subject)
         return current is not None and current.status is not Status.LOW_CONFIDENCE
 
-    def has_table(self, policy: Policy) -> bool:
+    def exchanges_beliefs(self, policy: Policy) -> bool:
         """Return whether the beliefs under a policy are exchanged outside of ballots."""
         if policy.level is not Level.AGREED:
             return True
@@ -415,7 +415,7 @@ class DecisionCoordinator:
     def accepts_evidence(self, subject: str) -> bool:
         """Return whether this robot accepts peers' evidence on a subject."""
         policy = self.policies.find(subject)
-        if policy is None or not policy.labels or not self.has_table(policy):
+        if policy is None or not policy.labels or not self.exchanges_beliefs(policy):
             return False
         return policy.gossip is not Gossip.AVERAGING and not self.is_final(subject)
 
@@ -453,7 +453,7 @@ class DecisionCoordinator:
 
     # -- keep --------------------------------------------------------------------------------------
 
-    def note_evidence(self, subject: str, now_ns: int) -> None:
+    def record_subject_seen(self, subject: str, now_ns: int) -> None:
         """Record that a robot observes a subject, whether or not its belief counts."""
         policy = self.policies.find(subject)
         if policy is None:
@@ -478,13 +478,13 @@ class DecisionCoordinator:
         """Forget the fused and the undecided instances whose `keep` has passed."""
         for subject in self._recent.take_lapsed(now_ns):
             if self.in_use(subject):
-                self.note_evidence(subject, now_ns)
+                self.record_subject_seen(subject, now_ns)
             elif self.level(subject) is Level.FUSED or self.decision_in_force(subject) is None:
                 self.forget(subject, now_ns)
 
     # -- explanations ------------------------------------------------------------------------------
 
-    def _votes_of(self, subject: str, robots: Collection[str], now_ns: int) -> tuple[Vote, ...]:
+    def _evidence_of(self, subject: str, robots: Collection[str], now_ns: int) -> tuple[Vote, ...]:
         """Return the valid evidence of the given robots, if `on_evidence` is set."""
         if self.on_evidence is None:
             return ()

@@ -196,7 +196,7 @@ class DecisionSupport:
         self._forgotten.clear()
         return [answer for answer in answers if answer is not None]
 
-    def can_expire(self, subject: str) -> bool:
+    def has_pending_expiry(self, subject: str) -> bool:
         """Return whether a subject has a decision whose expiry is still to be published."""
         return subject in self._watched
 

@@ -342,7 +342,7 @@ class Agreement:
                 self._retransmit(name, epoch, instance)
         self._catch_up.tick(self._now)
 
-    def resend(self) -> None:
+    def retransmit_stalled(self) -> None:
         """Retransmit the stalled instances now, because a robot has missed their messages."""
         for (name, epoch), instance in self._running.items():
             if instance.is_stalled(self._now):

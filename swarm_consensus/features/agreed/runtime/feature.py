@@ -229,10 +229,10 @@ class AgreedFeature(AgreedLevel):
         if self.used:
             self.agreement.on_reconnected()
 
-    def resend(self) -> None:
+    def retransmit_stalled(self) -> None:
         """Retransmit the stalled agreements."""
         if self.used and not self.paused_by_full_disk:
-            self.agreement.resend()
+            self.agreement.retransmit_stalled()
 
     @property
     def due_ns(self) -> int | None:

@@ -87,7 +87,11 @@ class AgreedTables:
         coordinator = self.coordinator
         policy = coordinator.policy(subject)
         # A user's rule may depend on more than the beliefs.
-        if policy is None or not coordinator.has_table(policy) or is_entry_point(policy.fusion):
+        if (
+            policy is None
+            or not coordinator.exchanges_beliefs(policy)
+            or is_entry_point(policy.fusion)
+        ):
             return False
         if not coordinator.policies_differ:
             return True
@@ -105,7 +109,7 @@ class AgreedTables:
         """Without a table, take the age of a decision's evidence to be the largest allowed."""
         policy = agreed.policy
         mine = agreed.own_ballots.get(outcome.epoch)
-        if mine is None or not policy.labels or self.coordinator.has_table(policy):
+        if mine is None or not policy.labels or self.coordinator.exchanges_beliefs(policy):
             return
         if outcome.decided_epoch == outcome.epoch and policy.evidence_age_max_ns:
             is_firm = outcome.status is Status.DECIDED

@@ -271,7 +271,7 @@ class MissionServices(NodePart):
     async def on_run(self, goal: ServerGoalHandle) -> RunMission.Result:
         """Begin the mission of a goal, and watch it until it ends."""
         request = goal.request
-        if reason := await self._node.refusal_reason():
+        if reason := await self._node.goal_rejection_reason():
             return _not_begun(goal, Status.REFUSED, reason)
         try:
             data = payload(request.input, 'the input')

@@ -442,8 +442,8 @@ class Cluster:
             if persist is not None:
                 robot.disk.write(persist)
                 self.invariants.durable(robot.name, persist, robot.disk.log)
-                if persist.end is not None:
-                    raft.on_persisted(*persist.end)
+                if persist.last_index_and_term is not None:
+                    raft.on_persisted(*persist.last_index_and_term)
             self._send(robot, effects.send_after)
             if effects.install is not None:
                 assert persist is not None and persist.snapshot is effects.install

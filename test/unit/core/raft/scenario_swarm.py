@@ -288,8 +288,8 @@ class Swarm:
         persist = effects.persist
         if persist is not None:
             robot.disk.write(persist)
-            if persist.end is not None:
-                raft.on_persisted(*persist.end)
+            if persist.last_index_and_term is not None:
+                raft.on_persisted(*persist.last_index_and_term)
         self._send(robot, effects.send_after)
         if effects.install is not None:
             robot.state.install(effects.install)

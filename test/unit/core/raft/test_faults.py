@@ -111,7 +111,7 @@ def storm(seed: int) -> Cluster:
             if robot.alive and more.random() < handovers:
                 cluster.transfer(name, more.choice(['', 'stranger', *names]))
             if robot.alive and radio.random() < pauses:
-                cluster[name].set_backpressure(radio.random() < 0.5, radio.random() < 0.5)
+                cluster[name].set_sending_paused(radio.random() < 0.5, radio.random() < 0.5)
             if robot.alive and bulk.random() < snapshots:
                 cluster.snapshot(name)
             if robot.alive and bulk.random() < writes / len(names):
@@ -140,7 +140,7 @@ def heal(cluster: Cluster, voters_max: int = 0) -> None:
         robot.stalled_until = 0
         if not robot.alive:
             cluster.restart(robot.name)
-        cluster[robot.name].set_backpressure(False, False)
+        cluster[robot.name].set_sending_paused(False, False)
     cluster.run(120)
     for _ in range(40):
         if is_quiet(cluster, voters_max):

@@ -115,8 +115,12 @@ def test_invalid_messages_never_raise_in_any_role(role: Role, steps: list) -> No
         else:
             raft.receive(step)
         effects = raft.take_effects()
-        if effects is not None and effects.persist is not None and effects.persist.end:
-            raft.on_persisted(*effects.persist.end)
+        if (
+            effects is not None
+            and effects.persist is not None
+            and effects.persist.last_index_and_term
+        ):
+            raft.on_persisted(*effects.persist.last_index_and_term)
         assert raft.term >= term and raft.commit_index >= committed
         assert raft.commit_index <= raft.status().last_index
         term, committed = raft.term, raft.commit_index

@@ -148,7 +148,7 @@ def test_log_with_snapshots_and_truncation_matches_naive_model() -> None:
             if step == 'sync' and written:
                 persist, then = written.popleft()
                 disk.write(persist)
-                log.on_persisted(*persist.end)
+                log.on_persisted(*persist.last_index_and_term)
                 # Entries marked as durable are on disk and match the current log.
                 for index in range(disk.mark[0], log.persisted + 1):
                     assert disk.term(index) == twin[index]
@@ -161,7 +161,7 @@ def test_log_with_snapshots_and_truncation_matches_naive_model() -> None:
             written.append((persist, twin[:]))
         for persist, _ in written:
             disk.write(persist)
-            log.on_persisted(*persist.end)
+            log.on_persisted(*persist.last_index_and_term)
         assert log.persisted == log.last_index
         assert disk.mark[0] == log.snapshot_index
         assert list(disk.terms.values()) == twin[disk.mark[0] + 1 :]
@@ -176,9 +176,13 @@ def test_snapshot_install_invalidates_pending_disk_ack() -> None:
     log.take_committed()
     log.install(snapshot_at(6, 3))
     second = log.take_unsaved(None)
-    assert (second.entries, second.snapshot, second.end) == ((), snapshot_at(6, 3), (6, 3))
-    assert log.on_persisted(*first.end) and log.persisted == 2
-    assert log.on_persisted(*second.end) and log.persisted == 6
+    assert (second.entries, second.snapshot, second.last_index_and_term) == (
+        (),
+        snapshot_at(6, 3),
+        (6, 3),
+    )
+    assert log.on_persisted(*first.last_index_and_term) and log.persisted == 2
+    assert log.on_persisted(*second.last_index_and_term) and log.persisted == 6
 
 
 def test_compaction_keeps_requested_trailing_entries() -> None:

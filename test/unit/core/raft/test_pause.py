@@ -30,8 +30,8 @@ def made(raft: Raft, kind: type) -> list:
         for send in (*effects.send_now, *effects.send_after):
             if isinstance(send.message, kind):
                 found.append(send.message)
-        if effects.persist is not None and effects.persist.end is not None:
-            raft.on_persisted(*effects.persist.end)
+        if effects.persist is not None and effects.persist.last_index_and_term is not None:
+            raft.on_persisted(*effects.persist.last_index_and_term)
     return found
 
 
@@ -43,15 +43,15 @@ def test_paused_leader_batches_entries_into_one_append() -> None:
     leader = elected()['a']
     leader.propose('first', b'x')
     assert indexes(made(leader, AppendEntries)) == [2]
-    leader.set_backpressure(True, False)
+    leader.set_sending_paused(True, False)
     for number in range(3):
         leader.propose(f'more{number}', b'x')
         assert made(leader, AppendEntries) == []
-    leader.set_backpressure(False, False)
+    leader.set_sending_paused(False, False)
     [append] = made(leader, AppendEntries)
     assert indexes([append]) == [3, 4, 5]
     # Unpausing a second time has no effect.
-    leader.set_backpressure(False, False)
+    leader.set_sending_paused(False, False)
     assert made(leader, AppendEntries) == []
 
 
@@ -59,7 +59,7 @@ def test_queued_append_is_not_retransmitted_when_heartbeats_overtake_it() -> Non
     leader = elected()['a']
     leader.propose('first', b'x')
     assert indexes(made(leader, AppendEntries)) == [2]
-    leader.set_backpressure(True, False)
+    leader.set_sending_paused(True, False)
     rounds = []
     for _ in range(5):
         leader.tick()
@@ -69,7 +69,7 @@ def test_queued_append_is_not_retransmitted_when_heartbeats_overtake_it() -> Non
         assert made(leader, AppendEntries) == []
     assert len(rounds) == 5
     # The append has now been sent. It counts as lost if the next round's replies do not cover it.
-    leader.set_backpressure(False, False)
+    leader.set_sending_paused(False, False)
     assert made(leader, AppendEntries) == []
     for _ in range(3):
         leader.tick()
@@ -92,20 +92,20 @@ def test_append_queued_with_heartbeat_is_not_treated_as_lost() -> None:
 def test_paused_follower_holds_back_proposal_forwards() -> None:
     swarm = elected()
     follower = swarm['b']
-    follower.set_backpressure(True, False)
+    follower.set_sending_paused(True, False)
     for number in range(4):
         follower.propose(f'b{number}', b'x', 50)
         assert made(follower, ProposalForward) == []
-    follower.set_backpressure(False, False)
+    follower.set_sending_paused(False, False)
     [forward] = made(follower, ProposalForward)
     assert len(forward.request_ids) == 4
     # A queued forward is not retried; the retry timer restarts once it has been sent.
-    follower.set_backpressure(True, False)
+    follower.set_sending_paused(True, False)
     for _ in range(8):
         follower.tick()
         follower.receive(Heartbeat(follower.term, 'a', 1, 0))
         assert made(follower, ProposalForward) == []
-    follower.set_backpressure(False, False)
+    follower.set_sending_paused(False, False)
     assert made(follower, ProposalForward) == []
 
 

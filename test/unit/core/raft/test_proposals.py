@@ -302,7 +302,7 @@ def test_single_voter_reports_index_only_after_term_is_persisted() -> None:
     # After a crash, it may lead the same term again and assign the index to another proposal.
     assert all(type(send.message) is not ProposalReply for send in effects.send_now)
     assert ProposalReply(1, 'a', ('x/1',), (2,)) in [s.message for s in effects.send_after]
-    raft.on_persisted(*effects.persist.end)
+    raft.on_persisted(*effects.persist.last_index_and_term)
     raft.receive(ProposalForward('x', ('x/2',), (b'x',)))
     assert ProposalReply(1, 'a', ('x/2',), (3,)) in [
         send.message for send in raft.take_effects().send_now

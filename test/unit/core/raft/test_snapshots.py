@@ -101,7 +101,7 @@ def test_snapshot_is_persisted_once_and_compacts_log() -> None:
     effects = swarm['a'].take_effects()
     mark = SnapshotMark(5, 1, Membership(('a',)))
     assert effects.persist == Persist(snapshot=Snapshot(mark, b'five'))
-    assert effects.persist.end == (5, 1) and effects.install is None
+    assert effects.persist.last_index_and_term == (5, 1) and effects.install is None
     status = swarm['a'].status()
     assert (status.first_index, status.snapshot_index, status.last_index) == (4, 5, 6)
     swarm['a'].snapshot(5, b'five')
@@ -169,7 +169,11 @@ def test_a_whole_snapshot_is_installed_and_acknowledged_once_durable() -> None:
     effects = raft.take_effects()
     snapshot = Snapshot(SnapshotMark(9, 4, ABC), b'state')
     assert effects.install == effects.persist.snapshot == snapshot
-    assert (effects.persist.end, effects.committed, effects.send_now) == ((9, 4), (), ())
+    assert (effects.persist.last_index_and_term, effects.committed, effects.send_now) == (
+        (9, 4),
+        (),
+        (),
+    )
     assert effects.send_after == (Send(('b',), AppendReply(5, 'a', False, 9)),)
     status = raft.status()
     assert (status.first_index, status.last_index, status.commit_index) == (10, 9, 9)
@@ -232,7 +236,7 @@ def test_entries_after_snapshot_install_share_its_batch() -> None:
     raft.receive(piece(9))
     raft.receive(AppendEntries(5, 'b', 9, 4, (Entry(10, 5, EntryKind.COMMAND),), 10))
     effects = raft.take_effects()
-    assert effects.install.mark.index == 9 and effects.persist.end == (10, 5)
+    assert effects.install.mark.index == 9 and effects.persist.last_index_and_term == (10, 5)
     assert [e.index for e in effects.persist.entries] == [10]
     assert [e.index for e in effects.committed] == [10]
 
