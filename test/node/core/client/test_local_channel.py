@@ -183,6 +183,8 @@ def test_channel_matches_ros_services_and_ignores_invalid_clients(processes, mon
 
 def test_channel_works_with_every_executor(processes, monkeypatch):
     RobotProcesses(processes, 1, QUICK).start('robot_1')
+    # An earlier test that failed may have left its client, and the client's thread, open.
+    earlier_threads = set(threading.enumerate())
     with NodeProbe('/') as probe:
         for kind in (SingleThreadedExecutor, MultiThreadedExecutor):
             node, executor = (
@@ -210,7 +212,8 @@ def test_channel_works_with_every_executor(processes, monkeypatch):
             swarm.close()
             executor.shutdown()
             node.destroy_node()
-            assert 'swarm_channel' not in [*threads, *(x.name for x in threading.enumerate())]
+            remaining = [thread.name for thread in set(threading.enumerate()) - earlier_threads]
+            assert 'swarm_channel' not in [*threads, *remaining]
 
 
 @pytest.mark.every_third_run
