@@ -31,7 +31,7 @@ Bug = Callable[[pytest.MonkeyPatch], None]
 
 
 def _discard_at_verdicts(patch: pytest.MonkeyPatch, *, bars_older_images: bool) -> None:
-    original = DecisionCoordinator._put_at_rest
+    original = DecisionCoordinator._mark_idle
 
     def rest(coordinator: DecisionCoordinator, subject: str, now_ns: int) -> None:
         has_quorum = coordinator.subjects.quorum_fusion(subject, now_ns) is not None
@@ -39,7 +39,7 @@ def _discard_at_verdicts(patch: pytest.MonkeyPatch, *, bars_older_images: bool) 
         if has_quorum:
             coordinator.subjects.close(subject, barred_ns=now_ns if bars_older_images else None)
 
-    patch.setattr(DecisionCoordinator, '_put_at_rest', rest)
+    patch.setattr(DecisionCoordinator, '_mark_idle', rest)
 
 
 def slower_robot_is_never_counted(patch: pytest.MonkeyPatch) -> None:

@@ -83,7 +83,7 @@ class Contest:
     guess: int | None
 
     @property
-    def detail(self) -> Detail:
+    def required_summary_detail(self) -> Detail:
         """Return the detail that the summaries need."""
         return WIDE if self.is_wide else NARROW
 
@@ -103,7 +103,7 @@ class Contest:
         """Return a lower bound of the fused probability of the leading label."""
         return float(_shares(rule, np.array(self.sums))[0])
 
-    def scores(self, rule: str, belief: BeliefBounds) -> Floats:
+    def score_terms(self, rule: str, belief: BeliefBounds) -> Floats:
         """Return what a belief of weight 1 adds to `sums`."""
         return _scores(rule, belief, list(self.contenders), self.weight)
 
@@ -126,7 +126,7 @@ class Contest:
         may_decide = confidence < required <= confidence + shift
         return shift >= -CONFIDENCE_TOLERANCE and not may_decide
 
-    def backing_by(self, belief: BeliefBounds, weight: float) -> float:
+    def backing_term(self, belief: BeliefBounds, weight: float) -> float:
         """Return what a belief adds to `backing`."""
         return _backing(self.contenders[0], [belief], np.array([weight]))
 
@@ -195,7 +195,9 @@ def _scores(rule: str, belief: BeliefBounds, contenders: list[int], weight: floa
         return np.append(scores, max(0.0, 1.0 - scores.sum())) if has_others else scores
     scores = belief.upper[contenders]
     scores[0] = belief.lower[contenders[0]]
-    return np.append(scores, belief.norm_without(contenders, weight)) if has_others else scores
+    return (
+        np.append(scores, belief.norm_bound_excluding(contenders, weight)) if has_others else scores
+    )
 
 
 def _shares(rule: str, sums: Floats) -> Floats:

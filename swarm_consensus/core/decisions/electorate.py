@@ -37,7 +37,7 @@ class Electorate:
     pending: bool = False
 
     @property
-    def has_own_majority(self) -> bool:
+    def own_policies_have_majority(self) -> bool:
         """Return whether this robot's own policies are those of a majority."""
         return self.is_enough_support(self.same)
 

@@ -126,12 +126,12 @@ class Ledger:
         return len(self._by_subject) >= SUBJECTS_MAX or self._in_force_bytes >= IN_FORCE_BYTES_MAX
 
     @property
-    def used_share(self) -> float:
+    def used_fraction(self) -> float:
         """The used share of the nearer limit."""
         return max(len(self._by_subject) / SUBJECTS_MAX, self._in_force_bytes / IN_FORCE_BYTES_MAX)
 
     @property
-    def usage(self) -> str:
+    def usage_text(self) -> str:
         """The use of both limits. Outcomes store this text, so it must not change."""
         return (
             f'the committed decisions take {len(self._by_subject)} of {SUBJECTS_MAX} subjects and '
@@ -149,7 +149,7 @@ class Ledger:
             return ''
         if command.subject in self._by_subject and self._in_force_bytes < IN_FORCE_BYTES_MAX:
             return ''
-        return f'no room for this decision: {self.usage}; {FULL_FIX}'
+        return f'no room for this decision: {self.usage_text}; {FULL_FIX}'
 
     def forget(self, subject: str, index: int) -> bool:
         """Remove a subject's decision if it is that of a log index; return whether it was."""

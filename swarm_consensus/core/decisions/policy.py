@@ -3,8 +3,9 @@ Policies that define when a subject has enough evidence for a decision.
 
 Each entry of `subjects` in swarm.yaml becomes a `Policy`, which `Subjects.verdict` (subjects.py)
 applies: once `quorum` robots have evidence, it waits up to `settle` for the others. The best label
-is DECIDED if it reaches `confidence`. Otherwise the subject waits for more evidence until
-`deadline`, and is then LOW_CONFIDENCE or UNDECIDED.
+is DECIDED if it reaches `confidence` and the robots do not reject it (contradiction.py). Otherwise
+the subject waits for more evidence until `deadline`, and is then LOW_CONFIDENCE or UNDECIDED. An
+answer without the requested robustness against liars is NOT_ROBUST.
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ class Policy:
     """
     Policy of a subject and its instances ('sign' also applies to 'sign/7').
 
-    `SubjectSettings` describes the fields that are not listed here.
+    `SubjectSettings` (settings.py) describes the fields that are not listed here.
 
     :param labels_hash: hash of `labels`; evidence with another hash is refused.
     :param quorum: number of robots that must contribute.
@@ -33,6 +34,8 @@ class Policy:
         `confidence`; otherwise the result is UNDECIDED.
     :param revise: decide again when new evidence favours another label. Evidence that meets the
         policy always replaces a LOW_CONFIDENCE result.
+    :param support: at AGREED, the number of robots that must make the same proposal. It is not
+        the support of a decision by evidence.
     :param liars: number of lying robots that robust gossip tolerates.
     """
 

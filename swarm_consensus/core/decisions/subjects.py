@@ -8,8 +8,8 @@ A subject is open while it has unexpired evidence. A verdict discards none, so i
 which robot reported last. An open subject is in one of two states:
 
 - *pending*: evidence has arrived that may give a new answer, and the deadline runs.
-- *at rest*: the table has been judged. Only the arrival of a belief makes it pending again, so the
-  order in which the last beliefs expire decides nothing.
+- *idle*: the table has been judged. A new belief, decision or tuning makes it pending again. An
+  expiry does not, so the order in which the last beliefs expire decides nothing.
 """
 
 from __future__ import annotations
@@ -130,7 +130,7 @@ class Subjects:
         self._pending: dict[str, _Pending] = {}
         # The subjects without new evidence since their verdict, in the order of these verdicts.
         self._judged: dict[str, None] = {}
-        # The next expiry of a belief on each subject at rest.
+        # The next expiry of a belief on each idle subject.
         self._expiries = SubjectTimers()
         self._closed: list[str] = []
         # Evidence from before these times must not reopen the subject.
@@ -291,11 +291,11 @@ class Subjects:
 
     @property
     def due_ns(self) -> int | None:
-        """Return when a belief on a subject at rest expires next."""
+        """Return when a belief on an idle subject expires next."""
         return self._expiries.due_ns
 
     def take_due(self, now_ns: int) -> list[str]:
-        """Return the subjects at rest with an expired belief; each needs `put_at_rest`."""
+        """Return the idle subjects with an expired belief; each needs `mark_idle`."""
         return self._expiries.take_due(now_ns)
 
     def _mark_pending(self, subject: str, born_ns: int, now_ns: int) -> None:
@@ -332,7 +332,9 @@ class Subjects:
             opened.swarm_fusion = None
             self._mark_pending(subject, now_ns, now_ns)
 
-    def track_leading_label(self, subject: str, label: str, confidence: float, now_ns: int) -> None:
+    def restart_deadline_on_new_label(
+        self, subject: str, label: str, confidence: float, now_ns: int
+    ) -> None:
         """Let the deadline of a pending subject run only while the same label stays in front."""
         opened = self._open[subject]
         pending = self._pending[subject]
@@ -347,8 +349,8 @@ class Subjects:
         """Record that a fused subject has its answer; it stays pending, to follow each expiry."""
         self._judged.setdefault(subject)
 
-    def put_at_rest(self, subject: str, now_ns: int) -> None:
-        """Put an open subject at rest, or close it if it has no evidence left."""
+    def mark_idle(self, subject: str, now_ns: int) -> None:
+        """Mark an open subject as idle, or close it if it has no evidence left."""
         opened = self._open[subject]
         robots = self._count_contributors(opened, opened.policy, now_ns)
         if not robots:
@@ -427,8 +429,8 @@ class Subjects:
         rows = [belief.evidence.log_likelihood for belief in self.beliefs(subject, now_ns).values()]
         return any(row[index] == max(row) for row in rows)
 
-    def round_view(self, subject: str, now_ns: int) -> RoundView:
-        """Return a view of a subject's unexpired evidence; it is empty without evidence."""
+    def evidence_overview(self, subject: str, now_ns: int) -> RoundView:
+        """Return the contributors, best label and confidence; they are empty without evidence."""
         opened = self._open.get(subject)
         fused = None if opened is None else self._swarm_fusion(opened, opened.policy, now_ns)
         if opened is None or fused is None:

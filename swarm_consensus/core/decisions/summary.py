@@ -70,7 +70,7 @@ class BeliefBounds:
             row[~self.is_exact] = self.rest_norms[-1] - math.log(self._rest_count)
         return tuple(row.tolist())
 
-    def norm_without(self, labels: list[int], power: float) -> float:
+    def norm_bound_excluding(self, labels: list[int], power: float) -> float:
         """Return an upper bound of the `power`-norm of all labels but these; one must remain."""
         counts = self.is_exact.copy()
         counts[labels] = False

@@ -101,7 +101,7 @@ class HeldBelief:
 
 
 @dataclass(slots=True)
-class _Pool:
+class _FusionCache:
     """The unexpired beliefs under one policy, and cached results that hold until `until_ns`."""
 
     beliefs: dict[str, HeldBelief]
@@ -123,7 +123,7 @@ class BeliefTable:
     def __init__(self, rule: AgreedRule | None = None) -> None:
         self._rule = rule
         self._beliefs: dict[str, HeldBelief] = {}
-        self._pools: dict[tuple[str, float, int, int], _Pool] = {}
+        self._caches: dict[tuple[str, float, int, int], _FusionCache] = {}
 
     def put(self, belief: HeldBelief) -> bool:
         """Store a belief unless a newer one of its robot is held; return whether it was stored."""
@@ -131,37 +131,37 @@ class BeliefTable:
         if before is not None and _version(belief.evidence) <= _version(before.evidence):
             return False
         self._beliefs[belief.evidence.robot] = belief
-        self._pools.clear()
+        self._caches.clear()
         return True
 
     def fused(self, policy: Policy, now_ns: int) -> Fused | None:
         """Return the fusion of the unexpired beliefs, or None if there is none."""
-        pool = self._cached_unexpired_beliefs(policy, now_ns)
-        if pool.beliefs and not pool.is_fused:
-            self._fuse(pool, policy, now_ns)
-        if pool.leading is None:
+        cached = self._cached_unexpired_beliefs(policy, now_ns)
+        if cached.beliefs and not cached.is_fused:
+            self._fuse(cached, policy, now_ns)
+        if cached.leading is None:
             return None
         return Fused(
-            best=pool.leading.index,
-            confidence=pool.leading.confidence,
-            robots=len(pool.beliefs),
-            voters=tuple(pool.beliefs),
-            oldest_ns=max(0, now_ns - pool.oldest_born_ns),
-            spread=pool.spread,
-            disagreement=pool.leading.disagreement,
+            best=cached.leading.index,
+            confidence=cached.leading.confidence,
+            robots=len(cached.beliefs),
+            voters=tuple(cached.beliefs),
+            oldest_ns=max(0, now_ns - cached.oldest_born_ns),
+            spread=cached.spread,
+            disagreement=cached.leading.disagreement,
         )
 
     def set_rule(self, rule: AgreedRule | None) -> None:
         """Replace the rule, and keep the beliefs."""
         self._rule = rule
-        self._pools.clear()
+        self._caches.clear()
 
     def remove(self, robots: Collection[str]) -> bool:
         """Drop the beliefs of these robots, and return whether there were any."""
         gone = [robot for robot in robots if robot in self._beliefs]
         for robot in gone:
             del self._beliefs[robot]
-            self._pools.clear()
+            self._caches.clear()
         return bool(gone)
 
     def unexpired_beliefs(self, policy: Policy, now_ns: int) -> dict[str, HeldBelief]:
@@ -170,27 +170,27 @@ class BeliefTable:
 
     def next_expiry_ns(self, policy: Policy, now_ns: int) -> int | None:
         """Return when the next belief expires, or None if none will."""
-        pool = self._cached_unexpired_beliefs(policy, now_ns)
-        if not pool.beliefs or not policy.evidence_age_max_ns:
+        cached = self._cached_unexpired_beliefs(policy, now_ns)
+        if not cached.beliefs or not policy.evidence_age_max_ns:
             return None
-        return pool.oldest_born_ns + policy.evidence_age_max_ns + 1
+        return cached.oldest_born_ns + policy.evidence_age_max_ns + 1
 
     def leading_labels_fusion(self, policy: Policy, now_ns: int) -> Contest | None:
         """Return the fusion of the leading labels; None without beliefs or a rule of POOLS."""
-        pool = self._cached_unexpired_beliefs(policy, now_ns)
-        if pool.contest is None and pool.beliefs and policy.fusion in POOLS:
-            bounds = [belief.bounds for belief in pool.beliefs.values()]
+        cached = self._cached_unexpired_beliefs(policy, now_ns)
+        if cached.contest is None and cached.beliefs and policy.fusion in POOLS:
+            bounds = [belief.bounds for belief in cached.beliefs.values()]
             divisor = design_effect(len(bounds), policy.correlation)
-            weights = _weights(pool, policy, now_ns) / divisor
-            pool.contest = contest_of(policy.fusion, bounds, weights)
-        return pool.contest
+            weights = _weights(cached, policy, now_ns) / divisor
+            cached.contest = contest_of(policy.fusion, bounds, weights)
+        return cached.contest
 
-    def _cached_unexpired_beliefs(self, policy: Policy, now_ns: int) -> _Pool:
+    def _cached_unexpired_beliefs(self, policy: Policy, now_ns: int) -> _FusionCache:
         limit_ns = policy.evidence_age_max_ns
         key = (policy.fusion, policy.correlation, limit_ns, policy.half_life_ns)
-        pool = self._pools.get(key)
-        if pool is not None and (pool.until_ns is None or now_ns <= pool.until_ns):
-            return pool
+        cached = self._caches.get(key)
+        if cached is not None and (cached.until_ns is None or now_ns <= cached.until_ns):
+            return cached
         # Sorted, so that robots with the same evidence get bit-identical sums.
         fresh = {
             robot: belief
@@ -201,23 +201,25 @@ class BeliefTable:
         ends_ns = [oldest_born_ns + limit_ns] if limit_ns else []
         if policy.half_life_ns:
             ends_ns.append(now_ns + int(policy.half_life_ns * FADING_STEP))
-        pool = _Pool(fresh, oldest_born_ns, min(ends_ns, default=None))
-        self._pools[key] = pool
-        return pool
+        cached = _FusionCache(fresh, oldest_born_ns, min(ends_ns, default=None))
+        self._caches[key] = cached
+        return cached
 
-    def _fuse(self, pool: _Pool, policy: Policy, now_ns: int) -> None:
-        weights = _weights(pool, policy, now_ns)
+    def _fuse(self, cached: _FusionCache, policy: Policy, now_ns: int) -> None:
+        weights = _weights(cached, policy, now_ns)
         if self._rule is not None:
-            pool.leading = self._rule([belief.evidence for belief in pool.beliefs.values()])
+            cached.leading = self._rule([belief.evidence for belief in cached.beliefs.values()])
         else:
-            pool.leading = self._best_label(pool, weights, policy, now_ns)
+            cached.leading = self._best_label(cached, weights, policy, now_ns)
         # The other levels have no field for the spread, and it costs as much as the fusion.
         if policy.level is Level.FUSED:
-            pool.spread = spread(_rows(pool), weights)
-        pool.is_fused = True
+            cached.spread = spread(_rows(cached), weights)
+        cached.is_fused = True
 
-    def _best_label(self, pool: _Pool, weights: Floats, policy: Policy, now_ns: int) -> BestLabel:
-        beliefs = pool.beliefs.values()
+    def _best_label(
+        self, cached: _FusionCache, weights: Floats, policy: Policy, now_ns: int
+    ) -> BestLabel:
+        beliefs = cached.beliefs.values()
         has_summary = any(belief.is_summary for belief in beliefs)
         if has_summary and (contest := self.leading_labels_fusion(policy, now_ns)) is not None:
             best = BestLabel(contest.contenders[0], contest.confidence(policy.fusion))
@@ -225,7 +227,7 @@ class BeliefTable:
                 return best
             probabilities = np.exp([belief.bounds.lower for belief in beliefs])
         else:
-            rows = _rows(pool)
+            rows = _rows(cached)
             best = best_label_of(fuse(policy.fusion, rows, weights, policy.correlation))
             is_unanimous = not rows[:, best.index].any()
             if is_unanimous:
@@ -235,7 +237,7 @@ class BeliefTable:
             best,
             probabilities,
             weights,
-            robots=tuple(pool.beliefs),
+            robots=tuple(cached.beliefs),
             labels=policy.labels,
             is_robust=policy.fusion not in POOLS,
         )
@@ -251,13 +253,13 @@ def _version(evidence: RobotEvidence) -> tuple[int, int]:
     return evidence.incarnation, evidence.sequence
 
 
-def _weights(pool: _Pool, policy: Policy, now_ns: int) -> Floats:
-    weights = [belief.weight(policy, now_ns) for belief in pool.beliefs.values()]
+def _weights(cached: _FusionCache, policy: Policy, now_ns: int) -> Floats:
+    weights = [belief.weight(policy, now_ns) for belief in cached.beliefs.values()]
     return np.array(weights, dtype=np.float64)
 
 
-def _rows(pool: _Pool) -> Floats:
-    numbers = [belief.evidence.log_likelihood for belief in pool.beliefs.values()]
+def _rows(cached: _FusionCache) -> Floats:
+    numbers = [belief.evidence.log_likelihood for belief in cached.beliefs.values()]
     rows = np.array(numbers, dtype=np.float64)
     rows -= rows.max(axis=1, keepdims=True)
     np.maximum(rows, LOG_RATIO_MIN, out=rows)

@@ -1,5 +1,6 @@
 """
-Exchanges evidence with the other robots, so that each holds the same table of a subject.
+Exchanges evidence with the other robots, so that their tables of a subject converge. In a large
+swarm, only the voters may get all evidence on a committed subject (evidence_routes.py).
 
 Outgoing: the loop calls `on_own_belief`. If the belief matters (own_beliefs.py), it becomes a
 signed item (evidence_items.py) of the relay (protocol/relay.py), which `send_pending` broadcasts.
@@ -136,7 +137,7 @@ class EvidenceExchange(Feature):
         self._routes = EvidenceRoutes(core, self._relay, needs_range=bool(self._fusions))
         self._reports = SupportReports(core)
         self._own_beliefs = OwnBeliefs(
-            core, contest=self._reports.contest, send=self._send_own_belief
+            core, contest=self._reports.leading_labels_fusion, send=self._send_own_belief
         )
         self.present = PresentRobots(
             core,

@@ -65,7 +65,7 @@ class OutgoingBelief:
 
 
 class _Form(Enum):
-    """How a belief is sent: whole and in any case, or else only if it is due or matters."""
+    """How beliefs are sent. Except with ALWAYS_WHOLE, only those that are due or matter are."""
 
     ALWAYS_WHOLE = auto()
     WHOLE = auto()
@@ -179,14 +179,17 @@ class OwnBeliefs:
             return
         form = self._choose_summary_or_whole(policy, now_ns, is_first=sent is None)
         if form is _Form.ALWAYS_WHOLE:
-            self._publish(stream, stream.newest, None, now_ns)
+            self._store_and_send(stream, stream.newest, None, now_ns)
             return
         contest = self._contest(subject, now_ns) if _is_pooled(policy) else None
         candidate = stream.newest
         summary = None
         lacks_detail = False
         if form is _Form.SUMMARY:
-            best = min((NARROW if contest is None else contest.detail).own, len(policy.labels))
+            best = min(
+                (NARROW if contest is None else contest.required_summary_detail).own,
+                len(policy.labels),
+            )
             wanted = [] if contest is None else list(contest.contenders)
             if sent is not None:
                 is_exact = sent.bounds.is_exact
@@ -197,9 +200,9 @@ class OwnBeliefs:
             bounds = summary_bounds(summary, len(policy.labels))
             candidate = HeldBelief(candidate.evidence, candidate.born_ns, bounds)
         if sent is None or lacks_detail or _matters(candidate, sent, contest, policy, now_ns):
-            self._publish(stream, candidate, summary, now_ns)
+            self._store_and_send(stream, candidate, summary, now_ns)
         elif stream.withheld and now_ns >= stream.renewal_ns:
-            self._publish(stream, candidate, summary, now_ns, is_routine=stream.withheld > 1)
+            self._store_and_send(stream, candidate, summary, now_ns, is_routine=stream.withheld > 1)
         elif stream.withheld:
             self._renewals.set(subject, stream.renewal_ns)
 
@@ -225,7 +228,7 @@ class OwnBeliefs:
         tally = self._coordinator.electorate(own.level, now_ns).count_by_policy(own.name, own)
         return any(policy is not None and not _is_pooled(policy) for policy, _ in tally)
 
-    def _publish(
+    def _store_and_send(
         self,
         stream: _Stream,
         belief: HeldBelief,
@@ -277,7 +280,7 @@ def _matters(
     if step > PROBABILITY_STEP or new.evidence.weight != sent.evidence.weight:
         return True
     if contest is not None:
-        return _moves_pool(new, sent, contest, policy, now_ns)
+        return _changes_fusion(new, sent, contest, policy, now_ns)
     if policy.level is Level.AGREED:
         # The confidence comes from ballots, which carry the whole newest belief.
         has_new_label = new.bounds.upper.argmax() != sent.bounds.upper.argmax()
@@ -287,14 +290,20 @@ def _matters(
     return bool(policy.half_life_ns or factor > CONFIDENCE_TOLERANCE)
 
 
-def _moves_pool(
+def _changes_fusion(
     new: HeldBelief, sent: HeldBelief, contest: Contest, policy: Policy, now_ns: int
 ) -> bool:
+    """
+    Return whether the new belief must replace the one that was sent.
+
+    It must if it noticeably lowers the confidence or the guessed label, may complete a decision, or
+    may change whether the robots reject the leading label. contest.py explains the method.
+    """
     divisor = design_effect(contest.robots, policy.correlation)
     new_weight = new.weight(policy, now_ns) / divisor
     sent_weight = sent.weight(policy, now_ns) / divisor
-    after = new_weight * contest.scores(policy.fusion, new.bounds)
-    before = sent_weight * contest.scores(policy.fusion, sent.bounds)
+    after = new_weight * contest.score_terms(policy.fusion, new.bounds)
+    before = sent_weight * contest.score_terms(policy.fusion, sent.bounds)
     if not contest.is_negligible_change(policy.fusion, after - before, policy.confidence):
         return True
     if contest.guess is not None:
@@ -303,8 +312,8 @@ def _moves_pool(
             return True
     # The end of a rejection can wait, unless it gives a decision.
     if contest.guess is None or contest.confidence(policy.fusion) >= policy.confidence:
-        backing = contest.backing_by(new.bounds, new_weight)
-        if contest.may_flip_rejection(backing - contest.backing_by(sent.bounds, sent_weight)):
+        backing = contest.backing_term(new.bounds, new_weight)
+        if contest.may_flip_rejection(backing - contest.backing_term(sent.bounds, sent_weight)):
             return True
     # The exact value of a contender replaces a bound, which may have held the confidence down.
     was_bound = np.flatnonzero(~sent.bounds.is_exact[list(contest.contenders)])

@@ -64,7 +64,7 @@ class SupportReports:
             self._contests[report.subject] = report.contest
             self._core.touched.add(report.subject)
 
-    def contest(self, subject: str, now_ns: int) -> Contest | None:
+    def leading_labels_fusion(self, subject: str, now_ns: int) -> Contest | None:
         """Return the reduced pool of the swarm's evidence, as far as this robot knows it."""
         policy = self._coordinator.policy(subject)
         reported = self._contests.get(subject) if self._coordinator.has_partial_evidence else None
@@ -108,7 +108,9 @@ class SupportReports:
         if not policy.is_revisable:
             return routine_ns
         reported = self._reported.get(subject)
-        if self._firm_label(subject) != ('' if reported is None else reported.firm_label):
+        if self._newest_confident_label(subject) != (
+            '' if reported is None else reported.firm_label
+        ):
             return now_ns
         contest = self._coordinator.subjects.leading_labels_fusion(subject, now_ns)
         if reported is not None and _has_moved(contest, reported.contest, policy):
@@ -130,7 +132,7 @@ class SupportReports:
         if subject not in self._coordinator.subjects.open:
             return
         before = self._reported.get(subject)
-        firm_label = self._firm_label(subject)
+        firm_label = self._newest_confident_label(subject)
         self._reported[subject] = _Reported(now_ns, firm_label, contest)
         life_ns = supports[-1].born_ns + policy.expires_after_ns - now_ns
         if policy.expires_after_ns and life_ns > 0:
@@ -140,7 +142,7 @@ class SupportReports:
                 delay_ns = min(delay_ns, core.config.belief_resend_ns)
             self._timers.set(subject, now_ns + delay_ns)
 
-    def _firm_label(self, subject: str) -> str:
+    def _newest_confident_label(self, subject: str) -> str:
         supports = reversed(self._coordinator.support.recent_supports(subject))
         return next((support.label for support in supports if support.is_firm), '')
 
@@ -158,5 +160,8 @@ def _has_moved(contest: Contest | None, before: Contest | None, policy: Policy) 
     if contest is None or before is None:
         return False
     change = contest.confidence(policy.fusion) - before.confidence(policy.fusion)
-    has_new_form = (contest.contenders[0], contest.detail) != (before.contenders[0], before.detail)
+    has_new_form = (contest.contenders[0], contest.required_summary_detail) != (
+        before.contenders[0],
+        before.required_summary_detail,
+    )
     return has_new_form or contest.guess != before.guess or abs(change) > CONFIDENCE_TOLERANCE

@@ -3,7 +3,7 @@ The bare DDS participant of the private link, and its topics.
 
 DDS announces every endpoint to every participant, so a member has few: one topic for broadcast
 frames of all classes, and one inbox. Direct frames take the detours of the shared link
-(node/inbox_topics.py). All stations subscribe to one more topic, so a robot reaches a new station
+(inbox_topics.py). All stations subscribe to one more topic, so a robot reaches a new station
 at once, without a new publisher and without a copy for other robots.
 """
 

@@ -53,7 +53,7 @@ class Announcer:
             self._announce_format(known)
             self._profiles.announce()
         if self._formats.allows(KINDS[NoEvidence].format):
-            no_evidence = self._belief_health.message_due(now_ns, self._sender.overlay.stretch)
+            no_evidence = self._belief_health.take_due_message(now_ns, self._sender.overlay.stretch)
             if no_evidence is not None:
                 self._sender.offer(no_evidence)
 

@@ -107,7 +107,7 @@ def build_robot(config: RuntimeConfig, options: BootOptions) -> tuple[Core, Loop
     voter_changes = VoterChanges(core)
     transfers = LeadershipTransfers(core)
     roaming = Roaming(core, evidence, agreed)
-    usual_voters = UsualVoters(core, features.having('put_reserved'))
+    usual_voters = UsualVoters(core, features.with_hook('put_reserved'))
     features.add(MEMBERSHIP_ORDER, profiles, voter_changes, transfers, roaming)
     features.add(MEMBERSHIP_ORDER, Departures(core), QuorumAdvice(core), usual_voters)
 
@@ -154,7 +154,7 @@ def build_robot(config: RuntimeConfig, options: BootOptions) -> tuple[Core, Loop
         lost_logs=LossNotices(),
         features=features,
         hooks=FeatureHooks(
-            features.having('on_tick'), features.having('step'), features.having('expire')
+            features.with_hook('on_tick'), features.with_hook('step'), features.with_hook('expire')
         ),
         reporter=reporter,
     )

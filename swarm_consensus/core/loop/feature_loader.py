@@ -107,13 +107,13 @@ class FeatureSet:
         self.all[place:place] = features
         self._parts[place:place] = [(None, RuntimePart('', order))] * len(features)
         for hook, hooked in self._hooked.items():
-            hooked[:] = self._overriding(hook)
+            hooked[:] = self._find_overriding(hook)
 
-    def having(self, hook: str) -> Sequence[Feature]:
+    def with_hook(self, hook: str) -> Sequence[Feature]:
         """Return a live list of the features that override a hook; most override only a few."""
-        return self._hooked.setdefault(hook, self._overriding(hook))
+        return self._hooked.setdefault(hook, self._find_overriding(hook))
 
-    def _overriding(self, hook: str) -> list[Feature]:
+    def _find_overriding(self, hook: str) -> list[Feature]:
         default = getattr(Feature, hook)
         return [each for each in self.all if getattr(type(each), hook) is not default]
 
@@ -123,7 +123,7 @@ class FeatureSet:
             if standby in hooked:
                 # The loop may be iterating over this list, so no other item may move.
                 hooked[hooked.index(standby)] = feature
-            elif feature in (overriding := self._overriding(hook)):
+            elif feature in (overriding := self._find_overriding(hook)):
                 hooked[:] = overriding
 
     def loaded(self, kind: type[FeatureT]) -> FeatureT | None:
@@ -147,7 +147,7 @@ class FeatureSet:
         found = self.all[place]
         return found.load() if isinstance(found, Standby) else found
 
-    def for_request(self, kind: type[Any]) -> tuple[Feature, bool] | None:
+    def load_for_request(self, kind: type[Any]) -> tuple[Feature, bool] | None:
         """Load the feature that takes a request; also return whether it does so at boot."""
         for place, (manifest, part) in enumerate(self._parts):
             if manifest is None:
@@ -162,7 +162,7 @@ class FeatureSet:
                 return self._load(place), kind in at_boot
         return None
 
-    def for_message(self, kind: type[Any]) -> Feature | None:
+    def load_for_message(self, kind: type[Any]) -> Feature | None:
         """Load the feature that takes a peer's message; None if this robot has no such feature."""
         for place, (manifest, part) in enumerate(self._parts):
             if kind in self.all[place].messages or (

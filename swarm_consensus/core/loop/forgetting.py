@@ -63,11 +63,11 @@ class Forgetting(Feature):
         self.dormant = not periods_ns and self._instances.is_empty
         if not self.dormant:
             core.coordinator.on_seen = self._on_evidence
-            self._read_ledger(core.boot.time_ns)
+            self._track_new_decisions(core.boot.time_ns)
 
     def on_tick(self, now_ns: int, outputs: list[Output]) -> None:
         """Run a round, and save the idle times, if either is due."""
-        self._read_ledger(now_ns)
+        self._track_new_decisions(now_ns)
         self._instances.save_if_due(self._core.state.index, now_ns)
         if now_ns < self._round_ns:
             return
@@ -126,16 +126,16 @@ class Forgetting(Feature):
         return _keep_ns(self._core.coordinator.policy(subject), subject)
 
     def _on_evidence(self, subject: str, now_ns: int) -> None:
-        self._read_ledger(now_ns)
+        self._track_new_decisions(now_ns)
         self._instances.on_evidence(subject, now_ns)
 
-    def _refreshed_instance(self, subject: str, now_ns: int) -> KeptInstance | None:
+    def _get_and_refresh_instance(self, subject: str, now_ns: int) -> KeptInstance | None:
         """Return an instance. Its use by a feature, such as the object map, counts as evidence."""
         if self._core.coordinator.in_use(subject):
             self._instances.on_evidence(subject, now_ns)
         return self._instances.get(subject)
 
-    def _read_ledger(self, now_ns: int) -> None:
+    def _track_new_decisions(self, now_ns: int) -> None:
         """Take over the new decisions, from entries or from a snapshot."""
         for decision in self._core.state.ledger.in_force_after(self._read_index):
             subject = decision.subject
@@ -156,7 +156,7 @@ class Forgetting(Feature):
             if not self._queue or self._queue[0][0] > now_ns:
                 break
             subject = self._queue[0][1]
-            instance = self._refreshed_instance(subject, now_ns)
+            instance = self._get_and_refresh_instance(subject, now_ns)
             assert instance is not None
             wait_ns = self._keep_ns(subject) - self._instances.idle_ns(instance, now_ns)
             if wait_ns <= 0:
@@ -174,7 +174,7 @@ class Forgetting(Feature):
 
     def _has_expired_for_majority(self, subject: str, voters: Electorate, now_ns: int) -> bool:
         """Return whether the `keep` of a majority of the voters has passed."""
-        instance = self._refreshed_instance(subject, now_ns)
+        instance = self._get_and_refresh_instance(subject, now_ns)
         if instance is None:
             return False
         idle_ns = self._instances.idle_ns(instance, now_ns)
@@ -186,7 +186,7 @@ class Forgetting(Feature):
         """Return the instances whose evidence on this robot outlasts the grace period."""
         objections = []
         for subject, index, _ in rows:
-            instance = self._refreshed_instance(subject, now_ns)
+            instance = self._get_and_refresh_instance(subject, now_ns)
             if instance is not None and instance.has_evidence:
                 idle_ns = self._instances.idle_ns(instance, now_ns)
                 keep_ns = self._keep_ns(subject)

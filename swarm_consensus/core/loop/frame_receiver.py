@@ -87,8 +87,8 @@ class FrameReceiver:
         self._name_claim = core.members.name_claim
         self._formats = core.formats
         self._features = features
-        self._station_features = features.having('on_station_frame')
-        self._inspecting_features = features.having('on_frame_rejected')
+        self._station_features = features.with_hook('on_station_frame')
+        self._inspecting_features = features.with_hook('on_frame_rejected')
         self._guard = guard
         self._boot_history = boot_history
         self._swim = swim

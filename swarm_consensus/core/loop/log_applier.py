@@ -1,4 +1,10 @@
-"""Applies committed entries, and the snapshots of peers, to the replicated state."""
+"""
+Applies committed entries, and the snapshots of peers, to the replicated state.
+
+`RaftDriver` calls `apply_entries`. `ReplicatedState.apply` (core/state/replicated.py) passes a
+proposed verdict to `Ledger.apply`. `LogResults` (log_results.py) then gives the decision to
+`DecisionCoordinator.on_committed`, and publishes the answer.
+"""
 
 from __future__ import annotations
 
@@ -59,7 +65,7 @@ class LogApplier:
         self._raft = core.raft
         self._state = core.state
         self._own_commands = core.proposals.commands
-        self._observers = features.having('on_applied')
+        self._observers = features.with_hook('on_applied')
         self._decoder = decoder
         self._results = results
         self._limits = limits
@@ -74,7 +80,7 @@ class LogApplier:
     def apply_entries(
         self, entries: Sequence[Entry], now_ns: int, outputs: list[Output]
     ) -> list[Event]:
-        """Apply entries, take any due snapshots and return the key changes."""
+        """Apply entries, take any due snapshots, and return the events of the key-value store."""
         # All robots snapshot at the same entries, so a transfer can resume with another leader's
         # chunks.
         every = self._config.snapshot_entries
@@ -112,8 +118,8 @@ class LogApplier:
             if entry.index % every == 0 or self._bytes_since_snapshot >= bytes_max:
                 self._bytes_since_snapshot = 0
                 self._snapshots.begin(now_ns)
-        # A program that changes keys one after another sends the next change in a moment. A notice
-        # of its own would cost each follower a step just when that change needs the CPU.
+        # During a burst of local writes, delay the commit notice so that the next append carries
+        # it. A separate notice would cost each follower a step while that write needs the CPU.
         in_series = all_local and now_ns < self._series_until_ns
         self.commit_notice_due_ns = now_ns + self._linger_ns if in_series else 0
         self._series_until_ns = now_ns + _SERIES_LINGERS * self._linger_ns if all_local else 0

@@ -93,7 +93,7 @@ class MessageDispatcher:
 
     def _add_route(self, kind: type[Any]) -> tuple[Handler | None, bool]:
         """Route the first message of a type, which may load its feature."""
-        feature = self._features.for_message(kind)
+        feature = self._features.load_for_message(kind)
         # No feature: the message was for the link layer, or this robot lacks the feature.
         route = (None, False) if feature is None else (feature.receive, feature.needs_disk)
         return self._routes.setdefault(kind, route)

@@ -48,8 +48,8 @@ class RaftDriver:
         self._results = results
         self._transfers = transfers
         self._voter_changes = voter_changes
-        self._caught_up_features = features.having('on_caught_up')
-        self._timed_features = features.having('needs_time')
+        self._caught_up_features = features.with_hook('on_commits_applied')
+        self._timed_features = features.with_hook('needs_time')
         # The cached result of `_is_time_needed`, and the applied index for which it holds.
         self._time_needed = False
         self._time_needed_index = -1
@@ -117,7 +117,7 @@ class RaftDriver:
         for transfer in effects.transfers:
             self._transfers.on_transfer_ended(transfer, outputs)
         for feature in self._caught_up_features:
-            feature.on_caught_up(changed, outputs)
+            feature.on_commits_applied(changed, outputs)
 
     def is_commit_notice_delayed(self) -> bool:
         """Return whether a commit notice waits for the next append; not among many learners."""

@@ -56,7 +56,7 @@ class RequestDispatcher:
 
     def _find_handler(self, kind: type[Any]) -> Handler | None:
         """Find the handler for the first request of a type; None if this robot has none."""
-        found = self._features.for_request(kind)
+        found = self._features.load_for_request(kind)
         if found is None:
             return None
         feature, at_boot = found

@@ -74,7 +74,7 @@ class RobotRuntime:
             core.touched.clear()
             return outputs
 
-        # 3. Step the protocols. After a boot they wait until no peer has claimed this robot's name.
+        # 3. Step the protocols. After a boot they wait for the check for a duplicate robot name.
         parts.timer.begin_work(ticked)
         if ticked:
             self._on_tick(now_ns, outputs)
@@ -88,7 +88,7 @@ class RobotRuntime:
                 return outputs
         core.touched.clear()
 
-        # 4. Send. A commit notice that no append has carried for a whole step now leaves alone.
+        # 4. Send. If no append has carried a commit notice during this step, send it by itself.
         if earlier_notice is not None and earlier_notice is core.sender.commit_notice:
             self.flush()
         core.sender.send(acks=True)
@@ -267,7 +267,7 @@ class RobotRuntime:
         return self._core.coordinator.policies.correlations()
 
     @property
-    def fenced(self) -> str:
+    def fence_reason(self) -> str:
         """Return why this robot serves nothing in this boot, or '' if it is not fenced."""
         fence = self._parts.frame_receiver.fence
         return str(fence.fenced_finding or '') if fence else ''

@@ -83,28 +83,28 @@ class StateLimits(Feature):
         if not may_be_full or not state.is_addition(command):
             return ''
         if self._is_full():
-            return f'the replicated state is full ({self._usage_text()}): {self._fix_text()}'
+            return f'the replicated state is full ({self._usage_text()}): {self._remedy_text()}'
         return 'OVERLOADED: the replicated state may be full, and is being measured; try again'
 
     def _usage_text(self) -> str:
         limit = state_bytes_max(self._state.format)
         return f'last measured at {self._state_bytes >> 20} of {limit >> 20} MiB'
 
-    def _fix_text(self) -> str:
+    def _remedy_text(self) -> str:
         return _FIX if self._state.format >= LIVE_FORMAT else f'update all robots, or {_FIX}'
 
     def findings(self, now_ns: int) -> Iterable[Finding]:
         """Report the limits that are near or reached."""
         ledger = self._state.ledger
         if ledger.is_full:
-            text = f'new subjects are refused: {ledger.usage}'
+            text = f'new subjects are refused: {ledger.usage_text}'
             yield DECISIONS_FULL.finding(text, FULL_FIX, Severity.ERROR, shared=True)
-        elif ledger.used_share >= LEDGER_WARNING_SHARE:
-            text = f'{ledger.usage}; at either limit, new subjects are refused'
+        elif ledger.used_fraction >= LEDGER_WARNING_SHARE:
+            text = f'{ledger.usage_text}; at either limit, new subjects are refused'
             yield DECISIONS_FILLING.finding(text, FULL_FIX, shared=True)
         if self._is_full():
             text = f'the replicated state is full ({self._usage_text()}), so additions are refused'
-            yield STATE_FULL.finding(text, self._fix_text(), Severity.ERROR)
+            yield STATE_FULL.finding(text, self._remedy_text(), Severity.ERROR)
         elif self._state_bytes >= STATE_WARNING_SHARE * state_bytes_max(self._state.format):
             text = f'the replicated state will refuse additions at its limit ({self._usage_text()})'
-            yield STATE_FILLING.finding(text, self._fix_text())
+            yield STATE_FILLING.finding(text, self._remedy_text())

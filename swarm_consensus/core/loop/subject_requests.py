@@ -1,4 +1,10 @@
-"""Validates local requests about subjects, and accepts or refuses them."""
+"""
+Connects the loop to the subjects: this robot's beliefs and requests in, proposals and answers out.
+
+`handle` passes a belief to `EvidenceExchange.on_own_belief`, or to the level AGREED, and validates
+the requests to propose, read and decide. `evaluate_due` calls `DecisionCoordinator.evaluate`,
+proposes the resulting commands to Raft, and publishes the answers.
+"""
 
 from __future__ import annotations
 
@@ -275,7 +281,7 @@ class SubjectRequests(Feature):
                 if self._coordinator.level(subject) is Level.AGREED:
                     # `AgreedLevel` holds this subject's inputs and reports its progress.
                     continue
-                view = self._coordinator.subjects.round_view(subject, now_ns)
+                view = self._coordinator.subjects.evidence_overview(subject, now_ns)
                 self._requests.report_progress(subject, view, has_quorum, outputs)
 
     # -- requests ---------------------------------------------------------------------------------
@@ -454,7 +460,7 @@ class SubjectRequests(Feature):
         """Fail a read that could not be confirmed."""
         self._requests.on_read_failed(request_id, status, reason, outputs)
 
-    def on_caught_up(self, changed: Sequence[Event], outputs: list[Output]) -> None:
+    def on_commits_applied(self, changed: Sequence[Event], outputs: list[Output]) -> None:
         """Answer the reads whose index is now applied."""
         self._requests.answer_confirmed_reads(self._state.index, self.answer_read, outputs)
 

@@ -36,8 +36,8 @@ class LoopTimer:
         self._raft_driver = raft_driver
         self._reporter = reporter
         self._agreed = features.loaded(AgreedLevel)
-        self._timed_features = features.having('pass_time')
-        self._waking_features = features.having('idle_ticks')
+        self._timed_features = features.with_hook('pass_time')
+        self._waking_features = features.with_hook('idle_ticks')
         self._tick_ns = core.config.tick_ns
         # Ticks since the boot: now, and when the periodic work last ran.
         self._tick = 0

@@ -1,5 +1,5 @@
 """
-consensus_node: reaches consensus with the other robots over DDS topics (docs/interfaces.md).
+consensus_node: reaches consensus with the other robots over DDS or Zenoh (docs/interfaces.md).
 
 The node opens the storage and starts the runtime in its own thread. Each of its parts provides the
 ROS interface of one feature (node_part.py). Their callbacks convert and enqueue; the runtime
@@ -303,7 +303,7 @@ class ConsensusNode(ManagedNode):
                 **arguments,
             )
             assert self._name_conflicts is not None
-            self._name_conflicts.fenced = self._runtime.fenced
+            self._name_conflicts.fenced = self._runtime.fence_reason
             return self._runtime
 
         try:
@@ -339,11 +339,11 @@ class ConsensusNode(ManagedNode):
 
     def leave(self) -> Callable[[], bool]:
         """Let the parts finish their pending work while the user's nodes can still report."""
-        return self._start_leaving(
+        return self._drain_parts(
             callbacks_run=True, keeps_vote=self.restart_requested or self.is_restarted
         )
 
-    def _start_leaving(self, *, callbacks_run: bool, keeps_vote: bool = True) -> Callable[[], bool]:
+    def _drain_parts(self, *, callbacks_run: bool, keeps_vote: bool = True) -> Callable[[], bool]:
         if self._driver is None or self._has_runtime_ended:
             return lambda: True
         done_checks = [part.leave(callbacks_run=callbacks_run) for part in self._parts]
@@ -357,7 +357,7 @@ class ConsensusNode(ManagedNode):
 
     def deactivate(self) -> None:
         """Leave the swarm; pending requests end without a response."""
-        has_left = self._start_leaving(callbacks_run=False)
+        has_left = self._drain_parts(callbacks_run=False)
         while not has_left():
             time.sleep(LEAVE_PERIOD_S)
         driver = self._driver

@@ -84,7 +84,7 @@ class OutgoingSnapshot:
         self.window = min(2 * self.window, window_max)
         self._stalled_rounds_max = max(1, self._stalled_rounds_max // 2)
 
-    def mark_progress(self) -> None:
+    def on_heartbeat_sent(self) -> None:
         """Record the progress at the time a heartbeat is sent."""
         self._marked = self.received
 

@@ -223,7 +223,7 @@ class RaftConfig:
         return self.retry_ticks or max(2, self.heartbeat_ticks * 3 // 2)
 
     @property
-    def append_room_bytes(self) -> int:
+    def append_capacity_bytes(self) -> int:
         """Size at which an append or a batch of forwarded proposals is full."""
         return self.append_target_bytes or self.append_bytes_max
 

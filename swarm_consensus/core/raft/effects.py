@@ -5,8 +5,8 @@ The caller gets batches from `Raft.take_effects` and executes them in order. Wit
 
 1. `send_now` may be sent immediately, even before or while `persist` is written: a leader
    replicates in parallel with its own disk write (thesis 10.2.1).
-2. `persist` is written after all earlier ones. If it has an `end`, the caller calls
-   `Raft.on_persisted(*end)` when it is durable, once per batch and in order.
+2. `persist` is written after all earlier ones. If its `last_index_and_term` is not None, the caller
+   passes that to `Raft.on_persisted` when it is durable, once per batch and in order.
 3. `send_after` may be sent only once this `persist` and all earlier ones are durable. It contains
    promises (votes, acknowledgements, candidacies) that must survive a crash. These include
    heartbeat responses, which report how much of the log is durable. If a write is so slow that the

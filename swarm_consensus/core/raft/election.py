@@ -94,7 +94,7 @@ class Elector:
     def tick(self) -> None:
         """Campaign when the leader has been silent for too long."""
         if self._outsiders.waiting:
-            if self._outsiders.expire_wait():
+            if self._outsiders.check_wait_timeout():
                 self._on_campaign_won()
         elif self._state.now - self._state.timer_reset_at >= self.timeout:
             if self._may_campaign:
@@ -143,7 +143,7 @@ class Elector:
         state = self._state
         if state.role is not Role.PRE_CANDIDATE:
             state.enter_role(state.term, Role.LEADER, state.robot)
-        elif not self._outsiders.await_responses(self._votes):
+        elif not self._outsiders.must_await_responses(self._votes):
             self._campaign(pre=False)
 
     def on_vote_reply(self, message: VoteReply) -> None:

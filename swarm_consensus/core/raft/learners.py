@@ -107,7 +107,7 @@ class WaitingLearners:
     def __init__(self) -> None:
         self._waits_until_ns: dict[str, int] = {}
 
-    def note_sent(
+    def on_message_sent(
         self, message: object, to: Sequence[str], voters: Container[str], now_ns: int
     ) -> bool:
         """Record a message that is sent to named robots; return whether a request waits for it."""

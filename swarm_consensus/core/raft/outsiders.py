@@ -99,13 +99,13 @@ class Outsiders:
             request = VoteRequest(state.term + 1, state.robot, 0, 0, True, priority=priority)
             state.effects.send_now.append(Send(robots, request))
 
-    def await_responses(self, responded: Container[str]) -> bool:
+    def must_await_responses(self, responded: Container[str]) -> bool:
         """Return whether a robot that won the pre-vote must wait for further responses."""
         founding = not self._state.log.last_index and not self._waited
         self.waiting = founding and any(robot not in responded for robot in self._others)
         return self.waiting
 
-    def expire_wait(self) -> bool:
+    def check_wait_timeout(self) -> bool:
         """Return whether the wait for responses has timed out."""
         state = self._state
         self._waited = state.now - state.timer_reset_at >= state.config.founding_ticks

@@ -155,7 +155,7 @@ class FollowerProgress:
             self.mark_next = self.next
             self.mark_match = self.match
             if self.outgoing is not None:
-                self.outgoing.mark_progress()
+                self.outgoing.on_heartbeat_sent()
 
     def on_heartbeat_reply(self, round_: int, match: int) -> bool:
         """

@@ -61,7 +61,7 @@ def _merge_promises(old: Promise, new: Promise) -> Promise:
     return Promise(old.term, old.vote or new.vote, longer.index, longer.index_term)
 
 
-class PromiseTracker:
+class PeerDurabilityTracker:
     """
     The promises of this robot's peers.
 

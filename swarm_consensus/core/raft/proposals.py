@@ -229,7 +229,7 @@ class ProposalTracker:
     def _forward(self, held: list[_Proposal]) -> None:
         """Forward proposals to the leader, in batches the size of an append."""
         batch: list[_Proposal] = []
-        room = self._config.append_room_bytes
+        room = self._config.append_capacity_bytes
         for proposal in held:
             proposal.tries += 1
             proposal.sent_at = self._state.now
@@ -238,7 +238,7 @@ class ProposalTracker:
             if room < 0 and batch:
                 self._send_forward(batch)
                 batch = []
-                room = self._config.append_room_bytes - len(proposal.data)
+                room = self._config.append_capacity_bytes - len(proposal.data)
             batch.append(proposal)
         if batch:
             self._send_forward(batch)

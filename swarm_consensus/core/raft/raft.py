@@ -31,7 +31,7 @@ from swarm_consensus.core.raft.election import Elector
 from swarm_consensus.core.raft.entry import Membership, Restored
 from swarm_consensus.core.raft.following import LogFollower
 from swarm_consensus.core.raft.outsiders import Outsiders
-from swarm_consensus.core.raft.promises import Promise, PromiseTracker
+from swarm_consensus.core.raft.promises import PeerDurabilityTracker, Promise
 from swarm_consensus.core.raft.proposals import ProposalIntake, ProposalTracker
 from swarm_consensus.core.raft.quorum import quorum_size
 from swarm_consensus.core.raft.reads import ReadTracker
@@ -78,7 +78,7 @@ class Raft:
         self._intake = ProposalIntake(state, replicator, transfer)
         self._changes = Reconfigurer(state, replicator, transfer, host)
         self._voters = VoterManager(state, replicator, transfer, self._changes, host)
-        self._promises = PromiseTracker(state, replicator, self._follower)
+        self._promises = PeerDurabilityTracker(state, replicator, self._follower)
         self._outsiders = Outsiders(state, random)
         self._elector = Elector(state, self._outsiders, random)
         self._handlers: dict[type[messages.Message], Callable[[Any], None]] = {
@@ -123,7 +123,7 @@ class Raft:
             on_elected=[part.on_elected for part in elected],
             on_membership=(
                 self._replicator.track_members,
-                transfer.check_target,
+                transfer.abort_if_target_ineligible,
                 # Earlier rounds were confirmed by a different set of voters.
                 self._reads.end_lease,
                 self._promises.on_membership,
@@ -215,14 +215,14 @@ class Raft:
             return
         self._replicator.on_append_reply(message)
         if message.lost:
-            self._transfer.check_target()
+            self._transfer.abort_if_target_ineligible()
 
     def _on_heartbeat_reply(self, message: messages.HeartbeatReply) -> None:
         if self._replicator.on_heartbeat_reply(message):
             self._reads.on_round_answered()
         self._snapshot_sender.on_heartbeat_reply()
         if message.lost:
-            self._transfer.check_target()
+            self._transfer.abort_if_target_ineligible()
 
     def _on_timeout_now(self, message: messages.TimeoutNow) -> None:
         if self._follower.accept_leader(message.term, message.leader, 0):
@@ -302,7 +302,7 @@ class Raft:
 
     # -- reports of the caller ----------------------------------------------------------------
 
-    def set_sending_paused(self, appends: bool, pieces: bool) -> None:
+    def set_sending_paused(self, appends: bool, chunks: bool) -> None:
         """
         Report which outgoing messages are still queued; see config.append_target_bytes.
 
@@ -310,12 +310,12 @@ class Raft:
         lacks is not treated as lost.
 
         :param appends: whether log messages are queued.
-        :param pieces: whether snapshot chunks are queued.
+        :param chunks: whether snapshot chunks are queued.
         """
         host = self.host
         resumed = host.appends_paused and not appends
         host.appends_paused = appends
-        host.chunks_paused = pieces
+        host.chunks_paused = chunks
         self._intake.set_paused(appends and host.skips_repeated_replies)
         if resumed:
             self._proposals.on_resumed()
@@ -330,7 +330,7 @@ class Raft:
         """Set whether each recipient of a message costs a packet; see learners.py."""
         if direct != self.host.direct:
             self.host.direct = direct
-            self._replicator.on_direct_changed()
+            self._replicator.on_unicast_changed()
 
     def add_known_robot(self, robot: str) -> None:
         """Accept messages from a robot that is in neither the configuration nor the log."""
@@ -350,8 +350,7 @@ class Raft:
         """
         Report that a `Persist` is durable; call this in batch order.
 
-        :param index: index of its `end`.
-        :param term: term of its `end`.
+        The arguments are its `last_index_and_term`.
         """
         self._replicator.on_persisted(index, term)
 

@@ -68,7 +68,7 @@ class LogReplicator:
         self.heartbeat_at = 0
         self._send_queue = state.effects.send_after
         self._watched = ''
-        self._append_room = state.config.append_room_bytes
+        self._append_room = state.config.append_capacity_bytes
         # Maximum number of entries per append, assuming empty payloads.
         self._entries_max = max(1, self._append_room // ENTRY_OVERHEAD_BYTES)
         self.on_role_ending()
@@ -100,7 +100,7 @@ class LogReplicator:
         alone = tally(state.membership, {state.robot: True}) is Tally.WON
         self._send_queue = state.effects.send_after if alone else state.effects.send_now
 
-    def on_direct_changed(self) -> None:
+    def on_unicast_changed(self) -> None:
         """Move the learners to or from their own send schedule."""
         if self._state.role is _LEADER:
             self.track_members()
@@ -165,7 +165,7 @@ class LogReplicator:
             self._appends_due = True
             state.dirty = True
 
-    def watch_follower(self, robot: str) -> None:
+    def flush_on_progress_of(self, robot: str) -> None:
         """Flush whenever this follower accepts entries; '' for none."""
         self._watched = robot
 

@@ -97,14 +97,14 @@ class LeaderTransfer:
             peer and peer.lost
         )
 
-    def check_target(self) -> None:
+    def abort_if_target_ineligible(self) -> None:
         """Abort the transfer if its target can no longer lead."""
         if self.active and not self._can_lead(self.target):
             self._finish(TransferEnd.NO_TARGET)
 
     def _start(self, target: str, asked: bool) -> None:
         self.target = target
-        self._replicator.watch_follower(target)
+        self._replicator.flush_on_progress_of(target)
         self._requested = asked
         self.active = True
         self.due = self._state.now + self._config.election_ticks
@@ -160,7 +160,7 @@ class LeaderTransfer:
             TransferResult(self.target, end, self._requested)
         )
         self.target = ''
-        self._replicator.watch_follower('')
+        self._replicator.flush_on_progress_of('')
         self.active = False
         # Held proposals can now proceed.
         self._state.dirty = True

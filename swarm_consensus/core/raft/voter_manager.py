@@ -206,7 +206,7 @@ class VoterManager:
             self._sample_at = state.now + ticks
         if self._changes.pending_index or state.membership.joint or self._transfer.active:
             return
-        healths = {peer.robot: self._health(peer) for peer in self._replicator.followers}
+        healths = {peer.robot: self._member_health(peer) for peer in self._replicator.followers}
         healths[state.robot] = Health(
             state.robot, priority=self._config.priority, leaving=state.robot in self._host.leaving
         )
@@ -223,7 +223,7 @@ class VoterManager:
             self._change_at = state.now + self._config.replace_after_ticks
             self._changes.append_change(*planned)
 
-    def _health(self, peer: FollowerProgress) -> Health:
+    def _member_health(self, peer: FollowerProgress) -> Health:
         state = self._state
         config = self._config
         live = self._replicator.is_live(peer)

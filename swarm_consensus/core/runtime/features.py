@@ -91,10 +91,10 @@ class Feature:
         return False
 
     def on_applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
-        """Handle an applied log entry; key-value changes are reported only by `on_caught_up`."""
+        """Handle an applied log entry; only `on_commits_applied` reports key-value changes."""
 
-    def on_caught_up(self, changed: Sequence[Event], outputs: list[Output]) -> None:
-        """Handle the key changes once all known committed entries are applied."""
+    def on_commits_applied(self, changed: Sequence[Event], outputs: list[Output]) -> None:
+        """Handle the key-value events once all known committed entries are applied."""
 
     def on_read_confirmed(self, request_id: str, index: int) -> None:
         """Handle a confirmed read, which may be answered once `index` is applied."""

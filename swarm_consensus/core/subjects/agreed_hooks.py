@@ -21,7 +21,7 @@ class AgreedHooks(Protocol):
     def policy_and_rule(self, policy: Policy) -> tuple[Policy, AgreedRule | None]:
         """Return the policy and rule by which a table gives the same result as ballots."""
 
-    def only_table_opens_rounds(self, subject: str, now_ns: int) -> bool:
+    def only_verdicts_start_epochs(self, subject: str, now_ns: int) -> bool:
         """Return whether only the table starts epochs, so that none reports a lack of evidence."""
 
     def set_challenging_verdict(self, subject: str, verdict: Verdict | None, now_ns: int) -> None:

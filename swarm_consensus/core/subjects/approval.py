@@ -38,7 +38,7 @@ def approved_verdict(
     :returns: None while a policy requires waiting; a verdict with the status NO_QUORUM if the
         result depends on voters whose policy is unknown; UNDECIDED if a majority is against.
     """
-    if voters.has_own_majority:
+    if voters.own_policies_have_majority:
         return verdict
     verdicts: list[tuple[Verdict | None, int]] = []
     for announced, count in voters.count_by_policy(subject, own):

@@ -3,7 +3,7 @@ The attempts of one robot to get its verdicts into the log.
 
 The leader proposes at once, since its proposal needs no extra hop. Followers wait and propose only
 if nothing was decided, so a leader without evidence does not block the swarm. Two proposals for one
-revision are harmless: both expect the same revision, and the log accepts only one.
+revision are harmless: both expect the same revision, and the ledger refuses the second.
 """
 
 from __future__ import annotations
@@ -71,7 +71,7 @@ class CommitAttempts:
         """Return a live view of the request ids whose result is open."""
         return self._in_flight.keys()
 
-    def begin(self, subject: str, now_ns: int, *, is_leader: bool) -> bool:
+    def record_and_check_due(self, subject: str, now_ns: int, *, is_leader: bool) -> bool:
         """Record that a subject has a verdict, and return whether to propose it now."""
         attempt = self._attempts.get(subject)
         if attempt is None:
@@ -84,10 +84,10 @@ class CommitAttempts:
             return False
         return not attempt.is_in_flight and (is_leader or now_ns >= attempt.due_ns)
 
-    def propose(
+    def make_command(
         self, subject: str, verdict: Verdict, votes: tuple[Vote, ...], elapsed_ns: int
     ) -> Command:
-        """Return the command for a verdict, after `begin` has allowed it."""
+        """Return the command for a verdict, once `record_and_check_due` has allowed it."""
         command = Command(
             request_id=self._request_ids.new_proposal(),
             proposer=self._config.robot,
@@ -109,12 +109,12 @@ class CommitAttempts:
         self._in_flight[command.request_id] = command
         return command
 
-    def end(self, subject: str) -> bool:
+    def remove(self, subject: str) -> bool:
         """Drop the attempt of a subject, and return whether its failure was published."""
         attempt = self._attempts.pop(subject, None)
         return attempt is not None and attempt.has_failed
 
-    def votes_of(self, decision: Decision) -> tuple[Vote, ...] | None:
+    def evidence_of_own_proposal(self, decision: Decision) -> tuple[Vote, ...] | None:
         """Return the evidence of a decision if it is our latest proposal, or else None."""
         attempt = self._attempts.get(decision.subject)
         if attempt is None or attempt.command is None:

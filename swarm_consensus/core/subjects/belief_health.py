@@ -350,7 +350,7 @@ class BeliefHealth:
 
     # -- peer messages -----------------------------------------------------------------------------
 
-    def message_due(self, now_ns: int, stretch: int = 1) -> NoEvidence | None:
+    def take_due_message(self, now_ns: int, stretch: int = 1) -> NoEvidence | None:
         """Return the message to broadcast now, if any; see `Overlay` for `stretch`."""
         self._stretch = stretch
         reason = self.sees[:REASON_CHARACTERS_MAX] if is_blind(self.sees) else ''

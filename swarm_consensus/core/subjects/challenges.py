@@ -17,7 +17,7 @@ def is_challenged(
         return False
     if current.status is Status.LOW_CONFIDENCE:
         subject = current.subject
-        subjects.track_leading_label(subject, support.label, support.confidence, now_ns)
+        subjects.restart_deadline_on_new_label(subject, support.label, support.confidence, now_ns)
     return replaces_decision(current, support.label, is_firm=support.is_firm, revise=policy.revise)
 
 

@@ -2,11 +2,15 @@
 Turns evidence into answers. The entry points, in the order in which a belief meets them:
 
 1. `add_evidence` puts a belief of any robot into the table of its subject (called by core/fusion/).
-2. `evaluate` judges tables (called by core/loop/subject_requests.py). A table that agrees with the
-   decision in force only renews its support (support.py). Any other gives a *verdict*, which must
-   also meet the policies of a majority of the voters (approval.py). At the level FUSED the verdict
-   is the answer. At COMMITTED it becomes a command (attempts.py), which the caller proposes to
-   Raft. At AGREED it starts an epoch (agreed_hooks.py), in which ballots decide.
+2. `evaluate` judges tables (called by core/loop/subject_requests.py), which gives a *verdict*.
+   Except at FUSED, a table that agrees with the decision in force only renews its support
+   (challenges.py, support.py). The level decides what becomes of a verdict:
+
+   - FUSED: it is the answer, if it also meets the policies of a majority of voters (approval.py).
+   - COMMITTED: after the same check it becomes a command (attempts.py), which the caller proposes.
+   - AGREED: it starts an epoch (agreed_hooks.py), in which ballots decide. Without `revise`, this
+     level has no table: beliefs travel only in ballots.
+
 3. `on_committed` takes a decision from the log, and `on_decision` one from the agreement, on every
    robot. The caller publishes the answer that they return.
 """
@@ -186,11 +190,11 @@ class DecisionCoordinator:
                 self._evaluate_pending(subject, evaluation)
             elif subject in self.subjects.open:
                 self._refresh_support(subject, now_ns)
-                self.subjects.put_at_rest(subject, now_ns)
+                self.subjects.mark_idle(subject, now_ns)
         return evaluation.proposals, [answer for answer in evaluation.answers if answer is not None]
 
     def _evaluate_pending(self, subject: str, evaluation: _Evaluation) -> None:
-        """Put a subject at rest if its decision holds; otherwise pass its verdict to its level."""
+        """Mark a subject as idle if its decision holds; otherwise pass its verdict to its level."""
         now_ns = evaluation.now_ns
         policy = self.policies.find(subject)
         assert policy is not None
@@ -202,11 +206,11 @@ class DecisionCoordinator:
             if current is not None and not is_challenged(
                 self.subjects, current, support, policy, now_ns
             ):
-                self._put_at_rest(subject, now_ns)
+                self._mark_idle(subject, now_ns)
                 return
         elif current is not None and self.subjects.quorum_fusion(subject, now_ns) is None:
             # Fewer robots than a quorum cannot replace a decision.
-            self._put_at_rest(subject, now_ns)
+            self._mark_idle(subject, now_ns)
             return
         # There is no decision yet, or the evidence may replace it.
         verdict = self.subjects.verdict(subject, now_ns, evaluation.alive)
@@ -253,9 +257,9 @@ class DecisionCoordinator:
         if policy is not None and self.support.has_pending_expiry(subject):
             self._record_support(subject, policy, now_ns)
 
-    def _put_at_rest(self, subject: str, now_ns: int) -> None:
-        self.attempts.end(subject)
-        self.subjects.put_at_rest(subject, now_ns)
+    def _mark_idle(self, subject: str, now_ns: int) -> None:
+        self.attempts.remove(subject)
+        self.subjects.mark_idle(subject, now_ns)
         if self._agreed is not None:
             self._agreed.set_challenging_verdict(subject, None, now_ns)
 
@@ -269,7 +273,7 @@ class DecisionCoordinator:
             return
         self._agreed.set_challenging_verdict(subject, None, now_ns)
         answer = self._end_undecided(subject, verdict, now_ns)
-        if self._agreed.only_table_opens_rounds(subject, now_ns):
+        if self._agreed.only_verdicts_start_epochs(subject, now_ns):
             evaluation.answers.append(answer)
 
     def _check_voter_policies(
@@ -294,9 +298,9 @@ class DecisionCoordinator:
         )
 
     def _end_undecided(self, subject: str, verdict: Verdict, now_ns: int) -> Decision | None:
-        has_answered = self.attempts.end(subject)
+        has_answered = self.attempts.remove(subject)
         elapsed_ns = self.subjects.elapsed_ns(subject, now_ns) or 0
-        self.subjects.put_at_rest(subject, now_ns)
+        self.subjects.mark_idle(subject, now_ns)
         if has_answered or self.decision_in_force(subject) is not None:
             return None
         reason = undecided_reason(self.belief_health, subject, verdict)
@@ -324,13 +328,15 @@ class DecisionCoordinator:
 
     def _propose_if_due(self, subject: str, verdict: Verdict, evaluation: _Evaluation) -> None:
         now_ns = evaluation.now_ns
-        is_due = self.attempts.begin(subject, now_ns, is_leader=evaluation.is_leader)
+        is_due = self.attempts.record_and_check_due(subject, now_ns, is_leader=evaluation.is_leader)
         if verdict.status is Status.NO_QUORUM:
             evaluation.answers.append(self.attempts.fail_if_overdue(subject, UNCONFIRMED, now_ns))
         elif is_due and not self.has_partial_evidence:
             votes = self._evidence_of(subject, verdict.voters, now_ns)
             elapsed_ns = self.subjects.elapsed_ns(subject, now_ns) or 0
-            evaluation.proposals.append(self.attempts.propose(subject, verdict, votes, elapsed_ns))
+            evaluation.proposals.append(
+                self.attempts.make_command(subject, verdict, votes, elapsed_ns)
+            )
 
     # -- results from the log and the agreement ----------------------------------------------------
 
@@ -344,11 +350,11 @@ class DecisionCoordinator:
     def on_committed(self, decision: Decision, now_ns: int) -> Decision | None:
         """Process a decision from the log, and return the answer to publish, if any."""
         subject = decision.subject
-        if (votes := self.attempts.votes_of(decision)) is not None:
+        if (votes := self.attempts.evidence_of_own_proposal(decision)) is not None:
             self._report_evidence(decision, votes, exact=True)
         elif votes := self._evidence_of(subject, decision.voters, now_ns):
             self._report_evidence(decision, votes, exact=False)
-        self.attempts.end(subject)
+        self.attempts.remove(subject)
         reason = decision.reason or low_confidence_reason(self.belief_health, subject, decision)
         elapsed_ns = self.subjects.elapsed_ns(subject, now_ns)
         latency_s = elapsed_ns * 1e-9 if elapsed_ns else decision.latency_s
@@ -448,7 +454,7 @@ class DecisionCoordinator:
         self.policies.put(policy)
         tuned = self.policy(policy.name)
         for subject in [name for name in self.subjects.open if self.policy(name) is tuned]:
-            self.attempts.end(subject)
+            self.attempts.remove(subject)
             self.subjects.close(subject, barred_ns=now_ns)
 
     # -- keep --------------------------------------------------------------------------------------
@@ -469,14 +475,14 @@ class DecisionCoordinator:
 
     def forget(self, subject: str, now_ns: int) -> None:
         """Drop all local state of a subject whose decision was forgotten."""
-        self.attempts.end(subject)
+        self.attempts.remove(subject)
         self._fused.forget(subject)
         self.support.forget(subject, now_ns)
         self.subjects.close(subject)
 
     def forget_unused_instances(self, now_ns: int) -> None:
         """Forget the fused and the undecided instances whose `keep` has passed."""
-        for subject in self._recent.take_lapsed(now_ns):
+        for subject in self._recent.take_expired(now_ns):
             if self.in_use(subject):
                 self.record_subject_seen(subject, now_ns)
             elif self.level(subject) is Level.FUSED or self.decision_in_force(subject) is None:

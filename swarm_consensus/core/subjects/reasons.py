@@ -28,7 +28,7 @@ def low_confidence_reason(health: BeliefHealth, subject: str, result: Verdict | 
 
 def describe_table(subjects: Subjects, health: BeliefHealth, subject: str, now_ns: int) -> str:
     """Describe the present evidence on a subject."""
-    view = subjects.round_view(subject, now_ns)
+    view = subjects.evidence_overview(subject, now_ns)
     if not view.leading:
         return describe_evidence_count(0) + health.describe_missing(subject, ())
     # Sums do not name their robots.

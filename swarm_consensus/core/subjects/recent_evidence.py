@@ -33,7 +33,7 @@ class RecentEvidence:
         """Return the time of the last evidence, or None if there was none within `keep`."""
         return self._last_ns.get(subject)
 
-    def take_lapsed(self, now_ns: int) -> list[str]:
+    def take_expired(self, now_ns: int) -> list[str]:
         """Remove and return the instances whose last evidence is now `keep` old."""
         subjects = self._timers.take_due(now_ns)
         for subject in subjects:

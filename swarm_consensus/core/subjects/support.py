@@ -5,8 +5,8 @@ When evidence last supported each decision, and the expiry of decisions without 
 decision, and `with_age_or_expired` for a read. The loop publishes the results of `take_changes`.
 
 Evidence supports a decision if it has a quorum and the same best label. For the status DECIDED it
-must also be *firm*: it must reach the policy's confidence. Support is as old as the oldest belief
-in that evidence.
+must also be *firm*: it reaches the policy's confidence, the robots do not reject the label, and any
+requested robustness holds. Support is as old as the oldest belief in that evidence.
 
 All this is local to a robot and its boot. So a robot that is cut off lets a decision expire without
 the log, and after a restart a decision that can expire has expired until evidence supports it.

@@ -202,7 +202,7 @@ class AccessFeature(Feature):
         """Take the changes of a snapshot."""
         self._read_log()
 
-    def on_caught_up(self, changed: Sequence[Event], outputs: list[Output]) -> None:
+    def on_commits_applied(self, changed: Sequence[Event], outputs: list[Output]) -> None:
         """Take newly committed changes."""
         if any(event.key.startswith(LOG_PREFIX) for event in changed):
             self._read_log()

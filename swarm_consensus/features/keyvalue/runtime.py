@@ -224,7 +224,7 @@ class KeyValueRequests(Feature):
         if waiting is not None:
             outputs.append(RangeResponse(waiting.request.key, status, reason, 0))
 
-    def on_caught_up(self, changed: Sequence[Event], outputs: list[Output]) -> None:
+    def on_commits_applied(self, changed: Sequence[Event], outputs: list[Output]) -> None:
         """Answer the range reads whose index is now applied, and notify the watches."""
         if changed:
             outputs.extend(

@@ -52,8 +52,8 @@ class BeliefOutput:
         self._labels = list(spec.labels)
         self._belief.labels_hash = labels_hash(spec.labels)
 
-    def prepare(self, arrival: Arrival) -> None:
-        """Do nothing; the result depends only on the frame."""
+    def on_inference_start(self, arrival: Arrival) -> None:
+        """Do nothing; the result depends only on the image."""
 
     def publish(self, arrival: Arrival, loaded: ActiveModel, answer: Any) -> float:
         """See InferenceOutput."""

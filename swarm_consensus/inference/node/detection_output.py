@@ -60,10 +60,10 @@ class DetectionOutput:
         """See InferenceOutput."""
         self._model = model
 
-    def prepare(self, arrival: Arrival) -> None:
+    def on_inference_start(self, arrival: Arrival) -> None:
         """Retain the depth and transforms for this image while the model runs."""
         if self._places is not None:
-            self._places.expect_image(arrival.frame_id, arrival.stamp_ns)
+            self._places.retain_data_for_image(arrival.frame_id, arrival.stamp_ns)
 
     def publish(self, arrival: Arrival, loaded: ActiveModel, answer: Any) -> float:
         """See InferenceOutput."""
@@ -127,7 +127,7 @@ class DetectionOutput:
             'detected': str(self._detected),
             'refused_boxes': str(self._refused),
             'refused_boxes_reason': self._reason,
-            **self._recent.values(),
+            **self._recent.diagnostic_values(),
         }
 
     def take_problem(self) -> str:

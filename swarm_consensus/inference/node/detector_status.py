@@ -31,7 +31,7 @@ class RecentResults:
             self._times_s.append(time.monotonic())
             self._newest = labels, scores
 
-    def values(self) -> dict[str, str]:
+    def diagnostic_values(self) -> dict[str, str]:
         """Return the available values for the diagnostic status."""
         with self._lock:
             times_s = list(self._times_s)

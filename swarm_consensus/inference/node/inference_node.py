@@ -126,7 +126,7 @@ class InferenceNode(ManagedNode):
             self._in_use = loaded
             self._output.set_model(loaded.model)
             self._apply_parameters({})
-        self._output.prepare(arrival)
+        self._output.on_inference_start(arrival)
         begun = time.perf_counter()
         try:
             pixels = loaded.sensor.write(arrival.message)
@@ -196,7 +196,7 @@ class InferenceNode(ManagedNode):
             self.raise_in_executor,
             slots=values['subjects_max'] if self._has_subject_per_frame_id else 1,
         )
-        self._adoption = self._make_adoption(spec)
+        self._adoption = self._make_model_adoption(spec)
         self._loaded = ActiveModel(model, sensor)
         self._in_use = self._loaded
         self._output = self._make_output(model)
@@ -259,7 +259,7 @@ class InferenceNode(ManagedNode):
             self._status = None
         self._loaded = None
 
-    def _make_adoption(self, spec: Spec) -> ModelAdoption:
+    def _make_model_adoption(self, spec: Spec) -> ModelAdoption:
         values: Mapping[str, Any] = self._settings.values
         return ModelAdoption(
             spec,
@@ -276,12 +276,12 @@ class InferenceNode(ManagedNode):
             from swarm_consensus.inference.node.detection_output import DetectionOutput
 
             assert isinstance(model, Detector)
-            return DetectionOutput(self, model, self._make_places())
+            return DetectionOutput(self, model, self._make_place_topics())
         from swarm_consensus.inference.node.belief_output import BeliefOutput
 
         return BeliefOutput(self, self._robot, model, self._belief_numbers)
 
-    def _make_places(self) -> PlaceTopics | None:
+    def _make_place_topics(self) -> PlaceTopics | None:
         if self._settings.values['places'] == 'none':
             return None
         from swarm_consensus.inference.node.place_topics import PlaceTopics
@@ -423,7 +423,7 @@ class InferenceNode(ManagedNode):
         assert self._adoption is not None
         self._adoption.stop()
         self._set_model(ActiveModel(model, sensor_for(model), offer.overrides(), offer.revision))
-        self._adoption = self._make_adoption(model.spec)
+        self._adoption = self._make_model_adoption(model.spec)
 
     def _swap_weights(self, model: Network) -> None:
         """Change to other weights of the same file."""

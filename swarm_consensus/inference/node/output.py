@@ -50,7 +50,7 @@ class InferenceOutput(Protocol):
     def set_model(self, model: Network) -> None:
         """Use another model's labels, before `apply_parameters`; called in the worker thread."""
 
-    def prepare(self, arrival: Arrival) -> None:
+    def on_inference_start(self, arrival: Arrival) -> None:
         """Signal that the model starts on this frame; called in the worker thread."""
 
     def publish(self, arrival: Arrival, loaded: ActiveModel, answer: Any) -> float:

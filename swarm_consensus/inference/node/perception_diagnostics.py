@@ -60,9 +60,9 @@ class PerceptionDiagnostics:
         """
         newly_used = used - self._used
         self._used = used
-        refused, reasons = self._new_problems(self._detections)
-        unseen, why_unseen = self._new_problems(self._unseen)
-        _, others = self._new_problems(self._others)
+        refused, reasons = self._take_new_problems(self._detections)
+        unseen, why_unseen = self._take_new_problems(self._unseen)
+        _, others = self._take_new_problems(self._others)
         level = DiagnosticStatus.OK
         text = f'{newly_used} detections used'
         if refused and not newly_used:
@@ -116,7 +116,7 @@ class PerceptionDiagnostics:
             findings.append(missing_transform(reasons['no_transform']))
         return findings
 
-    def _new_problems(self, problems: Problems) -> tuple[int, dict[str, str]]:
+    def _take_new_problems(self, problems: Problems) -> tuple[int, dict[str, str]]:
         """Return the number of new problems since the last report, and reasons by counter."""
         before = self._before.setdefault(id(problems), {})
         new = {

@@ -161,9 +161,9 @@ class PlaceTopics:
         self._node.destroy_lifecycle_publisher(self._publisher)
         self._node.destroy_lifecycle_publisher(self._diagnostics_publisher)
 
-    def expect_image(self, frame_id: str, stamp_ns: int) -> None:
+    def retain_data_for_image(self, frame_id: str, stamp_ns: int) -> None:
         """Retain the data for the image that the model is starting on; thread-safe."""
-        self._run_in_executor(lambda: self._locating.expect_image(frame_id, stamp_ns))
+        self._run_in_executor(lambda: self._locating.retain_data_for_image(frame_id, stamp_ns))
 
     def locate(
         self,

@@ -221,7 +221,7 @@ class ObjectLocator:
         while len(kept) > KEPT_MAX or (size > KEPT_BYTES_MAX and len(kept) > 2):
             size -= kept.pop(0).size
 
-    def expect_image(self, frame: str, stamp_ns: int) -> None:
+    def retain_data_for_image(self, frame: str, stamp_ns: int) -> None:
         """Retain the data for the image that the detector is starting on."""
         self._expected = _Context(frame.lstrip('/'), stamp_ns)
         self.collect_expected_data()

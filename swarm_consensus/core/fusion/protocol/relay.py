@@ -176,7 +176,7 @@ class Relay:
             for item in message.items:
                 self._on_item(sender, item)
         elif isinstance(message, Vector):
-            self._on_vector(sender, message)
+            self._on_version_vector(sender, message)
         else:
             self._on_hello(sender, message)
 
@@ -266,7 +266,7 @@ class Relay:
 
     def _store_item(self, item: RelayItem, life: int) -> KnownItem:
         """Store an item, replacing its predecessor."""
-        state = self._open_topic(item.topic)
+        state = self._get_or_create_topic(item.topic)
         self._topics.move_to_end(item.topic)
         before = state.known.get(item.origin)
         known = KnownItem(item.version, None, self._now)
@@ -301,7 +301,7 @@ class Relay:
         known.due = -1
         self._pending.discard((topic, origin))
 
-    def _open_topic(self, topic: str) -> RelayTopic:
+    def _get_or_create_topic(self, topic: str) -> RelayTopic:
         """Return a topic, creating it if needed; topics without live items are evicted first."""
         state = self._topics.get(topic)
         if state is not None:
@@ -356,10 +356,10 @@ class Relay:
             if state is None and not self._wants(topic):
                 continue
             if digest != (0 if state is None else state.digest):
-                self._schedule_vector(topic)
+                self._schedule_version_vector(topic)
 
-    def _schedule_vector(self, topic: str) -> None:
-        state = self._open_topic(topic)
+    def _schedule_version_vector(self, topic: str) -> None:
+        state = self._get_or_create_topic(topic)
         if state.vector_due < 0:
             earliest = state.vector_sent + self.hello_ticks
             state.vector_due = max(
@@ -367,7 +367,7 @@ class Relay:
             )
             self._vectors.add(topic)
 
-    def _on_vector(self, sender: str, vector: Vector) -> None:
+    def _on_version_vector(self, sender: str, vector: Vector) -> None:
         state = self._topics.get(vector.topic)
         if state is None:
             if (
@@ -375,7 +375,7 @@ class Relay:
                 and self._wants(vector.topic)
                 and self._compares_digests(vector.topic)
             ):
-                self._schedule_vector(vector.topic)
+                self._schedule_version_vector(vector.topic)
             return
         theirs = {origin: (incarnation, seq) for origin, incarnation, seq in vector.entries}
         equal = len(theirs) == len(state.known)
@@ -395,7 +395,7 @@ class Relay:
             state.vector_due = -1
             self._vectors.discard(vector.topic)
         elif self._lacks_items(state, theirs) and self._compares_digests(vector.topic):
-            self._schedule_vector(vector.topic)
+            self._schedule_version_vector(vector.topic)
 
     def _lacks_items(self, state: RelayTopic, theirs: dict[str, Version]) -> bool:
         for origin, version in theirs.items():
@@ -424,7 +424,7 @@ class Relay:
             self._relay_due_items()
         for topic in () if hold else sorted(self._vectors):
             if self._topics[topic].vector_due <= self._now:
-                self._send_vector(topic)
+                self._send_version_vector(topic)
         if self._hello_due <= self._now:
             self._send_hello()
         if not self._outbox:
@@ -475,7 +475,7 @@ class Relay:
         travel_us = min(item.travel_us + waited * self._config.tick_us, TRAVEL_US_MAX)
         return replace(item, travel_us=travel_us)
 
-    def _send_vector(self, topic: str) -> None:
+    def _send_version_vector(self, topic: str) -> None:
         state = self._topics[topic]
         state.vector_due = -1
         state.vector_sent = self._now

@@ -92,7 +92,7 @@ class Agreement:
         self.config = config
         self.robots = tuple(sorted(config.robots))
         self._me = self.robots.index(config.robot)
-        self._indexes = {robot: place for place, robot in enumerate(self.robots)}
+        self._indexes = {robot: peer for peer, robot in enumerate(self.robots)}
         self._mask_bytes = (len(self.robots) + 7) // 8
         self._serves = serves
         self._censuses = census_names(config.roots)
@@ -106,7 +106,7 @@ class Agreement:
         self._muted: set[int] = set()
         self.dropped: Counter[str] = Counter()
         self._settled = SettledInstances(config, self._me, self._subjects, self._pending)
-        post = self._pending.post
+        post = self._pending.queue_message
         self._catch_up = CatchUp(config, self.robots, self._me, self._subjects, post)
         self._responder = CatchUpResponder(self.robots, self._subjects, config.resend_ticks, post)
         self._opener = InstanceOpener(
@@ -163,7 +163,7 @@ class Agreement:
         # An input is also a promise, so persist it with its statement before sending it.
         instance.flush(self._pending, self._now)
         for piece in pieces:
-            self._pending.post((), piece)
+            self._pending.queue_message((), piece)
         instance.on_progress(self._now)
         self._touched[subject, epoch] = instance
 
@@ -175,25 +175,25 @@ class Agreement:
         :param witness: transferable proof that the sender sent the message; None if there is no
             proof.
         """
-        place = self._indexes.get(sender)
-        if place is None or place == self._me or place in self._muted:
-            self.dropped['MUTED' if place in self._muted else 'STRANGER'] += 1
+        peer = self._indexes.get(sender)
+        if peer is None or peer == self._me or peer in self._muted:
+            self.dropped['MUTED' if peer in self._muted else 'STRANGER'] += 1
         elif isinstance(message, Standings):
-            self._catch_up.on_standings(place, message, self._now)
+            self._catch_up.on_standings(peer, message, self._now)
         elif isinstance(message, StandingsWanted):
-            self._responder.on_standings_wanted(place, message)
+            self._responder.on_standings_wanted(peer, message)
         elif not self._serves(message.subject) and message.subject not in self._censuses:
             self.dropped['NOT_AGREED'] += 1
         elif isinstance(message, (Statement, Piece)):
-            self._on_instance_message(place, message, witness)
+            self._on_instance_message(peer, message, witness)
         elif isinstance(message, PiecesWanted):
-            self._responder.on_pieces_wanted(place, message, self._now)
+            self._responder.on_pieces_wanted(peer, message, self._now)
         elif isinstance(message, OutcomeWanted):
-            self._responder.on_outcome_wanted(place, message, self._now)
+            self._responder.on_outcome_wanted(peer, message, self._now)
         else:
-            self._on_outcome(place, message)
+            self._on_outcome(peer, message)
 
-    def _on_instance_message(self, place: int, message: Statement | Piece, witness: object) -> None:
+    def _on_instance_message(self, peer: int, message: Statement | Piece, witness: object) -> None:
         if isinstance(message, Statement) and any(
             len(mask) > self._mask_bytes for _, _, _, mask in message.votes
         ):
@@ -203,37 +203,39 @@ class Agreement:
         epoch = message.epoch
         record = self._subjects.get(message.subject)
         if record is None or epoch not in record.live:
-            record = self._opener.join_instance(place, message, self._now)
+            record = self._opener.join_instance(peer, message, self._now)
             if record is None:
                 return
         instance = record.live[epoch]
         if isinstance(message, Piece):
-            consistent = instance.subset.receive_piece(place, message)
+            consistent = instance.subset.receive_piece(peer, message)
         else:
-            consistent = instance.subset.receive(place, message)
+            consistent = instance.subset.receive(peer, message)
             if message.settled:
-                consistent &= instance.on_peer_settled(place, message.settled)
+                consistent &= instance.record_peer_outcome(peer, message.settled)
         if not consistent:
             self.dropped['CONTRADICTION'] += 1
-            proof = instance.prove_contradiction(place, message, witness)
+            proof = instance.prove_contradiction(peer, message, witness)
             if proof is not None:
                 self._pending.contradictions.append(proof)
         else:
-            instance.keep_as_evidence(place, message, witness)
+            instance.store_signed_message(peer, message, witness)
         self._touched[message.subject, epoch] = instance
         if isinstance(message, Statement) and message.again:
             self._responder.resend_statements(
-                place, record, instance, message=message, pending=self._pending, now=self._now
+                peer, record, instance, message=message, pending=self._pending, now=self._now
             )
         self._settled.remove_if_unneeded(record, instance)
 
-    def take_effects(self, hold: bool = False, hold_ripe: bool = False) -> AgreementEffects | None:
+    def take_effects(
+        self, hold: bool = False, hold_complete: bool = False
+    ) -> AgreementEffects | None:
         """
         Return the pending effects, or None if there are none.
 
         :param hold: hold back new statements for batching, except in instances where they are
             complete. Finished instances are always returned.
-        :param hold_ripe: hold back complete statements too.
+        :param hold_complete: hold back complete statements too.
         """
         touched = self._touched
         self._touched = {}
@@ -244,7 +246,7 @@ class Agreement:
             statements = instance.subset.statements
             if statements.has_nothing_new or not (where in self._running or where in self._settled):
                 continue
-            if hold and (hold_ripe or not statements.is_batch_complete):
+            if hold and (hold_complete or not statements.is_batch_complete):
                 self._touched[where] = instance
             else:
                 instance.flush(self._pending, self._now)
@@ -315,7 +317,7 @@ class Agreement:
         record.missed = tuple(
             earlier for earlier in (*record.missed, *missed) if earlier > epoch - self.config.window
         )
-        self._pending.store(record.to_record())
+        self._pending.queue_write(record.to_record())
         for old, instance in tuple(record.live.items()):
             if old > epoch:
                 continue
@@ -350,9 +352,9 @@ class Agreement:
 
     def _retransmit(self, name: str, epoch: int, instance: Instance) -> None:
         instance.flush(self._pending, self._now)
-        self._pending.post((), instance.subset.statements.full_statement(True))
+        self._pending.queue_message((), instance.subset.statements.full_statement(True))
         for piece in instance.next_own_piece():
-            self._pending.post((), piece)
+            self._pending.queue_message((), piece)
         record = self._subjects[name]
         if epoch > record.settled + 1 and record.settled + 1 not in record.live:
             # This robot is silent in the next epoch and needs its outcome from the peers.
@@ -360,17 +362,17 @@ class Agreement:
 
     def on_reconnected(self) -> None:
         """Start catching up after this robot or a peer was unreachable."""
-        self._catch_up.request_standings(self._now)
+        self._catch_up.request_settled_epochs(self._now)
 
-    def _on_outcome(self, place: int, report: OutcomeNotification) -> None:
+    def _on_outcome(self, peer: int, report: OutcomeNotification) -> None:
         record = self._subjects.get(report.subject)
         newest, _ = report.recent[-1] if report.recent else (0, b'')
         for epoch, instance in () if record is None else tuple(record.live.items()):
             if record is not None and epoch <= newest:
                 # The sender may have reached a newer epoch without finishing this one.
-                instance.settled_peers |= 1 << place
+                instance.settled_peers |= 1 << peer
                 self._settled.remove_if_unneeded(record, instance)
-        caught_up = self._catch_up.on_outcome(place, report, self._now)
+        caught_up = self._catch_up.on_outcome(peer, report, self._now)
         if caught_up is not None and not self._subjects.has_room(report.subject):
             self.dropped['SUBJECTS_FULL'] += 1
         elif caught_up is not None:
@@ -408,8 +410,8 @@ class Agreement:
         for epoch in record.live:
             self._running.remove(record.name, epoch)
         self._settled.discard(record)
-        self._pending.drop(record.to_record().key)
-        self._pending.forget(record.name)
+        self._pending.queue_deletion(record.to_record().key)
+        self._pending.report_forgotten(record.name)
 
     # -- proven liars ------------------------------------------------------------------------------
 
@@ -425,7 +427,7 @@ class Agreement:
 
     def count_unmuted(self, robots: Collection[str]) -> int:
         """Return how many of the given robots are not muted."""
-        return len(robots) - sum(self.robots[place] in robots for place in self._muted)
+        return len(robots) - sum(self.robots[peer] in robots for peer in self._muted)
 
     # -- queries -----------------------------------------------------------------------------------
 
@@ -472,7 +474,7 @@ class Agreement:
         """Return the number of instances in progress."""
         return len(self._running)
 
-    def lacks_input(self, subject: str, epoch: int) -> bool:
+    def awaits_own_input(self, subject: str, epoch: int) -> bool:
         """Return whether an opened instance is still waiting for this robot's input."""
         instance = self._running.get((subject, epoch))
         if instance is None or instance.subset.proposed:

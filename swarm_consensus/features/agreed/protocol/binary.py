@@ -213,7 +213,7 @@ class BinaryAgreement(Rounds[_Round]):
                 state.valid[sender] = share
             else:
                 state.refused |= 1 << sender
-                self.refused_shares += 1
+                self.invalid_share_count += 1
         if len(state.valid) < self._coin.threshold:
             return None
         return self._coin.value(self.round, state.valid)

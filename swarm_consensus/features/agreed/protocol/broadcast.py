@@ -263,7 +263,7 @@ class ReliableBroadcast:
         )
 
     @property
-    def echoed_by(self) -> int:
+    def holders_of_echoed_value(self) -> int:
         """Mask of the robots that hold the value this robot echoed."""
         root = self._statements.echoed_hash(self._proposer)
         return 0 if root is None else self._echoed.get(root, 0)

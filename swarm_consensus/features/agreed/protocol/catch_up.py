@@ -57,11 +57,11 @@ class _WantedOutcome:
         self.times = 0
         self.reports: dict[int, OutcomeNotification] = {}
 
-    def record_claim(self, place: int, epoch: int, due: int) -> None:
+    def record_claim(self, peer: int, epoch: int, due: int) -> None:
         """Record a robot's claim."""
         self.epoch = max(self.epoch, epoch)
-        if not self.heard >> place & 1:
-            self.heard |= 1 << place
+        if not self.heard >> peer & 1:
+            self.heard |= 1 << peer
             self.reset_retries(due)
 
     def reset_retries(self, due: int) -> None:
@@ -117,7 +117,7 @@ class CatchUp:
         self._thresholds = config.thresholds
         self._robots = robots
         self._me = me
-        self._others = tuple(place for place in range(len(robots)) if place != me)
+        self._others = tuple(peer for peer in range(len(robots)) if peer != me)
         self._subjects = subjects
         self._post = post
         self._wanted: dict[str, _WantedOutcome] = {}
@@ -155,7 +155,7 @@ class CatchUp:
 
     # -- standings ------------------------------------------------------------------------------
 
-    def request_standings(self, now: int) -> None:
+    def request_settled_epochs(self, now: int) -> None:
         """Request standings from f + 1 robots, or from all if this one lost its state."""
         self._answered.clear()
         wanted = len(self._others) if self.listening else self._thresholds.one_honest
@@ -169,20 +169,20 @@ class CatchUp:
                 self._asked[self._next] = _StandingsRequest(now)
                 return
 
-    def on_standings(self, place: int, page: Standings, now: int) -> None:
+    def on_standings(self, peer: int, page: Standings, now: int) -> None:
         """Process a requested page of a robot's standings."""
-        asked = self._asked.get(place)
+        asked = self._asked.get(peer)
         if asked is None or page.after != asked.after:
             return
         asked.named += len(page.standings)
         if asked.named > self._config.subjects_max + SHARDS * len(self._config.roots):
             # No honest robot has this many subjects, and paging might never finish. Discard the
             # response.
-            del self._asked[place]
+            del self._asked[peer]
             return
         for name, settled, newest in page.standings:
             if settled > self._subjects.settled_epoch(name):
-                self._want_outcome(place, name, settled, now)
+                self._want_outcome(peer, name, settled, now)
             if self.listening:
                 # A faulty robot can keep this one silent in a subject, but cannot make it
                 # contradict itself: having lost its disk, it counts as faulty in the instances that
@@ -198,25 +198,25 @@ class CatchUp:
             asked.due = now
             asked.times = 0
             return
-        del self._asked[place]
-        self._answered.add(place)
+        del self._asked[peer]
+        self._answered.add(peer)
         if self.listening and len(self._answered) >= self._thresholds.responsive:
             self.listening = False
 
     # -- outcomes -------------------------------------------------------------------------------
 
-    def on_peer_ahead(self, place: int, name: str, epoch: int, now: int) -> None:
+    def on_peer_ahead(self, peer: int, name: str, epoch: int, now: int) -> None:
         """Record a robot's claim that an epoch is settled that is not settled here."""
         # Delay the query, since the epoch may be about to settle here too.
-        self._want_outcome(place, name, epoch, now + self._config.resend_ticks)
+        self._want_outcome(peer, name, epoch, now + self._config.resend_ticks)
 
-    def _want_outcome(self, place: int, name: str, epoch: int, due: int) -> None:
+    def _want_outcome(self, peer: int, name: str, epoch: int, due: int) -> None:
         wanted = self._wanted.get(name)
         if wanted is not None:
-            wanted.record_claim(place, epoch, due)
-        elif self._claims[place] < CLAIMS_MAX:
-            self._claims[place] += 1
-            self._wanted[name] = _WantedOutcome(place, epoch, due)
+            wanted.record_claim(peer, epoch, due)
+        elif self._claims[peer] < CLAIMS_MAX:
+            self._claims[peer] += 1
+            self._wanted[name] = _WantedOutcome(peer, epoch, due)
 
     def _cancel_request(self, name: str) -> None:
         wanted = self._wanted.pop(name)
@@ -224,12 +224,12 @@ class CatchUp:
         self._drop_reports(wanted)
 
     def _drop_reports(self, wanted: _WantedOutcome) -> None:
-        for place, report in wanted.reports.items():
-            self._report_bytes[place] -= len(report.outcome)
+        for peer, report in wanted.reports.items():
+            self._report_bytes[peer] -= len(report.outcome)
         wanted.reports.clear()
 
     def on_outcome(
-        self, place: int, report: OutcomeNotification, now: int
+        self, peer: int, report: OutcomeNotification, now: int
     ) -> ConfirmedOutcome | None:
         """
         Process another robot's report of a subject's outcome.
@@ -243,12 +243,12 @@ class CatchUp:
         if digest(report.outcome) != report.recent[-1][1]:
             return None
         if self._subjects.get(name) is not None or is_census(name):
-            self.on_peer_ahead(place, name, report.recent[-1][0], now)
+            self.on_peer_ahead(peer, name, report.recent[-1][0], now)
         wanted = self._wanted.get(name)
         if wanted is None:
             return None
-        first = place not in wanted.reports
-        if not self._store_report(wanted, place, report):
+        first = peer not in wanted.reports
+        if not self._store_report(wanted, peer, report):
             return None
         if first:
             wanted.reset_retries(now + self._config.resend_ticks)
@@ -271,34 +271,32 @@ class CatchUp:
                     return confirmed
         return None
 
-    def _store_report(
-        self, wanted: _WantedOutcome, place: int, report: OutcomeNotification
-    ) -> bool:
+    def _store_report(self, wanted: _WantedOutcome, peer: int, report: OutcomeNotification) -> bool:
         """Store a robot's report; return False if that would exceed its quota."""
-        before = wanted.reports.get(place)
+        before = wanted.reports.get(peer)
         spared = 0 if before is None else len(before.outcome)
-        total = self._report_bytes[place] - spared + len(report.outcome)
+        total = self._report_bytes[peer] - spared + len(report.outcome)
         if total > max(TOLD_BYTES_MAX, self._config.outcome_bytes_max):
             return False
-        self._report_bytes[place] = total
-        wanted.reports[place] = report
+        self._report_bytes[peer] = total
+        wanted.reports[peer] = report
         return True
 
     # -- time -----------------------------------------------------------------------------------
 
     def tick(self, now: int) -> None:
         """Retry the unanswered requests."""
-        for place, asked in tuple(self._asked.items()):
-            if now < asked.due or self._claims[place] + STANDINGS_MAX > CLAIMS_MAX:
+        for peer, asked in tuple(self._asked.items()):
+            if now < asked.due or self._claims[peer] + STANDINGS_MAX > CLAIMS_MAX:
                 continue
             if asked.times >= STANDINGS_TIMES_MAX and not self.listening:
-                del self._asked[place]
+                del self._asked[peer]
                 if len(self._answered) + len(self._asked) < self._thresholds.one_honest:
                     self._ask_next_peer(now)
                 continue
             asked.due = now + self._backoff_ticks(asked.times)
             asked.times += 1
-            self._post((self._robots[place],), StandingsWanted(asked.after))
+            self._post((self._robots[peer],), StandingsWanted(asked.after))
         count = 0
         for name, wanted in tuple(self._wanted.items()):
             if now < wanted.due:

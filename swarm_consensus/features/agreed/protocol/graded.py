@@ -169,7 +169,7 @@ class GradedAgreement(Rounds[_Round]):
                 kind = StatementKind.SUPPORT_GRADE if self._thresholds.lies else StatementKind.GRADE
                 self._cast_vote(kind, self.round, state.came_out)
             self._vote_for_supported(StatementKind.SUPPORT_GRADE, state.second)
-            if not self._finish_second_half(state.second):
+            if not self._try_finish_round(state.second):
                 return
 
     def _first_half_result(self, half: _Half) -> int | None:
@@ -187,7 +187,7 @@ class GradedAgreement(Rounds[_Round]):
             return 0
         return 1 if one.bit_count() >= needed else NEITHER
 
-    def _finish_second_half(self, half: _Half) -> bool:
+    def _try_finish_round(self, half: _Half) -> bool:
         """Finish the round if enough robots have voted; return whether it finished."""
         zero, one, neither = self._voters_by_value(half)
         if (zero | one | neither).bit_count() < self._thresholds.responsive:

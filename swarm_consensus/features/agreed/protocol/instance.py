@@ -126,16 +126,16 @@ class Instance:
         me = self._rules.me
         for proposer, root, indexes, mask in self.subset.missing_pieces():
             holders = [
-                place
-                for place in range(len(self._rules.robots))
-                if mask >> place & 1 and place != me and place not in muted
+                peer
+                for peer in range(len(self._rules.robots))
+                if mask >> peer & 1 and peer != me and peer not in muted
             ]
             count = self._pulled.get(proposer, 0)
             self._pulled[proposer] = count + 1
             if count and (holders or proposer != me):
-                place = holders[(count - 1) % len(holders)] if holders else proposer
+                peer = holders[(count - 1) % len(holders)] if holders else proposer
                 wanted = PiecesWanted(self.subject, self.epoch, proposer, root, indexes)
-                pending.post((self._rules.robots[place],), wanted)
+                pending.queue_message((self._rules.robots[peer],), wanted)
 
     def next_own_piece(self) -> tuple[Piece, ...]:
         """
@@ -167,17 +167,17 @@ class Instance:
             self.on_progress(now)
         if statements.needs_persisting:
             self._persist(pending)
-        pending.post((), statements.take_new(end))
+        pending.queue_message((), statements.take_new(end))
 
     def _persist(self, pending: PendingEffects) -> None:
         """Persist the state that must be durable before new statements are sent."""
         statement = self.subset.statements.full_statement(False)
-        pending.store(SaidKept(statement))
+        pending.queue_write(SaidKept(statement))
         for proposer, _ in statement.echoes:
             value = self.subset.echoed_value(proposer)
             if proposer not in self._stored_inputs and value is not None:
                 self._stored_inputs.add(proposer)
-                pending.store(InputKept(self.subject, self.epoch, proposer, value))
+                pending.queue_write(InputKept(self.subject, self.epoch, proposer, value))
 
     def mark_inputs_stored(self, proposers: Iterable[int]) -> None:
         """Record which inputs are already on disk."""
@@ -190,12 +190,14 @@ class Instance:
 
     # -- evidence -------------------------------------------------------------------------------
 
-    def on_peer_settled(self, sender: int, outcome: bytes) -> bool:
+    def record_peer_outcome(self, sender: int, outcome: bytes) -> bool:
         """Record that a robot has settled; return False if it reported another outcome before."""
         self.settled_peers |= 1 << sender
         return self._outcomes.setdefault(sender, outcome) == outcome
 
-    def keep_as_evidence(self, sender: int, message: Statement | Piece, witness: object) -> None:
+    def store_signed_message(
+        self, sender: int, message: Statement | Piece, witness: object
+    ) -> None:
         """Keep a message as evidence if it has a witness and new content."""
         if witness is None:
             return

@@ -46,7 +46,7 @@ class InstanceOpener:
     dropped: Counter[str]
 
     def join_instance(
-        self, place: int, message: Statement | Piece, now: int
+        self, peer: int, message: Statement | Piece, now: int
     ) -> SubjectEpochs | None:
         """Open the instance that a message refers to; return None if it cannot be opened now."""
         name = message.subject
@@ -54,40 +54,40 @@ class InstanceOpener:
         record = self.subjects.get(name)
         settled = self.subjects.settled_epoch(name)
         if life_of(epoch) != life_of(settled):
-            self._on_census_mismatch(place, name, epoch, now)
+            self._on_census_mismatch(peer, name, epoch, now)
         if epoch <= settled:
             if record is None or not isinstance(message, Statement) or not message.again:
                 return None
             if epoch in record.missed and not message.settled:
-                return self._join_missed_instance(record, epoch, place, now)
-            self.responder.on_removed_instance(place, record, message, now)
+                return self._join_missed_instance(record, epoch, peer, now)
+            self.responder.on_removed_instance(peer, record, message, now)
             return None
         if epoch > settled + self.config.concurrent_epochs_max(name):
             # The sender's open epoch implies that it has settled earlier ones.
             self.catch_up.on_peer_ahead(
-                place, name, epoch - self.config.concurrent_epochs_max(name), now
+                peer, name, epoch - self.config.concurrent_epochs_max(name), now
             )
             return None
         if not self.catch_up.must_stay_silent(name, epoch) and not self.running.awaits_census(name):
             full = self.running.is_full(name, epoch - settled)
-            if is_census(name) or (not full and not self.running.has_used_open_quota(place)):
+            if is_census(name) or (not full and not self.running.has_used_open_quota(peer)):
                 record = self.subjects.open(name)
-                self._open_up_to(record, epoch, place, now)
+                self._open_up_to(record, epoch, peer, now)
                 return record
             self.dropped['INSTANCES_FULL' if self.subjects.has_room(name) else 'SUBJECTS_FULL'] += 1
         if isinstance(message, Statement) and message.settled:
-            self.catch_up.on_peer_ahead(place, name, epoch, now)
+            self.catch_up.on_peer_ahead(peer, name, epoch, now)
         return None
 
-    def _on_census_mismatch(self, place: int, subject: str, epoch: int, now: int) -> None:
+    def _on_census_mismatch(self, peer: int, subject: str, epoch: int, now: int) -> None:
         """Handle an epoch of another life: its sender or this robot has missed a census."""
         census = census_of(subject)
         if census not in self.censuses:
             return
         if life_of(epoch) > self.subjects.settled_epoch(census):
-            self.catch_up.on_peer_ahead(place, census, life_of(epoch), now)
+            self.catch_up.on_peer_ahead(peer, census, life_of(epoch), now)
         else:
-            self.responder.on_outcome_wanted(place, OutcomeWanted(census, life_of(epoch)), now)
+            self.responder.on_outcome_wanted(peer, OutcomeWanted(census, life_of(epoch)), now)
 
     def _join_missed_instance(
         self, record: SubjectEpochs, epoch: int, opener: int, now: int
@@ -100,7 +100,7 @@ class InstanceOpener:
         faulty. Our own input is not needed, because an honest robot has already finished.
         """
         record.missed = tuple(other_epoch for other_epoch in record.missed if other_epoch != epoch)
-        self.pending.store(record.to_record())
+        self.pending.queue_write(record.to_record())
         instance = self.running.create_instance(record, epoch, opener, now)
         self.settled.add(record, instance)
         return record
@@ -160,7 +160,7 @@ class InstanceOpener:
         for subject_name, epoch in inputs:
             # The echo that promised to hold these inputs was never sent.
             for proposer in inputs[subject_name, epoch]:
-                self.pending.drop(input_key(subject_name, epoch, proposer))
+                self.pending.queue_deletion(input_key(subject_name, epoch, proposer))
         return instances
 
     def _without_forgotten(self, restored: Collection[Kept]) -> Iterator[Kept]:
@@ -172,6 +172,6 @@ class InstanceOpener:
             if isinstance(kept, SubjectKept) and kept.epoch <= self.subjects.base_epoch(
                 kept.subject
             ):
-                self.pending.drop(kept.key)
+                self.pending.queue_deletion(kept.key)
             else:
                 yield kept

@@ -44,16 +44,16 @@ class PendingEffects:
         self.decided: list[Decided] = []
         self.contradictions: list[Contradiction] = []
 
-    def store(self, kept: Kept) -> None:
+    def queue_write(self, kept: Kept) -> None:
         """Queue a record for storage, replacing any with the same key."""
         self._keep[kept.key] = kept
 
-    def drop(self, key: str) -> None:
+    def queue_deletion(self, key: str) -> None:
         """Queue the deferred deletion of a key."""
         self._keep.pop(key, None)
         self._drop[key] = None
 
-    def forget(self, subject: str) -> None:
+    def report_forgotten(self, subject: str) -> None:
         """Report a subject as forgotten, in place of its pending events."""
         self.forgotten.append(subject)
         self.opened = [event for event in self.opened if event.subject != subject]
@@ -69,7 +69,7 @@ class PendingEffects:
         """Whether no deletions are waiting for a tick."""
         return not self._drop
 
-    def post(self, to: tuple[str, ...], message: Message) -> None:
+    def queue_message(self, to: tuple[str, ...], message: Message) -> None:
         """Queue a message; () sends it to all robots."""
         self._send.append(AgreementSend(to, message))
 

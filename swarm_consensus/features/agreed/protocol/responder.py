@@ -61,58 +61,58 @@ class CatchUpResponder:
         self._spent.clear()
         self._paged.clear()
 
-    def _try_spend_bytes(self, place: int, size: int) -> bool:
-        if self._spent[place] >= BYTES_PER_TICK:
+    def _try_spend_bytes(self, peer: int, size: int) -> bool:
+        if self._spent[peer] >= BYTES_PER_TICK:
             return False
-        self._spent[place] += size + OVERHEAD_BYTES
+        self._spent[peer] += size + OVERHEAD_BYTES
         return True
 
-    def send_pieces(self, place: int, pieces: Iterable[Piece]) -> None:
+    def send_pieces(self, peer: int, pieces: Iterable[Piece]) -> None:
         """Send pieces of a value to a robot that lacks them."""
         for piece in pieces:
-            if not self._try_spend_bytes(place, len(piece.data)):
+            if not self._try_spend_bytes(peer, len(piece.data)):
                 return
-            self._post((self._robots[place],), piece)
+            self._post((self._robots[peer],), piece)
 
-    def on_standings_wanted(self, place: int, wanted: StandingsWanted) -> None:
+    def on_standings_wanted(self, peer: int, wanted: StandingsWanted) -> None:
         """Send a robot the requested page of standings, at most one per tick."""
-        if place in self._paged:
+        if peer in self._paged:
             return
-        self._paged.add(place)
+        self._paged.add(peer)
         page, more = self._subjects.page(wanted.after, STANDINGS_MAX)
         standings = tuple(
             (record.name, record.outcome_epoch, record.newest_epoch) for record in page
         )
-        self._post((self._robots[place],), Standings(wanted.after, standings, more))
+        self._post((self._robots[peer],), Standings(wanted.after, standings, more))
 
-    def send_outcome(self, place: int, record: SubjectEpochs, now: int) -> None:
+    def send_outcome(self, peer: int, record: SubjectEpochs, now: int) -> None:
         """Send a subject's latest outcome to a lagging robot."""
-        next_at = self._next_outcome_at.setdefault(place, {})
+        next_at = self._next_outcome_at.setdefault(peer, {})
         if not record.outcome_epoch or now < next_at.get(record.name, 0):
             return
-        if not self._try_spend_bytes(place, len(record.outcome)):
+        if not self._try_spend_bytes(peer, len(record.outcome)):
             return
         if len(next_at) >= TRACKED_SUBJECTS_MAX:
             next_at.clear()
         next_at[record.name] = now + self._pause_ticks
         message = OutcomeNotification(record.name, record.recent, record.outcome)
-        self._post((self._robots[place],), message)
+        self._post((self._robots[peer],), message)
 
     def on_removed_instance(
-        self, place: int, record: SubjectEpochs, message: Statement, now: int
+        self, peer: int, record: SubjectEpochs, message: Statement, now: int
     ) -> None:
         """Respond to a retransmission for an instance that was already removed."""
-        outcome = record.digest(message.epoch)
+        outcome = record.outcome_digest(message.epoch)
         if message.settled and outcome is not None:
             # The peer has the outcome and is waiting for our confirmation.
             end = Statement(record.name, message.epoch, False, settled=outcome)
-            self._post((self._robots[place],), end)
+            self._post((self._robots[peer],), end)
         else:
-            self.send_outcome(place, record, now)
+            self.send_outcome(peer, record, now)
 
     def resend_statements(
         self,
-        place: int,
+        peer: int,
         record: SubjectEpochs,
         instance: Instance,
         message: Statement,
@@ -120,32 +120,30 @@ class CatchUpResponder:
         now: int,
     ) -> None:
         """Send all of this robot's statements to a robot that is missing some."""
-        if instance.may_answer(place, now):
+        if instance.may_answer(peer, now):
             # Persist and broadcast new statements first, so that only durable ones are repeated.
             instance.flush(pending, now)
-            to = () if instance.budgeted else (self._robots[place],)
+            to = () if instance.budgeted else (self._robots[peer],)
             self._post(to, instance.subset.statements.full_statement(False))
-            if not instance.subset.holders_of_own_input() >> place & 1:
-                self.send_pieces(place, instance.next_own_piece())
+            if not instance.subset.holders_of_own_input() >> peer & 1:
+                self.send_pieces(peer, instance.next_own_piece())
         elif not instance.budgeted:
             return
         if message.epoch <= record.settled and not message.settled:
-            self.send_outcome(place, record, now)
+            self.send_outcome(peer, record, now)
 
-    def on_pieces_wanted(self, place: int, wanted: PiecesWanted, now: int) -> None:
+    def on_pieces_wanted(self, peer: int, wanted: PiecesWanted, now: int) -> None:
         """Send the requested pieces, or the outcome if they were already removed."""
         record = self._subjects.get(wanted.subject)
         instance = None if record is None else record.live.get(wanted.epoch)
         if instance is None:
             if record is not None and wanted.epoch <= record.settled:
-                self.send_outcome(place, record, now)
+                self.send_outcome(peer, record, now)
             return
-        self.send_pieces(
-            place, instance.subset.pieces(wanted.proposer, wanted.root, wanted.indexes)
-        )
+        self.send_pieces(peer, instance.subset.pieces(wanted.proposer, wanted.root, wanted.indexes))
 
-    def on_outcome_wanted(self, place: int, wanted: OutcomeWanted, now: int) -> None:
+    def on_outcome_wanted(self, peer: int, wanted: OutcomeWanted, now: int) -> None:
         """Send the requested outcome if it is newer than the requester's."""
         record = self._subjects.get(wanted.subject)
         if record is not None and record.settled > wanted.epoch:
-            self.send_outcome(place, record, now)
+            self.send_outcome(peer, record, now)

@@ -39,7 +39,7 @@ class Rounds(ABC, Generic[RoundT]):
     :ivar is_finished: whether all honest robots are sure to decide without further help from this
         one.
     :ivar round: the current round, from 0.
-    :ivar refused_shares: number of invalid coin shares received.
+    :ivar invalid_share_count: number of invalid coin shares received.
     """
 
     def __init__(
@@ -63,7 +63,7 @@ class Rounds(ABC, Generic[RoundT]):
         self.is_finished = False
         self.proposed = False
         self.round = 0
-        self.refused_shares = 0
+        self.invalid_share_count = 0
 
     def _restore_votes(self) -> None:
         """Restore the votes from before a reboot; call this last in the constructor."""

@@ -66,11 +66,11 @@ class RunningInstances(dict[tuple[str, int], Instance]):
             return True
         return len(self) - len(self.censuses) + more > self._config.instances_max
 
-    def has_used_open_quota(self, place: int) -> bool:
+    def has_used_open_quota(self, peer: int) -> bool:
         """Return whether a robot has used its quota of instances that no peer has joined."""
         share = max(OPENED_ALONE_MIN, self._config.instances_max // len(self._config.robots))
         alone = sum(
-            instance.opener == place and instance.subset.proposer_count <= 1
+            instance.opener == peer and instance.subset.proposer_count <= 1
             for instance in self.values()
         )
         return alone >= share

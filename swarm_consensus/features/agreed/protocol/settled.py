@@ -57,7 +57,7 @@ class SettledInstances:
         self._instances[record.name, instance.epoch] = instance
         instance.settled_peers |= 1 << self._me
         instance.repetitions = 0
-        outcome = record.digest(instance.epoch)
+        outcome = record.outcome_digest(instance.epoch)
         if outcome is not None:
             instance.subset.statements.settle(outcome)
         while len(self._instances) > self._config.kept_max:
@@ -85,9 +85,9 @@ class SettledInstances:
         instance = record.live.pop(epoch, None)
         self._instances.pop((record.name, epoch), None)
         if instance is not None:
-            self._pending.drop(said_key(record.name, epoch))
+            self._pending.queue_deletion(said_key(record.name, epoch))
             for proposer in instance.stored_inputs:
-                self._pending.drop(input_key(record.name, epoch, proposer))
+                self._pending.queue_deletion(input_key(record.name, epoch, proposer))
 
     def tick(self, now: int) -> None:
         """Send new statements and retransmit old ones."""
@@ -97,4 +97,4 @@ class SettledInstances:
             if where not in self._instances:
                 continue
             if instance.repetitions < SETTLED_REPETITIONS_MAX and instance.poll_retransmission(now):
-                self._pending.post((), instance.subset.statements.full_statement(True))
+                self._pending.queue_message((), instance.subset.statements.full_statement(True))

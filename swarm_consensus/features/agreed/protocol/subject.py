@@ -60,7 +60,7 @@ class SubjectEpochs:
         self.outcome = outcome
         self.recent = recent[-RECENT_MAX:]
 
-    def digest(self, epoch: int) -> bytes | None:
+    def outcome_digest(self, epoch: int) -> bytes | None:
         """Return the hash of the outcome of an epoch, if it is a recent one."""
         return dict(self.recent).get(epoch)
 

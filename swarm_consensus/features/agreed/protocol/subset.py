@@ -79,7 +79,7 @@ class CommonSubset:
             ReliableBroadcast(thresholds, me, proposer, self.statements, rules.pieces)
             for proposer in robots
         ]
-        make = make or self._make_binary
+        make = make or self._make_binary_agreement
         self._binaries = [make(proposer, self.statements) for proposer in robots]
         self.vector: tuple[bytes | None, ...] | None = None
         self.proposed = False
@@ -90,7 +90,7 @@ class CommonSubset:
             self.proposed |= proposer == me
         self._advance()
 
-    def _make_binary(self, proposer: int, statements: OwnStatements) -> Binary:
+    def _make_binary_agreement(self, proposer: int, statements: OwnStatements) -> Binary:
         rules = self._rules
         if rules.coin is None or not rules.thresholds.lies:
             return GradedAgreement(rules.thresholds, rules.me, proposer, statements, self._random)
@@ -174,9 +174,9 @@ class CommonSubset:
         return 1 + max(binary.round for binary in self._binaries)
 
     @property
-    def refused_shares(self) -> int:
+    def invalid_share_count(self) -> int:
         """Return the number of invalid coin shares."""
-        return sum(binary.refused_shares for binary in self._binaries)
+        return sum(binary.invalid_share_count for binary in self._binaries)
 
     def echoed_value(self, proposer: int) -> bytes | None:
         """Return the value echoed for a proposer; persist it before sending the echo."""
@@ -184,7 +184,7 @@ class CommonSubset:
 
     def holders_of_own_input(self) -> int:
         """Return the mask of the robots that hold this robot's input."""
-        return self._broadcasts[self._rules.me].echoed_by
+        return self._broadcasts[self._rules.me].holders_of_echoed_value
 
     def missing_pieces(self) -> list[tuple[int, bytes, tuple[int, ...], int]]:
         """Return (proposer, hash, missing pieces, mask of holders) of values that are missing."""

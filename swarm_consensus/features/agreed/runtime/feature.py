@@ -361,7 +361,7 @@ class AgreedFeature(AgreedLevel):
         has_quorum = subjects.has_quorum(alive)
         for subject in waited_for:
             if ticked or subject in self._touched:
-                view = subjects.round_view(subject, now_ns)
+                view = subjects.evidence_overview(subject, now_ns)
                 self._requests.report_progress(subject, view, has_quorum, outputs)
 
     def expire(self, now_ns: int, outputs: list[Output]) -> None:
@@ -404,7 +404,7 @@ class AgreedFeature(AgreedLevel):
             for opened in effects.opened:
                 self.subjects.on_instance_opened(opened.subject, opened.epoch, now_ns)
             for news in effects.caught_up:
-                self.subjects.on_caught_up(news, now_ns, outputs)
+                self.subjects.on_commits_applied(news, now_ns, outputs)
             for decided in effects.decided:
                 self.subjects.on_decided(decided, now_ns, outputs)
             self._answer_waiting_requests(outputs, before)

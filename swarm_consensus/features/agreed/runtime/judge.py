@@ -44,7 +44,7 @@ def majority_result(
     :param split: the result if no majority can have the same.
     :returns: None if that depends on policies that this robot does not know or cannot apply.
     """
-    if voters.has_own_majority:
+    if voters.own_policies_have_majority:
         return result(own)
     results: Counter[ResultT] = Counter()
     foreign = 0

@@ -132,7 +132,7 @@ class AgreedSubjects:
         agreed = self._get_or_open(belief.subject, policy)
         agreed.belief = held
         confirms = agreed.confirms_decision(self._outcome(belief.subject))
-        if not confirms and not self._tables.only_table_opens_rounds(belief.subject, now_ns):
+        if not confirms and not self._tables.only_verdicts_start_epochs(belief.subject, now_ns):
             agreed.open_round(now_ns)
         return True
 
@@ -303,7 +303,7 @@ class AgreedSubjects:
         if agreed is not None and agreed.reason:
             agreed.reason += self._belief_health.describe_missing(subject, hashes)
 
-    def on_caught_up(self, news: CaughtUp, now_ns: int, outputs: list[Output]) -> None:
+    def on_commits_applied(self, news: CaughtUp, now_ns: int, outputs: list[Output]) -> None:
         """Adopt an outcome that the peers have settled."""
         try:
             outcome = OUTCOMES.decode(news.outcome)
@@ -444,7 +444,7 @@ class AgreedSubjects:
             f'{"lying" if thresholds.lies else "down"}'
         )
 
-    def round_view(self, subject: str, now_ns: int) -> RoundView:
+    def evidence_overview(self, subject: str, now_ns: int) -> RoundView:
         """Summarize the inputs received so far, for display only."""
         policy = self._policies.find(subject)
         agreed = self._subjects.get(subject)

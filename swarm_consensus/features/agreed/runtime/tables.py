@@ -59,7 +59,7 @@ class AgreedTables:
         if belief is None:
             return
         belief.is_challenged = verdict is not None
-        if verdict is None or not self.only_table_opens_rounds(subject, now_ns):
+        if verdict is None or not self.only_verdicts_start_epochs(subject, now_ns):
             return
         agreed = self.open_subject(subject)
         if agreed is None:
@@ -70,7 +70,7 @@ class AgreedTables:
         is_late = verdict.status is Status.LOW_CONFIDENCE
         agreed.open_round(now_ns - agreed.policy.deadline_ns if is_late else now_ns)
 
-    def only_table_opens_rounds(self, subject: str, now_ns: int) -> bool:
+    def only_verdicts_start_epochs(self, subject: str, now_ns: int) -> bool:
         """Return whether only the table opens rounds, and not each new belief."""
         belief = self.beliefs.get(subject)
         was_undecided = belief is not None and belief.was_undecided
@@ -96,8 +96,8 @@ class AgreedTables:
         if not coordinator.policies_differ:
             return True
         voters = coordinator.electorate(Level.AGREED, now_ns)
-        if voters.has_own_majority or policy.name not in coordinator.policies.tunings:
-            return voters.has_own_majority
+        if voters.own_policies_have_majority or policy.name not in coordinator.policies.tunings:
+            return voters.own_policies_have_majority
         # The files may differ only in keys that the log overrides.
         tally = voters.count_by_policy(subject, policy)
         tuned = coordinator.policies.tuned

@@ -67,7 +67,7 @@ class BallotCaster:
     ) -> None:
         """Submit our input to the epochs that peers have started."""
         for epoch, at_ns in tuple(agreed.opened.items()):
-            if not self._agreement.lacks_input(subject, epoch):
+            if not self._agreement.awaits_own_input(subject, epoch):
                 del agreed.opened[epoch]
             elif (
                 now_ns - at_ns >= self._settle_ns(agreed.policy)

@@ -201,12 +201,12 @@ def a_throw_instead_of_what_came_out(patch: pytest.MonkeyPatch) -> None:
         self._begin_round(self._random.getrandbits(1))
         return True
 
-    patch.setattr(GradedAgreement, '_finish_second_half', second_half)
+    patch.setattr(GradedAgreement, '_try_finish_round', second_half)
 
 
 def one_word_decides(patch: pytest.MonkeyPatch) -> None:
     """With crash faults, decide on one second-half vote, whose sender may have crashed."""
-    original = GradedAgreement._finish_second_half
+    original = GradedAgreement._try_finish_round
 
     def second_half(self: GradedAgreement, half: Any) -> bool:
         held = self._voters_by_value(half)
@@ -219,7 +219,7 @@ def one_word_decides(patch: pytest.MonkeyPatch) -> None:
                     return True
         return original(self, half)
 
-    patch.setattr(GradedAgreement, '_finish_second_half', second_half)
+    patch.setattr(GradedAgreement, '_try_finish_round', second_half)
 
 
 def silent_after_the_end(patch: pytest.MonkeyPatch) -> None:

@@ -38,7 +38,7 @@ def as_sent(row, contest=None):
     whole = exact_bounds(row)
     if len(row) <= WHOLE_LABELS_MAX:
         return whole
-    best = (contest.detail if contest else NARROW).own
+    best = (contest.required_summary_detail if contest else NARROW).own
     summary = summarize(whole, best=best, wanted=contest.contenders if contest else ())
     return summary_bounds(summary, len(row))
 
@@ -87,8 +87,8 @@ def test_all_withheld_changes_together_stay_within_the_tolerance(rule, seed):
         for robot, weight in enumerate(weights):
             for step in 4.0 * 0.5 ** np.arange(12):
                 moved = newest[robot] + step * direction
-                scores = contest.scores(rule, as_sent(moved, contest))
-                change = weight * (scores - contest.scores(rule, sent[robot]))
+                scores = contest.score_terms(rule, as_sent(moved, contest))
+                change = weight * (scores - contest.score_terms(rule, sent[robot]))
                 if contest.is_negligible_change(rule, change, required=0.9):
                     newest[robot] = moved
         errors.append(contest.confidence(rule) - full_fusion(rule, newest, weights)[leading])

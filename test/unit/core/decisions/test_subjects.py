@@ -129,7 +129,9 @@ def test_duplicate_and_reordered_evidence_counts_once(seed: int) -> None:
     reference = subjects()
     for item in newest.values():
         reference.add_evidence(item, 0)
-    assert s.round_view('animal', 0) == reference.round_view('animal', 0), f'seed {seed}'
+    assert s.evidence_overview('animal', 0) == reference.evidence_overview('animal', 0), (
+        f'seed {seed}'
+    )
 
 
 @pytest.mark.parametrize(
@@ -159,8 +161,8 @@ def test_expired_evidence_does_not_count() -> None:
     s = subjects(deadline_ns=10_000 * MS)
     s.add_evidence(evidence('a', *SURE), 0)
     s.add_evidence(evidence('b', *SURE), 1500 * MS)
-    assert s.round_view('animal', 2000 * MS).robots == ('a', 'b')
-    assert s.round_view('animal', 2001 * MS).robots == ('b',)
+    assert s.evidence_overview('animal', 2000 * MS).robots == ('a', 'b')
+    assert s.evidence_overview('animal', 2001 * MS).robots == ('b',)
     assert s.verdict('animal', 2001 * MS, ('a', 'b')) is None
 
 
@@ -218,4 +220,4 @@ def test_overconfident_robot_cannot_veto_majority() -> None:
     s.add_evidence(certain, 0)
     for robot in ALL:
         s.add_evidence(evidence(robot, 1 - 2e-13, 1e-13, 1e-13), 0)
-    assert s.round_view('animal', 0).leading == 'cat'
+    assert s.evidence_overview('animal', 0).leading == 'cat'

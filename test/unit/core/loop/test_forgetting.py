@@ -136,5 +136,5 @@ def test_command_spares_a_revised_decision_and_survives_a_snapshot(
     restore_state(copy, encode_state(state))
     assert set(copy.ledger.in_force) == {'sign/2'}
     assert copy.ledger.history_page(0, 9, 9) == state.ledger.history_page(0, 9, 9)
-    assert copy.ledger.used_share == state.ledger.used_share
+    assert copy.ledger.used_fraction == state.ledger.used_fraction
     assert encode_state(copy) == encode_state(state)

@@ -87,7 +87,7 @@ def test_transfer_completes_despite_loss_duplicates_and_reordering() -> None:
                 pieces.append(outgoing.sent)
                 outgoing.on_chunk_sent(len(data[outgoing.sent : outgoing.sent + size]))
             assert outgoing.sent - outgoing.received < (window + 1) * size
-            outgoing.mark_progress()
+            outgoing.on_heartbeat_sent()
             random.shuffle(pieces)
             while pieces and random.random() < 0.8:
                 offset = pieces.pop()
@@ -125,7 +125,7 @@ def test_only_lost_chunk_is_retransmitted() -> None:
         if incoming.is_complete:
             break
         before = outgoing.received
-        outgoing.mark_progress()
+        outgoing.on_heartbeat_sent()
         outgoing.on_reply(incoming.received, 8)
         if outgoing.received == before:
             outgoing.rewind_if_stalled()
@@ -139,7 +139,7 @@ def test_unacknowledged_chunks_are_retransmitted_with_backoff() -> None:
     for beat in range(64):
         while outgoing.can_send(10):
             outgoing.on_chunk_sent(10)
-        outgoing.mark_progress()
+        outgoing.on_heartbeat_sent()
         if outgoing.rewind_if_stalled():
             again.append(beat)
             assert (outgoing.sent, outgoing.window) == (0, 1)
@@ -152,5 +152,5 @@ def test_complete_but_uninstalled_snapshot_is_retransmitted() -> None:
     outgoing.on_chunk_sent(10)
     outgoing.on_reply(20, 8)
     assert outgoing.all_sent and not outgoing.can_send(10)
-    outgoing.mark_progress()
+    outgoing.on_heartbeat_sent()
     assert outgoing.rewind_if_stalled() and outgoing.can_send(10) and outgoing.sent == 0

@@ -263,7 +263,7 @@ def an_installed_snapshot_leaves_the_membership(monkeypatch: pytest.MonkeyPatch)
 
 
 def a_transfer_to_no_voter_goes_on(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(LeaderTransfer, 'check_target', lambda transfer: None)
+    monkeypatch.setattr(LeaderTransfer, 'abort_if_target_ineligible', lambda transfer: None)
 
 
 CASES: list[tuple[str, Mutation]] = [

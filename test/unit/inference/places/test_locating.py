@@ -150,7 +150,7 @@ def test_old_depth_images_are_evicted_once_newer_ones_are_used() -> None:
 def test_range_data_is_buffered_during_slow_inference(way: RangeSource, late_ns: int) -> None:
     """Range data is kept for a minute of inference while the robot drives and the camera pans."""
     locating, mount = robot(way), tuple(VIEW.pose.translation.tolist())
-    locating.expect_image('r/cam', NOW)
+    locating.retain_data_for_image('r/cam', NOW)
     for stamp_ns in range(NOW, NOW + 60 * S, S // 10):
         turn = quaternion(camera_at(0.35, 0.1, yaw=(stamp_ns - NOW) / S / 10).pose.rotation)
         locating.transforms.add('r/base_link', 'r/cam', stamp_ns, mount, turn)

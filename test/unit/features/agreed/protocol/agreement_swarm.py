@@ -382,7 +382,7 @@ class Swarm:
 
     def _put_in(self, robot: Robot) -> None:
         for (subject, epoch), at in tuple(robot.to_propose.items()):
-            if not robot.up.lacks_input(subject, epoch):
+            if not robot.up.awaits_own_input(subject, epoch):
                 robot.to_propose.pop((subject, epoch), None)
             elif at <= self.now:
                 self.propose(robot, subject, epoch)

@@ -72,5 +72,5 @@ def test_muting_self_or_unknown_robot_raises(name: str) -> None:
 def test_no_input_is_requested_for_finished_epoch() -> None:
     swarm = Swarm(2)
     swarm.run(['a'], 2)
-    assert not any(robot.up.lacks_input('a', 2) for robot in swarm.up)
+    assert not any(robot.up.awaits_own_input('a', 2) for robot in swarm.up)
     assert {robot.up.next_free_epoch('a') for robot in swarm.up} == {3}

@@ -216,13 +216,13 @@ def test_invalid_coin_share_is_counted_once_and_never_used() -> None:
     # Another robot's share is refused too, and a second share from robot 5 is ignored.
     robot.node.receive_share(6, 0, share_of(1, 0))
     robot.node.receive_share(5, 0, b'again')
-    assert robot.node.refused_shares == 2
+    assert robot.node.invalid_share_count == 2
     robot.node.receive_share(5, 0, share_of(5, 0))
     robot.node.receive_share(1, 0, share_of(1, 0))
     assert robot.node.decision is None
     robot.node.receive_share(2, 0, share_of(2, 0))
     # The f + 1 = 3 shares are the robot's own and those of robots 1 and 2.
-    assert robot.node.decision == 1 and robot.node.refused_shares == 2
+    assert robot.node.decision == 1 and robot.node.invalid_share_count == 2
 
 
 def test_coin_shares_are_verified_lazily() -> None:
@@ -230,12 +230,12 @@ def test_coin_shares_are_verified_lazily() -> None:
     robot.node.receive_share(6, 0, b'none')
     for sender in (5, 4, 3):
         robot.node.receive_share(sender, 0, share_of(sender, 0))
-    assert robot.node.refused_shares == 0
+    assert robot.node.invalid_share_count == 0
     robot.node.propose(1)
     robot.hear(StatementKind.SUPPORT, 0, 1, 1, 2, 3, 4)
     robot.hear(StatementKind.AUX, 0, 1, 1, 2, 3, 4)
     robot.hear(StatementKind.CONF, 0, 2, 1, 2, 3, 4)
-    assert robot.node.decision == 1 and robot.node.refused_shares == 1
+    assert robot.node.decision == 1 and robot.node.invalid_share_count == 1
 
 
 def test_first_coin_share_per_sender_is_kept() -> None:
@@ -248,7 +248,7 @@ def test_first_coin_share_per_sender_is_kept() -> None:
     robot.hear(StatementKind.SUPPORT, 0, 1, 1, 2, 3, 4)
     robot.hear(StatementKind.AUX, 0, 1, 1, 2, 3, 4)
     robot.hear(StatementKind.CONF, 0, 2, 1, 2, 3, 4)
-    assert robot.node.decision == 1 and robot.node.refused_shares == 0
+    assert robot.node.decision == 1 and robot.node.invalid_share_count == 0
 
 
 # -- END ------------------------------------------------------------------------------------------

@@ -192,7 +192,7 @@ def test_own_echo_and_ready_are_restored_after_restart() -> None:
     statements.ready(PROPOSER, root(A))
     rb = ReliableBroadcast(FOUR, 0, PROPOSER, statements, RULES)
     rb.restore(cut(A))
-    assert rb.held == A and rb.echoed_by == 0b0001
+    assert rb.held == A and rb.holders_of_echoed_value == 0b0001
     assert rb.receive_ready(1, root(A)) and rb.delivered is None
     assert rb.receive_ready(2, root(A)) and rb.delivered == A
 

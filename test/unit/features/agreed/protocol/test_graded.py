@@ -448,7 +448,7 @@ def test_local_coin_agreement_ignores_coin_shares() -> None:
     robot.node.propose(0)
     before = robot.statements.full_statement(False)
     robot.node.receive_share(1, 0, b'share')
-    assert robot.statements.full_statement(False) == before and robot.node.refused_shares == 0
+    assert robot.statements.full_statement(False) == before and robot.node.invalid_share_count == 0
 
 
 def test_lagging_robot_catches_up() -> None:

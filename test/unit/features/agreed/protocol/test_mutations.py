@@ -245,7 +245,7 @@ def more_than_half_bring_a_side_out_also_with_liars(monkeypatch: Patch) -> None:
 
 
 def f_plus_1_words_decide_also_with_liars(monkeypatch: Patch) -> None:
-    original = GradedAgreement._finish_second_half
+    original = GradedAgreement._try_finish_round
 
     def second_half(node: GradedAgreement, half: object) -> bool:
         zero, one, neither = node._voters_by_value(half)
@@ -257,7 +257,7 @@ def f_plus_1_words_decide_also_with_liars(monkeypatch: Patch) -> None:
                     return True
         return original(node, half)
 
-    monkeypatch.setattr(GradedAgreement, '_finish_second_half', second_half)
+    monkeypatch.setattr(GradedAgreement, '_try_finish_round', second_half)
 
 
 def a_side_that_few_have_is_not_gone_on_with(monkeypatch: Patch) -> None:
