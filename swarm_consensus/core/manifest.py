@@ -210,7 +210,7 @@ class RuntimePart:
         needs the part. A stored record of the feature also loads it.
     :param on_demand: whether a request, a message or a later change of `needed` loads it;
         otherwise a robot that does not need it at boot ignores its requests and messages.
-    :param standby: a subclass of `Standby` that runs until the part is loaded.
+    :param standby: a subclass of `UnloadedFeature` that runs until the part is loaded.
     :param status: takes the `RuntimeConfig` and returns the part's fields of `RobotStatus`, with
         the values that they have until it is loaded.
     :param arguments: keyword arguments of `RobotRuntime` that it reads from `Core.arguments`.

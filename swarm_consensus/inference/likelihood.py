@@ -125,7 +125,7 @@ class LikelihoodRule:
 
     def apply(self, output: NDArray[Any]) -> NDArray[np.float32]:
         """
-        Return the log-likelihoods of one frame, normalised so their exponentials sum to 1.
+        Return the log-likelihoods of one image, normalised and then raised to the floor.
 
         :param output: model output, shape (labels,).
         :return: shape (labels,), every value finite and at least the floor.

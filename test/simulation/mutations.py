@@ -115,8 +115,8 @@ def agreed_before_what_was_caught_up(patch: pytest.MonkeyPatch) -> None:
             agreed._outcomes[ended.subject] = old
         original(agreed, ended, now_ns, outputs)
 
-    catch_up = AgreedSubjects.on_commits_applied
-    patch.setattr(AgreedSubjects, 'on_commits_applied', caught_up)
+    catch_up = AgreedSubjects.on_caught_up
+    patch.setattr(AgreedSubjects, 'on_caught_up', caught_up)
     patch.setattr(AgreedSubjects, 'on_decided', decided)
 
 

@@ -249,7 +249,7 @@ class ProfileExchange(Feature):
                 del self._peers[robot]
                 self._fetching.pop(robot, None)
 
-    def idle_ticks(self, now_ns: int) -> int:
+    def ticks_until_due(self, now_ns: int) -> int:
         """Return the number of ticks, at least 1, until a question is due."""
         return ticks_until(self._due_ns, now_ns, self._config.tick_ns)
 

@@ -4,8 +4,9 @@ Open subjects: their tables of beliefs, and the policy check.
 `DecisionCoordinator` (core/subjects/coordinator.py) calls `add_evidence` for each belief, and then
 `verdict`. A *verdict* is this robot's own result; the coordinator takes it to a decision.
 
-A subject is open while it has unexpired evidence. A verdict discards none, so it does not depend on
-which robot reported last. An open subject is in one of two states:
+Evidence opens a subject. It closes when all evidence has expired, or earlier on a final decision, a
+proposal, new labels or an eviction. A verdict discards no evidence, so it does not depend on which
+robot reported last. An open subject is in one of two states:
 
 - *pending*: evidence has arrived that may give a new answer, and the deadline runs.
 - *idle*: the table has been judged. A new belief, decision or tuning makes it pending again. An

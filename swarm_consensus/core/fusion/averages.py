@@ -94,7 +94,7 @@ class Averages(FusedSubjects[_Average]):
         """Contribute this robot's current beliefs and return the updated subjects."""
         news: list[str] = []
         for subject, average in list(self._subjects.items()):
-            if average.protocol.idle_ticks() > 1 and average.protocol.rounds == average.round:
+            if average.protocol.ticks_until_due() > 1 and average.protocol.rounds == average.round:
                 continue
             # The log may have tuned the policy.
             average.policy = self._coordinator.policy(subject) or average.policy

@@ -320,13 +320,13 @@ class EvidenceExchange(Feature):
         for fusion in self._fusions:
             fusion.pass_time(ticks)
 
-    def idle_ticks(self, now_ns: int) -> int:
+    def ticks_until_due(self, now_ns: int) -> int:
         """Return the number of ticks, at least 1, until the next timer is due."""
         if not self.used:
             return NEVER
-        ticks = min(self._relay.idle_ticks(), self._routes.idle_ticks())
+        ticks = min(self._relay.ticks_until_due(), self._routes.ticks_until_due())
         for fusion in self._fusions:
-            ticks = min(ticks, fusion.idle_ticks())
+            ticks = min(ticks, fusion.ticks_until_due())
         for due_ns in (self._own_beliefs.due_ns, self._reports.due_ns):
             ticks = min(ticks, ticks_until(due_ns, now_ns, self._config.tick_ns))
         return ticks

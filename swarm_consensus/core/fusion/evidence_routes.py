@@ -102,7 +102,7 @@ class EvidenceRoutes:
                 return True
         return False
 
-    def idle_ticks(self) -> int:
+    def ticks_until_due(self) -> int:
         """Return the number of ticks, at least 1, until the next repeat is due."""
         due = min((tick for tick, _ in self._repeats.values()), default=NEVER)
         return max(1, due - self._relay.now)

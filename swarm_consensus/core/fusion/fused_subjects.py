@@ -26,7 +26,7 @@ class FusionProtocol(Protocol):
     def pass_time(self, ticks: int) -> None:
         """Advance the timers by `ticks`."""
 
-    def idle_ticks(self) -> int:
+    def ticks_until_due(self) -> int:
         """Return the number of ticks, at least 1, until the next timer is due."""
 
     def take_effects(self) -> FusionEffects | None:
@@ -85,11 +85,11 @@ class FusedSubjects(Generic[WorkT]):
         for state in self._subjects.values():
             state.protocol.pass_time(ticks)
 
-    def idle_ticks(self) -> int:
+    def ticks_until_due(self) -> int:
         """Return the number of ticks, at least 1, until the next timer is due."""
         if not self._subjects:
             return 2**62
-        return min([state.protocol.idle_ticks() for state in self._subjects.values()])
+        return min([state.protocol.ticks_until_due() for state in self._subjects.values()])
 
     def step(self, now_ns: int) -> list[str]:
         """Contribute this robot's current beliefs and return the updated subjects."""

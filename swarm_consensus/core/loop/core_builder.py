@@ -127,7 +127,7 @@ class CoreBuilder:
         self.restored = initialize_log(config, self.disk, options.incarnation, options.restored)
         if self._generation is not None:
             self.restored = self._generation.start_from(self.restored, config.robot)
-        self._boot = self._record_boot(now_ns)
+        self._boot = self._make_boot_info(now_ns)
         snapshot = self.restored.snapshot
         self._state = new_state()
         if snapshot is not None and snapshot.mark.index:
@@ -196,7 +196,7 @@ class CoreBuilder:
         )
         return core, admission
 
-    def _record_boot(self, now_ns: int) -> BootInfo:
+    def _make_boot_info(self, now_ns: int) -> BootInfo:
         """Return the facts of this boot, and store that a rejoining robot has lost its records."""
         options = self._options
         is_empty = options.restored.snapshot is None and not options.restored.entries

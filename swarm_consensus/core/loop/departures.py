@@ -63,7 +63,7 @@ class Departures(Feature):
         """Record that a peer leaves."""
         self._announced_ns[receipt.sender] = now_ns
 
-    def idle_ticks(self, now_ns: int) -> int:
+    def ticks_until_due(self, now_ns: int) -> int:
         """Return 1 while this robot waits for its successor."""
         return NEVER if self._deadline_ns is None else 1
 

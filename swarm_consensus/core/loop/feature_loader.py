@@ -1,7 +1,7 @@
 """
 Creates a robot's features from their manifests, each when it is first needed.
 
-A `Standby` holds the place of a feature that is not loaded. Loading must not be observable: a
+An `UnloadedFeature` holds the place of each feature until then. Loading must not be observable: a
 feature that is loaded late behaves as if it had been idle since boot.
 """
 
@@ -24,7 +24,7 @@ def request_types(manifest: Manifest, references: Iterable[str]) -> list[type[An
     return [kind for each in map(manifest.load, references) for kind in get_args(each) or (each,)]
 
 
-class Standby(Feature):
+class UnloadedFeature(Feature):
     """
     Placeholder that loads its feature as soon as the replicated state needs it.
 
@@ -40,7 +40,7 @@ class Standby(Feature):
         core: Core,
         manifest: Manifest,
         part: RuntimePart,
-        loaded: Callable[[Standby, Feature], None],
+        loaded: Callable[[UnloadedFeature, Feature], None],
     ) -> None:
         self.manifest = manifest
         self.part = part
@@ -94,7 +94,7 @@ class FeatureSet:
             )
             needed = part.needed(core) or has_records
             if needed or part.on_demand:
-                kind = manifest.load(part.standby) if part.standby else Standby
+                kind = manifest.load(part.standby) if part.standby else UnloadedFeature
                 standby = kind(core, manifest, part, self._replace)
                 self._parts.append((manifest, part))
                 self.all.append(standby)
@@ -117,7 +117,7 @@ class FeatureSet:
         default = getattr(Feature, hook)
         return [each for each in self.all if getattr(type(each), hook) is not default]
 
-    def _replace(self, standby: Standby, feature: Feature) -> None:
+    def _replace(self, standby: UnloadedFeature, feature: Feature) -> None:
         self.all[self.all.index(standby)] = feature
         for hook, hooked in self._hooked.items():
             if standby in hooked:
@@ -145,7 +145,7 @@ class FeatureSet:
 
     def _load(self, place: int) -> Feature:
         found = self.all[place]
-        return found.load() if isinstance(found, Standby) else found
+        return found.load() if isinstance(found, UnloadedFeature) else found
 
     def load_for_request(self, kind: type[Any]) -> tuple[Feature, bool] | None:
         """Load the feature that takes a request; also return whether it does so at boot."""

@@ -85,7 +85,7 @@ class Forgetting(Feature):
                 )
         self._propose(ForgetStep.NOTICE, self._approved_instances(due, now_ns))
 
-    def idle_ticks(self, now_ns: int) -> int:
+    def ticks_until_due(self, now_ns: int) -> int:
         """Return the number of ticks, at least 1, until the next round."""
         return ticks_until(self._round_ns, now_ns, self._core.config.tick_ns)
 

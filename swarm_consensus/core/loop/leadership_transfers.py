@@ -60,7 +60,7 @@ class LeadershipTransfers(Feature):
         # On the leader: the target of each pending request, by (origin, request id).
         self._served: dict[tuple[str, str], str] = {}
 
-    def idle_ticks(self, now_ns: int) -> int:
+    def ticks_until_due(self, now_ns: int) -> int:
         """Return 1 while a request is pending."""
         return 1 if self._pending else NEVER
 

@@ -60,8 +60,8 @@ class MessageDispatcher:
         self._on_name_taken = on_name_taken
         always: dict[type[Any], Handler] = {
             **dict.fromkeys(SWIM_TYPES, self._on_swim),
-            KnownFormat: self._on_known_format,
-            NotNamed: self._on_not_named,
+            KnownFormat: self._on_format_announcement,
+            NotNamed: self._on_unlisted_notice,
             NoEvidence: self._on_no_evidence,
             Reachability: self._on_reachability,
             Unknown: self._on_unknown,
@@ -70,7 +70,7 @@ class MessageDispatcher:
         self._routes: dict[type[Any], tuple[Handler | None, bool]] = {
             **{kind: (handler, False) for kind, handler in always.items()},
             **dict.fromkeys(MESSAGE_TYPES, (self._on_raft, True)),
-            Presence: (self._on_presence, True),
+            Presence: (self._compare_agreed_state_hash, True),
         }
 
     def dispatch(
@@ -117,12 +117,12 @@ class MessageDispatcher:
         if not self._reach.receive(receipt.sender, message):
             self._swim.receive(receipt.sender, receipt.incarnation, message, now_ns)
 
-    def _on_known_format(
+    def _on_format_announcement(
         self, receipt: Receipt[object], message: KnownFormat, _: int, __: list[Output]
     ) -> None:
         self._formats.on_announcement(receipt.sender, receipt.incarnation, message)
 
-    def _on_not_named(
+    def _on_unlisted_notice(
         self, receipt: Receipt[object], message: NotNamed, _: int, __: list[Output]
     ) -> None:
         self._admission.on_not_named(message, receipt.sender, receipt.incarnation)
@@ -140,7 +140,7 @@ class MessageDispatcher:
     def _on_unknown(self, _: Receipt[object], __: Unknown, ___: int, ____: list[Output]) -> None:
         self._dropped['UNKNOWN_KIND'] += 1
 
-    def _on_presence(
+    def _compare_agreed_state_hash(
         self, receipt: Receipt[object], message: Presence, _: int, __: list[Output]
     ) -> None:
         if self._agreed is not None:

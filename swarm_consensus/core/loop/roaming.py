@@ -78,7 +78,7 @@ class Roaming(Feature):
             else:
                 self._core.sender.offer(Resync(0), (self._leader,))
 
-    def idle_ticks(self, now_ns: int) -> int:
+    def ticks_until_due(self, now_ns: int) -> int:
         """Return the number of ticks until the silence is a gap."""
         if not self._expects_frames(now_ns):
             return NEVER

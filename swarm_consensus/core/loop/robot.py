@@ -258,7 +258,7 @@ class RobotRuntime:
 
     @property
     def format_in_force(self) -> int:
-        """Return the newest format that all members support; thread-safe."""
+        """Return the format that the applied log has put in force; thread-safe."""
         return self._core.state.format
 
     @property

@@ -70,7 +70,7 @@ class SnapshotTaker(Feature):
         self._steps = None
         self._problem = ''
 
-    def idle_ticks(self, now_ns: int) -> int:
+    def ticks_until_due(self, now_ns: int) -> int:
         """Return the number of ticks, at least 1, until there is work."""
         if self._steps is not None:
             return 1

@@ -1,9 +1,10 @@
 """
 Connects the loop to the subjects: this robot's beliefs and requests in, proposals and answers out.
 
-`handle` passes a belief to `EvidenceExchange.on_own_belief`, or to the level AGREED, and validates
-the requests to propose, read and decide. `evaluate_due` calls `DecisionCoordinator.evaluate`,
-proposes the resulting commands to Raft, and publishes the answers.
+`handle` takes each belief (from core/node/belief_topics.py). It goes to the level AGREED if its
+subject has that level, and to `EvidenceExchange.on_own_belief` if its policy exchanges beliefs.
+`handle` also validates the requests to propose, read and decide. `evaluate_due` calls
+`DecisionCoordinator.evaluate`, proposes the resulting commands to Raft, and publishes the answers.
 """
 
 from __future__ import annotations
@@ -440,7 +441,7 @@ class SubjectRequests(Feature):
             self._pending_ticks + ticks if self._coordinator.subjects.pending else 0
         )
 
-    def idle_ticks(self, now_ns: int) -> int:
+    def ticks_until_due(self, now_ns: int) -> int:
         """Return the number of ticks until a subject, a decision or a request needs a check."""
         if self._requests.has_pending:
             return 1

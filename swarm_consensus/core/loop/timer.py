@@ -37,7 +37,7 @@ class LoopTimer:
         self._reporter = reporter
         self._agreed = features.loaded(AgreedLevel)
         self._timed_features = features.with_hook('pass_time')
-        self._waking_features = features.with_hook('idle_ticks')
+        self._waking_features = features.with_hook('ticks_until_due')
         self._tick_ns = core.config.tick_ns
         # Ticks since the boot: now, and when the periodic work last ran.
         self._tick = 0
@@ -100,7 +100,7 @@ class LoopTimer:
     def _plan_wake_up(self, now_ns: int) -> int:
         """Return the time of the next tick with work, or of a timer between two ticks."""
         core = self._core
-        self.planned_ticks = self._idle_ticks(now_ns)
+        self.planned_ticks = self._ticks_until_due(now_ns)
         wake_ns = core.boot.time_ns + (self._tick + self.planned_ticks) * self._tick_ns
         for due_ns in (self._agreed.due_ns if self._agreed else None, core.sender.due_ns):
             if due_ns is not None and due_ns < wake_ns:
@@ -109,7 +109,7 @@ class LoopTimer:
             return min(wake_ns, self._raft_driver.applier.commit_notice_due_ns)
         return wake_ns
 
-    def _idle_ticks(self, now_ns: int) -> int:
+    def _ticks_until_due(self, now_ns: int) -> int:
         """Return the number of ticks, at least 1, until a timer may be due."""
         core = self._core
         if (
@@ -118,9 +118,9 @@ class LoopTimer:
             or core.proposals.has_pending
         ):
             return 1
-        ticks = self._swim.idle_ticks
+        ticks = self._swim.ticks_until_due
         for feature in self._waking_features:
-            if not feature.dormant and (due := feature.idle_ticks(now_ns)) < ticks:
+            if not feature.dormant and (due := feature.ticks_until_due(now_ns)) < ticks:
                 ticks = due
                 if ticks <= 1:
                     return 1
@@ -131,5 +131,5 @@ class LoopTimer:
             due_ns = min(due_ns, lease_ns)
         ticks = min(ticks, -(-(due_ns - now_ns) // self._tick_ns))
         if not core.log_members.is_guest:
-            ticks = min(ticks, core.raft.idle_ticks())
+            ticks = min(ticks, core.raft.ticks_until_due())
         return max(1, ticks)

@@ -32,7 +32,7 @@ class ConflictTracker:
     def check_entry(self, leader: str, leader_term: int, index: int, term: int) -> bool:
         """Return whether a leader's entry is consistent with the local committed log."""
         state = self._state
-        if not state.log.contradicts(index, term):
+        if not state.log.contradicts_committed(index, term):
             if self.ignored_leaders:
                 self.stop_ignoring(leader)
             return True
@@ -86,7 +86,7 @@ class ConflictTracker:
         """
         if message.hint_index <= message.index:
             return False
-        if self._state.log.contradicts(message.hint_index, message.hint_term):
+        if self._state.log.contradicts_committed(message.hint_index, message.hint_term):
             self._record(message.follower, message.hint_index, message.hint_term)
         return True
 

@@ -107,7 +107,7 @@ class WaitingLearners:
     def __init__(self) -> None:
         self._waits_until_ns: dict[str, int] = {}
 
-    def on_message_sent(
+    def record_and_check_awaited(
         self, message: object, to: Sequence[str], voters: Container[str], now_ns: int
     ) -> bool:
         """Record a message that is sent to named robots; return whether a request waits for it."""

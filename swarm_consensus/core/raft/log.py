@@ -135,7 +135,7 @@ class RaftLog:
         last_term = self.last_term
         return term > last_term or (term == last_term and index >= self.last_index)
 
-    def contradicts(self, index: int, term: int) -> bool:
+    def contradicts_committed(self, index: int, term: int) -> bool:
         """
         Return whether an entry (index, term) conflicts with the committed entries.
 

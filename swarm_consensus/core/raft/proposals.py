@@ -385,7 +385,7 @@ class ProposalIntake:
         self._paused_replies: set[tuple[str, ProposalReply]] = set()
         self._appended: dict[tuple[str, str], tuple[int, int]] = {}
 
-    def set_paused(self, paused: bool) -> None:
+    def set_sending_paused(self, paused: bool) -> None:
         """Record whether log messages are queued; meanwhile each reply is sent only once."""
         self._paused = paused
         if not paused:

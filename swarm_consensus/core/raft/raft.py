@@ -161,13 +161,13 @@ class Raft:
         """Advance time by several ticks; a faster equivalent of repeated `tick` calls."""
         if ticks > 1:
             # No timer fires during these ticks, so skip them.
-            idle = min(ticks, self.idle_ticks()) - 1
+            idle = min(ticks, self.ticks_until_due()) - 1
             self._state.now += idle
             ticks -= idle
         for _ in range(ticks):
             self.tick()
 
-    def idle_ticks(self) -> int:
+    def ticks_until_due(self) -> int:
         """
         Return the number of ticks (at least 1) until a timer could fire.
 
@@ -316,7 +316,7 @@ class Raft:
         resumed = host.appends_paused and not appends
         host.appends_paused = appends
         host.chunks_paused = chunks
-        self._intake.set_paused(appends and host.skips_repeated_replies)
+        self._intake.set_sending_paused(appends and host.skips_repeated_replies)
         if resumed:
             self._proposals.on_resumed()
             self._replicator.on_resumed()

@@ -29,7 +29,7 @@ class Feature:
     :cvar rounds_max: maximum number of repeated calls in one step when its proposals commit
         immediately.
     :ivar dormant: whether the feature is unused in this boot; the loop then skips `pass_time`,
-        `on_tick`, `step`, `expire` and `idle_ticks`. The feature clears the flag itself.
+        `on_tick`, `step`, `expire` and `ticks_until_due`. The feature clears the flag itself.
     """
 
     requests: ClassVar[tuple[type[Any], ...]] = ()
@@ -125,7 +125,7 @@ class Feature:
         """Return the problems of this feature's work; called about every 2 s (findings.py)."""
         return ()
 
-    def idle_ticks(self, now_ns: int) -> int:
+    def ticks_until_due(self, now_ns: int) -> int:
         """Return the number of ticks, at least 1, until a timer may be due."""
         return NEVER
 

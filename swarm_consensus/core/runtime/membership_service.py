@@ -154,7 +154,7 @@ class MembershipService:
         return self._swim.dropped
 
     @property
-    def idle_ticks(self) -> int:
+    def ticks_until_due(self) -> int:
         """Return the number of ticks, at least 1, until the next timer is due."""
         return max(1, self._due - self._elapsed)
 
@@ -198,7 +198,7 @@ class MembershipService:
         effects = self._swim.take_effects()
         if effects is None:
             return
-        self._due = self._swim.idle_ticks()
+        self._due = self._swim.ticks_until_due()
         for send in effects.send:
             sender.offer(send.message, send.to)
             if isinstance(send.message, MemberGossip):
@@ -241,7 +241,7 @@ class MembershipService:
             elapsed = self._elapsed
             self._elapsed = 0
             self._swim.pass_time(elapsed)
-            self._due = self._swim.idle_ticks()
+            self._due = self._swim.ticks_until_due()
 
     def _note_heard(self, now_ns: int) -> None:
         since_ns = self._heard_until_ns

@@ -345,7 +345,9 @@ class Sender:
         """Return whether to repair a direct Raft message fast; a small swarm repairs them all."""
         if not self.overlay.large:
             return True
-        return self._waiting_learners.on_message_sent(message, to, self.links.voters, self.now_ns)
+        return self._waiting_learners.record_and_check_awaited(
+            message, to, self.links.voters, self.now_ns
+        )
 
     def _covers_all_peers(self, robots: tuple[str, ...]) -> bool:
         """Return whether `robots` covers all peers, or all live ones if guests are allowed."""

@@ -84,8 +84,8 @@ class DecisionCoordinator:
     :ivar attempts: the verdicts that wait to be committed.
     :ivar support: when evidence last supported each decision.
     :ivar belief_health: tracks whether this robot's beliefs are accepted, and if not, why.
-    :ivar on_evidence: called with each decision, its policy, its votes and whether it was made from
-        exactly these votes; None if no feature wants them.
+    :ivar on_evidence: called if this robot has new votes for a decision: with the decision, its
+        policy, the votes and whether it was made from exactly these; None if no feature wants them.
     :ivar on_seen: called with the subject and the time of each belief at the level COMMITTED.
     :ivar in_use: returns whether a feature still needs an instance, which `keep` then spares.
     :ivar has_partial_evidence: whether this robot receives only part of the evidence on committed

@@ -307,7 +307,7 @@ class AccessFeature(Feature):
         members, own = self._core.members, self._config.robot
         return {r: members.silence(r, now_ns)[1] for r in members.alive(now_ns) if r != own}
 
-    def idle_ticks(self, now_ns: int) -> int:
+    def ticks_until_due(self, now_ns: int) -> int:
         """Return the number of ticks until news may be due."""
         return ticks_until(self._gossip.due_ns, now_ns, self._config.tick_ns)
 

@@ -74,7 +74,7 @@ class BackupFeature(Feature):
                 reason = 'the robot has no contact with a quorum, or lags behind the leader'
                 self.on_read_failed(request_id, Status.NO_QUORUM, reason, outputs)
 
-    def idle_ticks(self, now_ns: int) -> int:
+    def ticks_until_due(self, now_ns: int) -> int:
         """Return 1 while a request is pending."""
         return 1 if self._barriers or self._encoding else NEVER
 

@@ -119,7 +119,7 @@ class ControlFeature(Feature):
             self._activity = activity
             outputs.append(activity)
 
-    def idle_ticks(self, now_ns: int) -> int:
+    def ticks_until_due(self, now_ns: int) -> int:
         """Wake up only for an alarm; the robot's status is frequent enough for the rest."""
         retries = self._has_alarm and not format_refusal(self._core)
         return ticks_until(

@@ -215,7 +215,7 @@ class DispatchFeature(Feature):
                 else:
                     outputs.append(self._read(request, now_ns))
 
-    def idle_ticks(self, now_ns: int) -> int:
+    def ticks_until_due(self, now_ns: int) -> int:
         """Return 1 while a request is pending."""
         return 1 if self._pending else NEVER
 

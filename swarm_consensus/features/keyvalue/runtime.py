@@ -113,7 +113,7 @@ class KeyValueRequests(Feature):
         self._watches = Watches(self._state.index + 1)
         self._ranges: dict[str, _Range] = {}
 
-    def idle_ticks(self, now_ns: int) -> int:
+    def ticks_until_due(self, now_ns: int) -> int:
         """Return 1 while a range read is pending; watches need no ticks."""
         return 1 if self._ranges else NEVER
 

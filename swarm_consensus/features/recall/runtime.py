@@ -171,7 +171,7 @@ class RecallFeature(Feature):
         """Return the number of dropped messages by reason."""
         return {f'RECALL_{name}': count for name, count in self.team.dropped.items()}
 
-    def idle_ticks(self, now_ns: int) -> int:
+    def ticks_until_due(self, now_ns: int) -> int:
         """Return 1 while a request is pending, otherwise the ticks until a sketch is due."""
         if self._syncing or not self.team.idle:
             return 1

@@ -120,7 +120,7 @@ class RolloutFeature(Feature):
         """Count elapsed ticks."""
         self._ticks += min(ticks, ticks_max)
 
-    def idle_ticks(self, now_ns: int) -> int:
+    def ticks_until_due(self, now_ns: int) -> int:
         """Return 1 during a transfer, otherwise the ticks until the next check."""
         if not self._courier.transfer.idle:
             return 1

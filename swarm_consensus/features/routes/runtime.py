@@ -128,7 +128,7 @@ class RouteFeature(Feature):
         moves = any(each.reached < each.held and not each.lost for each in view.routes.values())
         return moves or any(each.until_ms for each in view.closures.values())
 
-    def idle_ticks(self, now_ns: int) -> int:
+    def ticks_until_due(self, now_ns: int) -> int:
         """Return the ticks until the agent's timer, the held path or the next batch is due."""
         tick_ns = self._core.config.tick_ns
         ticks = NEVER

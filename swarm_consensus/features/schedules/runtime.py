@@ -134,7 +134,7 @@ class ScheduleFeature(Feature):
             for change in self._due_changes(now_ns):
                 self._propose(change)
 
-    def idle_ticks(self, now_ns: int) -> int:
+    def ticks_until_due(self, now_ns: int) -> int:
         """Return the ticks until the next check."""
         due_ns = self._check_due_ns if self._used else None
         return ticks_until(due_ns, now_ns, self._core.config.tick_ns)

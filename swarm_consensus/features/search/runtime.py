@@ -170,7 +170,7 @@ class SearchFeature(Feature):
         """Return whether a search or a question can time out."""
         return bool(self._running or self._questions(QuestionPhase.OPEN))
 
-    def idle_ticks(self, now_ns: int) -> int:
+    def ticks_until_due(self, now_ns: int) -> int:
         """Return the ticks until the next notification."""
         return ticks_until(self._due_ns, now_ns, self._core.config.tick_ns)
 

@@ -344,7 +344,7 @@ class InferenceNode(ManagedNode):
             f'{info.run_time * 1e3:.2f} ms a run'
         )
 
-    # -- in the executor's thread -----------------------------------------------------------------
+    # -- in the executor's thread; after a model change, the worker also applies the parameters ---
 
     def _apply_parameters(self, changed: Mapping[str, Value]) -> None:
         """Apply parameters that may change while the node is active."""

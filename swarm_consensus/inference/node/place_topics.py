@@ -192,7 +192,7 @@ class PlaceTopics:
 
         def add() -> None:
             self._locating.add(image_boxes, self._node.get_clock().now().nanoseconds)
-            self._step()
+            self._publish_located_objects()
 
         self._run_in_executor(add)
 
@@ -251,13 +251,13 @@ class PlaceTopics:
 
     def _on_transforms(self, frames: set[str]) -> None:
         if frames & self._locating.awaited_frames:
-            self._step()
+            self._publish_located_objects()
 
     def _retry_waiting(self) -> None:
         if self._locating.has_waiting_boxes:
-            self._step()
+            self._publish_located_objects()
 
-    def _step(self) -> None:
+    def _publish_located_objects(self) -> None:
         for located in self._locating.step(self._node.get_clock().now().nanoseconds):
             self._publisher.publish(objects_to_serialized(_things(located)))
 

@@ -183,7 +183,7 @@ class Averaging:
         born = self._oldest.creation_tick()
         return -1 if born is None else (self._now - born) * self.config.tick_us
 
-    def idle_ticks(self) -> int:
+    def ticks_until_due(self) -> int:
         """Return the number of ticks (at least 1) until the next round."""
         return max(1, self._round_due - self._now)
 

@@ -143,7 +143,7 @@ class Relay:
         """Return the robots with a recent heartbeat, direct or relayed."""
         return self.neighbours.reachable(self._now)
 
-    def idle_ticks(self) -> int:
+    def ticks_until_due(self) -> int:
         """Return the number of ticks (at least 1) until the next timer fires."""
         due = self._hello_due
         for topic, origin in self._pending:

@@ -137,7 +137,7 @@ class RobustEstimator:
         """Advance time by `ticks`."""
         self._now += ticks
 
-    def idle_ticks(self) -> int:
+    def ticks_until_due(self) -> int:
         """Return the number of ticks (at least 1) until the next round."""
         return max(1, self._round_due - self._now)
 
@@ -146,7 +146,7 @@ class RobustEstimator:
         if self._now < self._round_due:
             return None
         self._round_due = self._now + self.config.round_ticks
-        self._step()
+        self._run_round()
         if self.values is None:
             return None
         self.rounds += 1
@@ -156,7 +156,7 @@ class RobustEstimator:
         )
         return FusionEffects((FusionSend(message, f'estimate {self.config.topic}'),))
 
-    def _step(self) -> None:
+    def _run_round(self) -> None:
         stale = self._now - self.config.stale_ticks
         for robot in [
             name

@@ -226,7 +226,7 @@ class Swim:
         """
         self._awareness.apply_delta(1)
 
-    def idle_ticks(self) -> int:
+    def ticks_until_due(self) -> int:
         """Return the number of ticks (at least 1) until a timer could fire."""
         if self._left:
             return self._config.probe_ticks

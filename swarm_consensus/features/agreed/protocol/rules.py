@@ -210,7 +210,7 @@ def _numbers(value: bytes) -> tuple[float, ...]:
     return numbers if all(map(math.isfinite, numbers)) else ()
 
 
-# -- from votes to a finding ----------------------------------------------------------------------
+# -- from votes to a tally ------------------------------------------------------------------------
 
 
 def _tally_votes(
@@ -443,7 +443,7 @@ def _names(votes: Iterable[_Vote]) -> tuple[str, ...]:
     return tuple([vote.robot for vote in votes])
 
 
-# -- from a finding to an outcome -----------------------------------------------------------------
+# -- from a tally to an outcome -------------------------------------------------------------------
 
 
 def _outcome_of(policy: Policy, before: EpochOutcome, epoch: int, tally: _Tally) -> EpochOutcome:

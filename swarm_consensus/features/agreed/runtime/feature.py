@@ -320,7 +320,7 @@ class AgreedFeature(AgreedLevel):
                 self.agreement.tick()
         self.accusations.exclude(self._raft, self._request_ids, self._ticks)
 
-    def idle_ticks(self, now_ns: int) -> int:
+    def ticks_until_due(self, now_ns: int) -> int:
         """Return 1 if a timer is pending, otherwise the ticks until `keep` needs a check."""
         due_ns = self._retention.due_ns if self.used else None
         return ticks_until(due_ns, now_ns, self._tick_ns) if self.idle else 1
@@ -404,7 +404,7 @@ class AgreedFeature(AgreedLevel):
             for opened in effects.opened:
                 self.subjects.on_instance_opened(opened.subject, opened.epoch, now_ns)
             for news in effects.caught_up:
-                self.subjects.on_commits_applied(news, now_ns, outputs)
+                self.subjects.on_caught_up(news, now_ns, outputs)
             for decided in effects.decided:
                 self.subjects.on_decided(decided, now_ns, outputs)
             self._answer_waiting_requests(outputs, before)

@@ -1,10 +1,11 @@
 """
 Level AGREED on one robot: turns beliefs and requests into ballots, and epochs into decisions.
 
-A robot with evidence or a proposal immediately submits a ballot to the subject's next epoch. Its
-peers learn of the epoch and submit their beliefs, or an empty ballot after `settle`. Every robot
-evaluates the result identically, using the subject's rule. An undecided epoch is followed by
-another as long as there is new evidence, until the deadline.
+A proposal, or evidence that may change the decision, starts the subject's next epoch: the loop
+calls `submit_ballots`, which gives this robot's ballot to `Agreement.propose` (voting.py). Its
+peers learn of the epoch and submit their beliefs, or an empty ballot after `settle`. `on_decided`
+takes the agreed ballots, which every robot evaluates identically (judge.py, protocol/rules.py). An
+undecided epoch is followed by another as long as there is new evidence, until the deadline.
 
 **Different policies.** The outcome is that of a majority of the robots' policies. A robot that
 cannot tell it yet leaves the epoch open, until it can or until its peers report the outcome.
@@ -62,7 +63,7 @@ class AgreedSubjects:
 
     :param agreement: the agreement protocol; only this class submits the ballots of subjects.
     :param session: prefix of generated request ids, unique to this robot and boot.
-    :param coordinator: coordinator of the other levels, which tracks the robots that have evidence.
+    :param coordinator: holds the policies and tables of all levels, and prepares each answer.
     :param format_in_force: returns the format that all robots are known to have.
     :ivar dropped: count of rejected evidence, by reason.
     """
@@ -303,7 +304,7 @@ class AgreedSubjects:
         if agreed is not None and agreed.reason:
             agreed.reason += self._belief_health.describe_missing(subject, hashes)
 
-    def on_commits_applied(self, news: CaughtUp, now_ns: int, outputs: list[Output]) -> None:
+    def on_caught_up(self, news: CaughtUp, now_ns: int, outputs: list[Output]) -> None:
         """Adopt an outcome that the peers have settled."""
         try:
             outcome = OUTCOMES.decode(news.outcome)

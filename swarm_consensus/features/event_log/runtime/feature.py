@@ -69,7 +69,7 @@ class EventLogFeature(Feature):
         rate = core.config.bytes_per_second
         self._waiting_max = max(WAITING_BYTES_MIN, rate // 10) if rate else WAITING_BYTES_MAX
 
-    def idle_ticks(self, now_ns: int) -> int:
+    def ticks_until_due(self, now_ns: int) -> int:
         """Return 1 while messages are queued."""
         return 1 if self._waiting else NEVER
 

@@ -32,7 +32,7 @@ class EventLogTrail(Feature):
         self._queue.is_enabled = True
         self.dormant = False
 
-    def idle_ticks(self, now_ns: int) -> int:
+    def ticks_until_due(self, now_ns: int) -> int:
         """Return 1 while notifications are pending."""
         return 1 if self._queue.notifications else NEVER
 

@@ -228,7 +228,7 @@ class MissionFeature(Feature):
         """Yield the findings about failed and stalled missions."""
         return self._findings.findings(now_ns)
 
-    def idle_ticks(self, now_ns: int) -> int:
+    def ticks_until_due(self, now_ns: int) -> int:
         """Return 1 while work is pending, otherwise the ticks until the next lease renewal."""
         if (
             self._unfinished

@@ -167,7 +167,7 @@ class ModelFeature(Feature):
             for setup in core.arguments['models']
         }
 
-    def idle_ticks(self, now_ns: int) -> int:
+    def ticks_until_due(self, now_ns: int) -> int:
         """Return 1 during a transfer, otherwise the ticks to the next announcement or cleanup."""
         models = self._models.values()
         if not self._transfer.idle or any(model.exchange.waiting for model in models):

@@ -80,7 +80,7 @@ class AntiEntropy:
 
     # -- time -------------------------------------------------------------------------------------
 
-    def idle_ticks(self, used: bool) -> int:
+    def ticks_until_due(self, used: bool) -> int:
         """Return the number of ticks until the next timer fires."""
         due = []
         if used:

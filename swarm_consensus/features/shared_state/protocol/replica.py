@@ -96,9 +96,9 @@ class Replica(LocalWrites):
         return bool(self.level or self.state.context.rows)
 
     @property
-    def idle_ticks(self) -> int:
+    def ticks_until_due(self) -> int:
         """Return the number of ticks (at least 1) until a timer could fire."""
-        due = self._peers.idle_ticks(self.used)
+        due = self._peers.ticks_until_due(self.used)
         if self._flush_tick is not None:
             due = min(due, self._flush_tick - self._ticks)
         return max(1, due)

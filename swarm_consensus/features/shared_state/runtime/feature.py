@@ -183,11 +183,11 @@ class SharedFeature(Feature):
         """Return whether writes are blocked because the disk is full."""
         return self._held is not None
 
-    def idle_ticks(self, now_ns: int) -> int:
+    def ticks_until_due(self, now_ns: int) -> int:
         """Return the number of ticks, at least 1, until a timer may be due."""
         if self._held is not None or self._early or self._waiting:
             return 1
-        return self.replica.idle_ticks
+        return self.replica.ticks_until_due
 
     def dropped(self) -> dict[str, int]:
         """Return the number of dropped messages by reason."""

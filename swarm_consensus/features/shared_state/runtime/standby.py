@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.loop.feature_loader import Standby
+from swarm_consensus.core.loop.feature_loader import UnloadedFeature
 from swarm_consensus.core.manifest import Manifest, RuntimePart
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import Feature
@@ -48,7 +48,7 @@ def replica_config(config: RuntimeConfig) -> ReplicaConfig:
     )
 
 
-class SharedStandby(Standby):
+class SharedStandby(UnloadedFeature):
     """Counts the time since boot, so that the first write does not wait for the peers again."""
 
     dormant = False
@@ -58,12 +58,12 @@ class SharedStandby(Standby):
         core: Core,
         manifest: Manifest,
         part: RuntimePart,
-        loaded: Callable[[Standby, Feature], None],
+        loaded: Callable[[UnloadedFeature, Feature], None],
     ) -> None:
         super().__init__(core, manifest, part, loaded)
         self._state = core.state
         # Invalid settings fail here, at boot, and not at the first write.
-        self._idle_ticks = BACKOFF_MAX * replica_config(core.config).digest_ticks
+        self._ticks_until_due = BACKOFF_MAX * replica_config(core.config).digest_ticks
         self._look_period_ns = LOOK_DIGESTS * core.config.of(SharedStateSettings).digest_ns
         self._look_ns = core.boot.time_ns + self._look_period_ns
         self._ticks = 0
@@ -85,6 +85,6 @@ class SharedStandby(Standby):
         elif now_ns >= self._look_ns:
             self._look_ns = now_ns + self._look_period_ns
 
-    def idle_ticks(self, now_ns: int) -> int:
+    def ticks_until_due(self, now_ns: int) -> int:
         """Return how long an unused replica sleeps."""
-        return self._idle_ticks
+        return self._ticks_until_due

@@ -69,7 +69,7 @@ class StationsFeature(Feature):
         outputs += callee.events
         callee.events.clear()
 
-    def idle_ticks(self, now_ns: int) -> int:
+    def ticks_until_due(self, now_ns: int) -> int:
         """Return the number of ticks until data must be sent or a lease lapses."""
         return ticks_until(self._callee.due_ns(now_ns, self._held()), now_ns, self._tick_ns)
 

@@ -364,7 +364,7 @@ class FleetStop:
         self._is_up_to_date = False
         self._first_valid_question = self._survey.last_question + 1
 
-    def idle_ticks(self) -> int:
+    def ticks_until_due(self) -> int:
         """Return the number of ticks, at least 1, until the next timer is due."""
         if self.active.has_unsaved_changes or self._must_broadcast or self._survey.has_new_reports:
             return 1

@@ -417,6 +417,6 @@ class StopFeature(Feature):
         self._last_notification = StopNotification(order, fleet.stops, reason)
         outputs.append(self._last_notification)
 
-    def idle_ticks(self, now_ns: int) -> int:
+    def ticks_until_due(self, now_ns: int) -> int:
         """Return the number of ticks, at least 1, until a timer may be due."""
-        return 1 if self._waiting else self.fleet.idle_ticks()
+        return 1 if self._waiting else self.fleet.ticks_until_due()

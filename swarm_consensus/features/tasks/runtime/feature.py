@@ -262,7 +262,7 @@ class TaskFeature(Feature):
         if not self._state.controls.is_out_of_service(self._config.robot):
             yield from self._local.findings(own, now_ns)
 
-    def idle_ticks(self, now_ns: int) -> int:
+    def ticks_until_due(self, now_ns: int) -> int:
         """Return 1 while a task is claimed, started or ended; poll periodically while on duty."""
         holds_tasks = bool(self._work.held)
         available = self._local.worker is not None

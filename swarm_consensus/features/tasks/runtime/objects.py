@@ -117,7 +117,7 @@ class TaskObjectFeature(Feature):
 
     # -- effects -----------------------------------------------------------------------------------
 
-    def idle_ticks(self, now_ns: int) -> int:
+    def ticks_until_due(self, now_ns: int) -> int:
         """Return the number of ticks, at least 1, until the next position check."""
         return ticks_until(self._check_at_ns, now_ns, self._config.tick_ns)
 

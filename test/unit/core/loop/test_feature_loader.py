@@ -196,7 +196,7 @@ def test_lazy_loading_changes_no_frame_write_output_or_timer() -> None:
     ('hook', 'planted'),
     [
         ('step', lambda self, ticked, now_ns, outputs: outputs.append(Notice('active'))),
-        ('idle_ticks', lambda self, now_ns: 1),
+        ('ticks_until_due', lambda self, now_ns: 1),
         ('findings', lambda self, now_ns: [Finding('active', 'active')]),
     ],
 )

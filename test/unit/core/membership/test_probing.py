@@ -312,7 +312,7 @@ def test_skipping_idle_ticks_equals_stepping_through_them():
     for seed in range(20):
         stepped, jumping = Lone('a', 'b', seed=seed), Lone('a', 'b', seed=seed)
         for _ in range(100):
-            ticks = jumping.swim.idle_ticks()
+            ticks = jumping.swim.ticks_until_due()
             assert ticks >= 1
             stepped.pass_time(ticks - 1)
             assert not stepped.sends, f'seed {seed}'

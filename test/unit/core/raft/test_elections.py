@@ -259,7 +259,7 @@ def test_no_effects_before_idle_ticks_elapse() -> None:
     assert swarm.committed(request), 'its deadline is still to come, and means nothing'
     for name, least in (('a', 1), ('b', 8), ('c', 8)):
         raft = swarm[name]
-        idle = raft.idle_ticks()
+        idle = raft.ticks_until_due()
         assert idle >= least, name
         for _ in range(idle - 1):
             raft.tick()

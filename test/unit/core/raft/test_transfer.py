@@ -285,7 +285,7 @@ def test_idle_ticks_respect_transfer_deadline() -> None:
     with swarm.cut('a'):
         swarm.receive('a', VoteRequest(2, 'b', 1, 1, pre=False, transfer=True))
         assert swarm.role('a') is Role.FOLLOWER
-        assert swarm['a'].idle_ticks() == 10
+        assert swarm['a'].ticks_until_due() == 10
         swarm.tick('a', count=10)
     assert swarm.robots['a'].transfers == [TransferResult('b', TransferEnd.TIMEOUT)]
 

@@ -227,7 +227,7 @@ class Air:
                 self._hash.update(f'{self.now} {name} {event}'.encode())
                 if self._listener is not None:
                     self._listener(self.now, name, event)
-        wake = self.now + swim.idle_ticks()
+        wake = self.now + swim.ticks_until_due()
         if robot.planned < self.now or wake < robot.planned:
             robot.planned = wake
             self.after(wake - self.now, lambda: self._wake(name, wake))
