@@ -138,7 +138,7 @@ class Averages(FusedSubjects[_Average]):
         if not steady or not robots or fusion is None:
             self._coordinator.set_swarm_fusion(subject, None, now_ns)
             return
-        oldest_ns = max(0, average.protocol.oldest_us()) * 1000
+        oldest_ns = max(0, average.protocol.oldest_input_age_us()) * 1000
         if average.policy.evidence_age_max_ns:
             # The protocol also remembers the age of beliefs that have left the sums.
             oldest_ns = min(oldest_ns, average.policy.evidence_age_max_ns)

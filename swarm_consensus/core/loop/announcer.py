@@ -50,14 +50,14 @@ class Announcer:
     def send_announcements(self, now_ns: int) -> None:
         """Send the format, the digest of the settings and the lack of evidence, each if due."""
         if (known := self._formats.take_announcement(now_ns)) is not None:
-            self._announce_format(known)
+            self._announce_supported_format(known)
             self._profiles.announce()
         if self._formats.allows(KINDS[NoEvidence].format):
             no_evidence = self._belief_health.take_due_message(now_ns, self._sender.overlay.stretch)
             if no_evidence is not None:
                 self._sender.offer(no_evidence)
 
-    def _announce_format(self, known: KnownFormat) -> None:
+    def _announce_supported_format(self, known: KnownFormat) -> None:
         """Tell the neighbours. In a large swarm, each robot and the leader also tell each other."""
         self._sender.gossip_later(known)
         leader = self._raft.leader

@@ -165,7 +165,7 @@ class ConsensusNode(ManagedNode):
             failed=self._on_fatal_error,
             taps=self._taps,
             format_in_force=self._format_in_force,
-            correlations=self._correlations,
+            correlations=self._correlation_by_policy,
             on_model=independence.on_model,
             link=self._link,
             keyring=self._keyring,
@@ -328,7 +328,7 @@ class ConsensusNode(ManagedNode):
         runtime = self._runtime
         return 1 if runtime is None else runtime.format_in_force
 
-    def _correlations(self) -> dict[str, float]:
+    def _correlation_by_policy(self) -> dict[str, float]:
         runtime = self._runtime
         return {} if runtime is None else runtime.correlations
 

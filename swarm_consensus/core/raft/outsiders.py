@@ -58,7 +58,7 @@ class Outsiders:
         self.waiting = False
 
     @property
-    def log_holder(self) -> str:
+    def excluded_by(self) -> str:
         """A robot that holds a log excluding this robot, or '' if there is none."""
         state = self._state
         if not state.log.last_index:

@@ -519,7 +519,7 @@ class Raft:
     @property
     def excluded_by(self) -> str:
         """A robot that holds a log excluding this robot, or '' if there is none."""
-        return self._outsiders.log_holder
+        return self._outsiders.excluded_by
 
     @property
     def pending_proposals(self) -> KeysView[str]:

@@ -302,7 +302,7 @@ class BeliefHealth:
         # Rank of each state: problems first, worst first, then the healthy state.
         states: dict[str, int] = {}
         for name in sorted({*self._own, *self._inference_updates, *self._others}):
-            own = self._own_belief_problem(name, now_ns)
+            own = self._own_problem_under_policy(name, now_ns)
             differs = self._label_mismatch(name)
             reported = None if own is not None else self._inference_problem(name, now_ns)
             if own is not None:
@@ -386,7 +386,7 @@ class BeliefHealth:
             return COMES, 2
         return f'{LAST}{seconds(now_ns - own.counted_ns)} ago', 1
 
-    def _own_belief_problem(self, name: str, now_ns: int) -> BeliefProblem | None:
+    def _own_problem_under_policy(self, name: str, now_ns: int) -> BeliefProblem | None:
         """Return the problem, if any, with this robot's beliefs under one policy."""
         own = self._own.get(name)
         _, updated_ns = self._inference_updates.get(name, (None, None))

@@ -156,7 +156,7 @@ class Averaging:
         self._partners = PartnerSelection(neighbours, config.shares_max)
         self._root = RootElection(self._index, config.incarnation, config.round_ticks, now)
         self._oldest = OldestInput(self._index)
-        self._update_root_mass()
+        self._set_unit_mass_if_root()
 
     # -- queries -----------------------------------------------------------------------------------
 
@@ -178,7 +178,7 @@ class Averaging:
         """
         return sums_of(self.mass)
 
-    def oldest_us(self) -> int:
+    def oldest_input_age_us(self) -> int:
         """Return the age of the oldest known input, or -1 if there is none."""
         born = self._oldest.creation_tick()
         return -1 if born is None else (self._now - born) * self.config.tick_us
@@ -287,10 +287,10 @@ class Averaging:
     # -- root and oldest input ---------------------------------------------------------------------
 
     def _on_root_heartbeat(self) -> None:
-        self._update_root_mass()
+        self._set_unit_mass_if_root()
         self._oldest.enter_window(self._root.index, self._root.epoch)
 
-    def _update_root_mass(self) -> None:
+    def _set_unit_mass_if_root(self) -> None:
         """Set the `root` component to 1 at the root and 0 elsewhere."""
         wanted = ROOT_UNIT if self._root.index == self._index else 0
         self.mass[-1] += wanted - int(self._input[-1])

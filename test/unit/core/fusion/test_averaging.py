@@ -219,12 +219,12 @@ def test_oldest_evidence_age_propagates_and_expires() -> None:
     for _ in range(60):
         swarm.step()
     for average in swarm.averages:
-        assert abs(average.oldest_us() / TICK_US - 1_060) <= 12
+        assert abs(average.oldest_input_age_us() / TICK_US - 1_060) <= 12
     swarm.put(3, np.ones(WIDTH))
     for _ in range(200):
         swarm.step()
     for average in swarm.averages:
-        assert abs(average.oldest_us() / TICK_US - 260) <= 12
+        assert abs(average.oldest_input_age_us() / TICK_US - 260) <= 12
 
 
 # -- a single robot --------------------------------------------------------------------------------
