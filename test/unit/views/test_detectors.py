@@ -96,13 +96,13 @@ def test_a_failed_detector_raises_an_alarm_and_is_shown_first_among_many():
 def test_the_node_reports_its_rate_and_newest_result(monkeypatch):
     times_s = iter([10.0, 10.25, 10.5, 12.5])
     recent = detector_status.RecentResults()
-    assert recent.values() == {}
+    assert recent.diagnostic_values() == {}
     with monkeypatch.context() as patch:
         patch.setattr(detector_status.time, 'monotonic', lambda: next(times_s))
         recent.add([], [])
         recent.add(['dog'], [0.5])
         recent.add(['sofa', 'cat', 'cat'], [0.7, 0.4, 0.99])
-        values = recent.values()
+        values = recent.diagnostic_values()
     expected = {'rate_hz': '4', 'result_age_s': '2.0', 'last_detections': '2 cat 0.99, sofa 0.70'}
     assert values == expected
     assert detector_status.summary([], []) == 'nothing'
