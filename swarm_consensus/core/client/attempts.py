@@ -60,6 +60,11 @@ class Attempts(Generic[T]):
         """Whether an attempt may have an effect that no response has reported."""
         return not self._settled and (self._lost or self._open > 0)
 
+    @property
+    def awaits_response(self) -> bool:
+        """Whether the response to an attempt may still arrive."""
+        return self._open > 0
+
     def on_sent(self) -> None:
         """Count an attempt."""
         self._open += 1

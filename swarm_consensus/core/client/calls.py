@@ -164,6 +164,13 @@ class Call(ABC, Generic[T]):
                 # Failing discards the pending requests, which may also raise.
                 self.run_guarded(self.fail, error)
 
+    def shorten_deadline(self, left_s: float) -> None:
+        """Let a call that was sent time out in `left_s` seconds at the latest."""
+        with self._lock:
+            assert self._deadline is not None
+            self._deadline = min(self._deadline, time.monotonic() + left_s)
+            self.idle_until = 0.0
+
     def schedule_resend(self, delay_s: float) -> None:
         """Postpone the next resend until `delay_s` seconds from now."""
         with self._lock:

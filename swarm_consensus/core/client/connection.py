@@ -126,6 +126,7 @@ class RobotConnection:
         may_fail_over: Callable[[Callable[[], None]], bool] | None = None,
         attempt_timeout: Callable[[float], float] = float,
         optional: bool = False,
+        merge: Callable[[T, T], T] | None = None,
     ) -> PollingFuture[T]:
         """
         Ask a service, on the local channel if possible. A request past a size limit is refused.
@@ -145,6 +146,8 @@ class RobotConnection:
             only later, it calls its argument.
         :param attempt_timeout: returns the timeout of each attempt, given the remaining time, s.
         :param optional: older releases lack the service; for them, `otherwise` gives the result.
+        :param merge: adds a later result to the first, if each robot that gets the request has an
+            effect of its own. The call then waits up to GRACE_S for the other robots that it asked.
         :raises ValueError: a field of the request has an invalid value.
         :raises ClientClosedError: the client was closed.
         """
@@ -162,6 +165,7 @@ class RobotConnection:
             attempt_timeout=attempt_timeout,
             discovery_timeout=self._discovery_timeout,
             not_found_error=self._not_found_error,
+            merge=merge,
         )
         if (refused := call.prepare(kind, measure)) is not None:
             return self._completed_future(convert(refused))

@@ -20,7 +20,7 @@ from swarm_consensus.core.base.calls import CallStatus, duration_ns
 from swarm_consensus.core.base.reasons import INTERRUPTED, NOT_OFFERED
 from swarm_consensus.core.channel.endpoint import ChannelEndpoint
 from swarm_consensus.core.client.attempts import Attempts, Resend, UnknownIds
-from swarm_consensus.core.client.calls import Call
+from swarm_consensus.core.client.calls import GRACE_S, Call
 from swarm_consensus.core.client.channels import Channels, RobotChannel, Step
 from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.core.client.failover import RobotFailover
@@ -123,6 +123,7 @@ class ServiceCall(Call[T]):
         attempt_timeout: Callable[[float], float],
         discovery_timeout: float,
         not_found_error: Callable[[], RobotNotFoundError],
+        merge: Callable[[T, T], T] | None = None,
     ) -> None:
         self._message = message
         if type(timeout) not in (float, int):
@@ -139,6 +140,7 @@ class ServiceCall(Call[T]):
         self._retry = retry
         self._may_fail_over = may_fail_over
         self._attempt_timeout = attempt_timeout
+        self._merge = merge
         self._number = next(routes.channels.numbers)
         self.in_loop = get_ident() == routes.channels.loop_thread
         self._build_request: Callable[[float], Any] | None = None
@@ -148,6 +150,8 @@ class ServiceCall(Call[T]):
         # The lock of the channels guards the rest.
         self._attempts = Attempts(otherwise)
         self._concluded = False
+        # The result so far, while the call waits for further responses to merge.
+        self._merged: T | None = None
         self._on_channel: dict[RobotChannel, int] = {}
         self._busy_until: dict[RobotChannel, float] = {}
         self._robots: list[RobotChannel] = []
@@ -206,7 +210,7 @@ class ServiceCall(Call[T]):
         if not robots:
             robots.append(routes.choose_robot(0))
             return robots[0]
-        if self._retry is Resend.NEVER:
+        if self._retry is Resend.NEVER or self._merged is not None:
             return None
         fails_over = self._retry is not Resend.SAME_ROBOT and len(routes.clients) > 1
         if fails_over and self._may_fail_over is not None:
@@ -341,10 +345,22 @@ class ServiceCall(Call[T]):
                 final = self._attempts.on_response(result, self._is_invalid, self._was_unknown)
                 if final is None:
                     return
-                # No further attempt may start between here and the end of the call.
-                self._concluded = True
                 result = final
+                if self._merge is not None:
+                    result = final if self._merged is None else self._merge(self._merged, final)
+                    self._merged = result
+                awaits_others = self._awaits_other_robots()
+                # No further attempt may start between here and the end of the call.
+                self._concluded = not awaits_others
+            if awaits_others:
+                self.shorten_deadline(GRACE_S)
+                return
         self.finish(lambda: result)
+
+    def _awaits_other_robots(self) -> bool:
+        """Return whether another robot may still add to a merged result."""
+        asked_several = len(set(self._robots)) > 1
+        return self._merged is not None and asked_several and self._attempts.awaits_response
 
     def _is_invalid(self) -> bool:
         try:
@@ -362,6 +378,8 @@ class ServiceCall(Call[T]):
         return str(getattr(self._build_message(), 'request_id', ''))
 
     def timeout_result(self) -> T:
+        if self._merged is not None:
+            return self._merged
         return self._attempts.timeout_result(self._routes.timeout_reason(self._timeout))
 
     def discard_pending(self) -> None:

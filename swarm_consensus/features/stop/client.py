@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from functools import partial
 from typing import TYPE_CHECKING
 
-from swarm_consensus.core.base.values import value
+from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.client.answers import Outcome
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.calls import poll_timeout
@@ -93,6 +93,7 @@ class Fleet(ClientMethods):
             timeout=timeout,
             # A second robot makes a stop of its own, which is better than none.
             retry=Resend.ANY_ROBOT,
+            merge=_with_stops_of if stop else None,
             attempt_timeout=partial(poll_timeout, timeout),
         )
 
@@ -139,6 +140,13 @@ class AsyncioFleet(Twin):
 def _released_of(response: ReleaseResponse) -> ReleasedStops:
     stops = () if response.outcome is None else response.outcome.stops
     return ReleasedStops(response.status, response.reason, tuple(each.name for each in stops))
+
+
+def _with_stops_of(first: FleetMotion, later: FleetMotion) -> FleetMotion:
+    """Add the stops of another robot's response; the first robot may not have received them yet."""
+    stops = sorted(map(parse_stop, {*first.stops, *later.stops}), key=lambda stop: stop.order)
+    newest = {stop.robot: stop.name for stop in stops}
+    return replace(first, stops=tuple(newest[robot] for robot in sorted(newest)))
 
 
 def _motion_of(response: StopResponse) -> FleetMotion:

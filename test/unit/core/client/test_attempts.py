@@ -19,7 +19,8 @@ from swarm_consensus.core.decisions.ledger import Ledger
 from swarm_consensus.core.decisions.types import Command, Level, Status, no_answer
 from swarm_consensus.features.keyvalue.client.values import KeyChange
 from swarm_consensus.features.keyvalue.protocol.operations import ResultStatus
-from swarm_consensus.srv import KeyValue
+from swarm_consensus.features.stop.client import Fleet, FleetMotion
+from swarm_consensus.srv import KeyValue, Stop
 
 DONE = KeyChange(Status.DECIDED, '', ResultStatus.DONE, 7)
 DISK_FULL = KeyChange(Status.REFUSED, 'the disk is full')
@@ -116,6 +117,23 @@ class Client:
         self.call.advance(self.now_s)
         return self.call.future
 
+    def request_id(self):
+        return 'id'
+
+    def ask(self, kind, _name, message, **options):
+        """Start a call as `RobotConnection.ask` does."""
+        self.call = ServiceCall(
+            self._routes,
+            message,
+            may_fail_over=None,
+            discovery_timeout=1.0,
+            not_found_error=RobotNotFoundError,
+            **options,
+        )
+        self.call.prepare(kind, None)
+        self.call.advance(self.now_s)
+        return self.call.future
+
     def wait(self, seconds):
         for _ in range(seconds):
             self.now_s += 1.0
@@ -165,3 +183,31 @@ def test_retries_depend_on_retry_policy_and_request_size(client, retry, key, exp
     client.put(retry, key)
     client.wait(4)
     assert (len(client.one.asked), len(client.two.asked)) == expected
+
+
+def test_stop_includes_the_stop_that_a_retry_has_caused_on_another_robot(client):
+    answer = Fleet(client).stop()
+    client.wait(1)
+    # The first robot answers before the second robot's stop has reached it.
+    client.one.asked[0].set_result(Stop.Response(at_rest=True, stops=['one:1#1', 'two:1#9']))
+    assert not answer.done()
+    client.two.asked[0].set_result(Stop.Response(at_rest=False, stops=['two:1#10']))
+    assert answer.result() == FleetMotion(at_rest=True, stops=('one:1#1', 'two:1#10'))
+
+
+def test_stop_waits_only_briefly_for_a_silent_robot_and_sends_no_further_request(client):
+    answer = Fleet(client).stop(timeout=60.0)
+    client.wait(1)
+    client.now_s += 0.9
+    client.two.asked[0].set_result(Stop.Response(at_rest=True, stops=['two:1#1']))
+    for _ in range(7):
+        client.now_s += 0.1
+        client.call.advance(client.now_s)
+    assert answer.result() == FleetMotion(at_rest=True, stops=('two:1#1',))
+    assert (len(client.one.asked), len(client.two.asked)) == (1, 1)
+
+
+def test_stop_that_asked_one_robot_ends_with_its_response(client):
+    answer = Fleet(client).stop()
+    client.one.asked[0].set_result(Stop.Response(at_rest=True, stops=['one:1#1']))
+    assert answer.result() == FleetMotion(at_rest=True, stops=('one:1#1',))
