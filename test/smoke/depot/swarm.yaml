@@ -14,6 +14,7 @@ consensus:
     - swarm_testing.mission_code:ten_steps
     - again=swarm_testing.mission_code:until_told
     - swarm_testing.mission_code:decide
+    - swarm_testing.mission_code:crane_task
   activities:
     - swarm_testing.mission_code:step
     - ask=action:decide:swarm_consensus/action/Decide

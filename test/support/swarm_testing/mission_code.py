@@ -90,3 +90,8 @@ def step(context: ActivityContext, given: Any) -> object:
 async def locate(mission: Mission, name: str) -> object:
     """Return the coordinates of a location."""
     return list((await mission.location(name)).point)
+
+
+async def crane_task(mission: Mission, _goal: Any) -> None:
+    """Wait for one task, which needs a capability that no worker has."""
+    await mission.task((1.0, 2.0), capabilities=['crane'])
