@@ -107,7 +107,7 @@ def test_it_passes_the_layer_test(package: dict[str, str]) -> None:
     test.parent.mkdir(parents=True)
     shutil.copy(SUPPORT.parent / 'package' / test.name, test)
     rules = 'role_allows or require or readme or defined_once'
-    assert '4 passed' in run({**os.environ, **package}, '-m', 'pytest', '-q', test, '-k', rules)
+    assert '5 passed' in run({**os.environ, **package}, '-m', 'pytest', '-q', test, '-k', rules)
 
 
 @pytest.mark.parametrize(
