@@ -90,6 +90,8 @@ class Behaviour:
     """The replay of a mission accepts floats that differ by rounding."""
     saves_stop_before_rest: bool = True
     """A robot reports rest only with the stop on disk, even before all robots have started."""
+    paces_agreement: bool = True
+    """The level `agreed` keeps to a share of the channel's airtime."""
 
     def limited_to(self, format_max: int) -> Behaviour:
         """Return the behaviour of a robot that uses no format above `format_max`."""
@@ -118,6 +120,7 @@ RELEASE_0_5 = replace(
     encodes_state_in_steps=False,
     tolerates_rounding=False,
     saves_stop_before_rest=False,
+    paces_agreement=False,
 )
 RELEASE_0_4 = replace(
     RELEASE_0_5,
