@@ -3,16 +3,21 @@ The simulated radio: loss, duplication, delay, cut links, MTUs and one shared ch
 
 Each copy of a frame is one UDP datagram. It is split into IP fragments by the sender's MTU, and
 arrives only if all of them do.
+
+The channel is unlimited by default. `bits_per_second` limits its bytes, as on a cable. An
+`access_point` models Wi-Fi, which is limited by packets (access_point.py).
 """
 
 from __future__ import annotations
 
 from collections import Counter, defaultdict, deque
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
 from random import Random
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.transport.frame import TrafficClass
+from swarm_consensus.simulation.access_point import MULTICAST, Channel, OnArrival
 from swarm_consensus.simulation.wifi import WifiChannel
 
 # The MTU of Ethernet and Wi-Fi; `transport.budget.wire_bytes` assumes it too.
@@ -20,6 +25,8 @@ MTU = 1_500
 IP_HEADER_BYTES = 20
 # The default transmit queue of a Linux interface.
 QUEUE_PACKETS = 1_000
+# The time that a robot needs to pass one packet to its interface.
+SEND_NS = 20_000
 
 
 @value
@@ -58,6 +65,19 @@ def fragments(size: int, mtu: int) -> tuple[int, ...]:
     return tuple(IP_HEADER_BYTES + min(step, payload - at) for at in range(0, payload, step))
 
 
+class _Reassembly:
+    """A callback for each fragment of a datagram, which reports the arrival of the last one."""
+
+    def __init__(self, missing: int, on_arrival: OnArrival) -> None:
+        self._missing = missing
+        self._on_arrival = on_arrival
+
+    def __call__(self) -> None:
+        self._missing -= 1
+        if not self._missing:
+            self._on_arrival()
+
+
 class Network:
     """
     The network model that decides whether and when frames arrive.
@@ -68,6 +88,9 @@ class Network:
     :ivar bits_per_second: capacity shared by all robots, first come first served; 0 means
         unlimited.
     :ivar queue_packets: maximum number of queued packets per sender.
+    :ivar access_point: the Wi-Fi channel that carries all packets; it replaces `bits_per_second`
+        and `queue_packets`. Faults apply to the packets that it delivers.
+    :ivar marks: DSCP by traffic class at an access point; None uses the robots' default.
     :ivar packets_by: IP packets that each sender has transmitted, including those that were lost.
     :ivar bytes_by: bytes that each sender has transmitted, with IP, UDP and RTPS headers.
     :ivar overflows: datagrams dropped at a full queue; they are not transmitted.
@@ -80,12 +103,17 @@ class Network:
         self.mtus: dict[str, int] = {}
         self.bits_per_second = 0
         self.queue_packets = QUEUE_PACKETS
+        self.access_point: Channel | None = None
+        self.marks: Mapping[TrafficClass, int] | None = None
         self.packets_by: Counter[str] = Counter()
         self.bytes_by: Counter[str] = Counter()
         self.overflows = 0
         self._busy_until_ns = 0
         # By sender, the time at which each queued packet finishes transmitting.
         self._queues: defaultdict[str, deque[int]] = defaultdict(deque)
+        # By robot: its number at the access point, and when it has passed on its last packet.
+        self._stations: dict[str, int] = {}
+        self._sent_ns: Counter[str] = Counter()
         self._cut: set[tuple[str, str]] = set()
         # Individual links that are down, independently of partitions.
         self._missing: set[tuple[str, str]] = set()
@@ -170,6 +198,39 @@ class Network:
         self.packets_by[sender] += len(packets)
         self.bytes_by[sender] += sum(packets)
         return wait_ns
+
+    def station(self, robot: str) -> int:
+        """Return a robot's number at the access point; robots are numbered on first use."""
+        return self._stations.setdefault(robot, len(self._stations))
+
+    def relay(
+        self,
+        sender: str,
+        receiver: str,
+        packets: tuple[int, ...],
+        *,
+        dscp: int,
+        now_ns: int,
+        on_arrival: OnArrival | None = None,
+    ) -> None:
+        """
+        Count one datagram, and send it through the access point.
+
+        :param receiver: '' for multicast, which only takes airtime.
+        :param on_arrival: called when all packets have arrived.
+        """
+        assert self.access_point is not None
+        if on_arrival is not None and len(packets) > 1:
+            on_arrival = _Reassembly(len(packets), on_arrival)
+        source = self.station(sender)
+        target = self.station(receiver) if receiver else MULTICAST
+        at_ns = max(self._sent_ns[sender], now_ns)
+        for size in packets:
+            at_ns += SEND_NS
+            self.access_point.send(at_ns, source, target, size, dscp >> 3, on_arrival)
+        self._sent_ns[sender] = at_ns
+        self.packets_by[sender] += len(packets)
+        self.bytes_by[sender] += sum(packets)
 
     def passes(self, sender: str, receiver: str, packets: tuple[int, ...], now_ns: int) -> bool:
         """Decide at random whether all packets of a datagram reach the receiver."""

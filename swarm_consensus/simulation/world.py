@@ -25,9 +25,11 @@ from swarm_consensus.core.storage.memory import DiskCopy, MemoryDisk, SimulatedC
 from swarm_consensus.core.storage.recovery import open_recovering
 from swarm_consensus.core.transport.budget import wire_bytes
 from swarm_consensus.core.transport.codec import Codec
-from swarm_consensus.core.transport.frame import FORMAT_MARK, Frame, direct_receiver
+from swarm_consensus.core.transport.frame import FORMAT_MARK, Frame, TrafficClass, direct_receiver
 from swarm_consensus.core.transport.keys import Keys
+from swarm_consensus.core.transport.marks import dscp_by_class
 from swarm_consensus.features.models.chunks import MemoryChunks
+from swarm_consensus.simulation.access_point import Channel
 from swarm_consensus.simulation.fuse import Fuse
 from swarm_consensus.simulation.host import Host
 from swarm_consensus.simulation.network import Faults, Network
@@ -277,6 +279,21 @@ class World:
 
     def run(self, until_ns: int) -> None:
         """Advance time to `until_ns`."""
+        if self.network.access_point is not None:
+            self._run_channel(self.network.access_point, until_ns)
+        self._run_agenda(until_ns)
+
+    def _run_channel(self, channel: Channel, until_ns: int) -> None:
+        """Advance the channel and the agenda in lockstep."""
+        agenda = self._agenda
+        while self.now_ns < until_ns:
+            due_ns = min(agenda[0][0], until_ns) if agenda else until_ns
+            self.now_ns, arrivals = channel.run(max(due_ns, self.now_ns))
+            for on_arrival in arrivals:
+                on_arrival()
+            self._run_agenda(self.now_ns)
+
+    def _run_agenda(self, until_ns: int) -> None:
         agenda = self._agenda
         while agenda and agenda[0][0] <= until_ns:
             time_ns, _, action = heapq.heappop(agenda)
@@ -293,6 +310,9 @@ class World:
             arrival = FrameArrived(header, batch, signature)
             size = wire_bytes(len(header.sender), len(header.to), len(batch), len(signature))
             packets = network.packets_of(sender, size)
+            if network.access_point is not None:
+                self._relay(sender, arrival, packets)
+                continue
             direct = direct_receiver(header)
             for place, host in (self._named.get(direct, {}) if direct else self._hosts).items():
                 if place == sender:
@@ -306,6 +326,29 @@ class World:
                 if network.passes(sender, place, packets, now_ns + wait_ns):
                     for delay_ns in network.delays(sender, place, now_ns + wait_ns):
                         self._deliver(host, arrival, now_ns + wait_ns + delay_ns)
+
+    def _relay(self, sender: str, arrival: FrameArrived, packets: tuple[int, ...]) -> None:
+        """Send a copy of a frame through the access point to each receiver that is running."""
+        dscp = self._dscp(TrafficClass(arrival.header.traffic_class))
+        direct = direct_receiver(arrival.header)
+        for place, host in (self._named.get(direct, {}) if direct else self._hosts).items():
+            if place != sender and host.runtime is not None:
+                spared = not direct and self._is_spared(arrival.header.to, host.config.robot)
+                land = None if spared else partial(self._land, sender, host, arrival, packets)
+                self.network.relay(
+                    sender, place, packets, dscp=dscp, now_ns=self.now_ns, on_arrival=land
+                )
+
+    def _dscp(self, traffic_class: TrafficClass) -> int:
+        return (self.network.marks or dscp_by_class(len(self._hosts)))[traffic_class]
+
+    def _land(
+        self, sender: str, host: Host, arrival: FrameArrived, packets: tuple[int, ...]
+    ) -> None:
+        """Apply the network's faults to a frame that the access point has delivered."""
+        if self.network.passes(sender, host.place, packets, self.now_ns):
+            for delay_ns in self.network.delays(sender, host.place, self.now_ns):
+                self._deliver(host, arrival, self.now_ns + delay_ns)
 
     def _is_spared(self, to: str, robot: str) -> bool:
         """Return whether delivery can be skipped because the frame is for another robot."""
