@@ -52,6 +52,7 @@ MODULES = {
     'loss': 'bench.loss',
     'lossy_write': 'bench.lossy_write.comparison',
     'congestion': 'bench.congestion',
+    'wifi': 'bench.wifi.table',
     'link': 'bench.link',
     'stations': 'bench.features.stations.stations',
     'dashboard': 'bench.dashboard',
