@@ -57,6 +57,12 @@ network:
   # For `link: zenoh`: a Zenoh configuration file, relative to swarm.yaml, that replaces the other
   # keys of the link except `certificates`.
   #zenoh_config: ""
+  # Mark the packets of urgent frames (DSCP), so that Wi-Fi sends them before video and downloads.
+  # Bulk data and other ROS topics stay unmarked.
+  #dscp: true
+  # For `link: zenoh`, whose QUIC connections cannot be marked: also connect peers by plain UDP, for
+  # the frames that `dscp` marks. Must be the same on all robots and stations.
+  #zenoh_dscp: false
 
 # Where robots keep their data.
 storage:

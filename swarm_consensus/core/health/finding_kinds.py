@@ -5,7 +5,8 @@ from swarm_consensus.core.health.finding import FindingGroup, FindingKind
 LINK_PROBLEM = FindingKind(
     'link-problem',
     FindingGroup.NETWORK,
-    meaning='a private or Zenoh link is impaired',
+    meaning='a private or Zenoh link is impaired, or frames cannot be '
+    '[marked](network.md#priority-on-wi-fi)',
     fix='if the link is down, run the doctor on that robot',
 )
 NAME_CONFLICT = FindingKind(

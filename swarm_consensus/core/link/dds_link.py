@@ -28,6 +28,7 @@ from swarm_consensus.core.link.relay_protocol import (
     QUEUES,
     READY,
     SEPARATOR,
+    WARNING,
     message_bytes_max,
 )
 from swarm_consensus.core.link.settings import LinkSettings
@@ -68,6 +69,7 @@ class DdsLink:
         self._alarm_lock = threading.Lock()
         self._full_since_s: float | None = None
         self._problem = 'the DDS link has not started yet'
+        self._warning = ''
         # The reason of the last restart, until `problems` has returned it.
         self._unreported: deque[str] = deque(maxlen=1)
         self._started = threading.Event()
@@ -134,8 +136,9 @@ class DdsLink:
                     queue.recv(1)
 
     def problems(self) -> tuple[str, ...]:
-        """Return why the relay is not running, or why it has restarted since the last call."""
+        """Return why the relay is down or has restarted since the last call, or its warning."""
         problem = self._unreported.popleft() if self._unreported else self._problem
+        problem = problem or self._warning
         return (problem,) if problem else ()
 
     def destroy(self) -> None:
@@ -191,7 +194,11 @@ class DdsLink:
                 if reason == READY:
                     reason = ''
                     self._problem = ''
+                    self._warning = ''
                     self._started.set()
+                elif reason.startswith(WARNING):
+                    self._warning = reason.removeprefix(WARNING)
+                    reason = ''
         code = relay.returncode
         how = f'was terminated by signal {-code}' if code < 0 else f'has exited with code {code}'
         return code, reason if reason and code > 0 else f'its process {how}'

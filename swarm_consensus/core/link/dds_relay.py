@@ -2,7 +2,8 @@
 The process that holds the DDS participant of the private link (see dds_link.py).
 
 It reads its settings from stdin, and passes serialized frames between DDS and the sockets that its
-arguments name. It prints `READY` or why it ends, and ends when its parent closes the first socket.
+arguments name. It prints `READY`, warnings, or why it ends, and ends when its parent closes the
+first socket.
 """
 
 from __future__ import annotations
@@ -37,6 +38,7 @@ from swarm_consensus.core.link.relay_protocol import (
     EXIT_NEW_ADDRESS,
     READY,
     SEPARATOR,
+    WARNING,
     message_bytes_max,
     queue_of,
 )
@@ -108,6 +110,7 @@ def _publish_frames(
     """Publish the parent's frames until it closes the socket."""
     buffer = memoryview(bytearray(size))
     prune_at_s = 0.0
+    reported = ''
     try:
         while count := outgoing.recv_into(buffer):
             receiver, _, data = bytes(buffer[:count]).partition(SEPARATOR)
@@ -115,6 +118,9 @@ def _publish_frames(
             if (now_s := time.monotonic()) >= prune_at_s:
                 prune_at_s = now_s + LOOK_S
                 topics.prune()
+            if topics.marker.problem != reported:
+                reported = topics.marker.problem
+                print(WARNING + reported, flush=True)
     except Exception:  # noqa: BLE001 -- a relay that only receives must not stay
         traceback.print_exc()
         os._exit(1)

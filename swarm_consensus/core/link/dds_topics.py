@@ -27,6 +27,7 @@ from swarm_consensus.core.link.inbox_topics import (
 )
 from swarm_consensus.core.link.settings import LinkSettings
 from swarm_consensus.core.patches.node_internals import NodeWithoutParameterEvents
+from swarm_consensus.core.patches.packet_marks import DdsMarker
 from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.msg import Frame as FrameMessage
 
@@ -55,11 +56,14 @@ class DdsTopics:
     The endpoints of one member.
 
     One thread may call `send` and `prune`, and another `receive` and `subscribe_new_topics`.
+
+    :ivar marker: marks the frames that `send` publishes.
     """
 
     def __init__(self, context: Context, settings: LinkSettings) -> None:
         self._context = context
         self._node = _BareNode(context)
+        self.marker = DdsMarker({} if settings.role == 'listener' else settings.marks)
         self._is_listener = settings.role == 'listener'
         reliable = settings.reliable and not self._is_listener
         self._qos = QoSProfile(
@@ -87,11 +91,17 @@ class DdsTopics:
         receivers = sorted(others)
         if settings.role == 'robot':
             receivers = expected_receivers(settings.name, settings.robots, settings.voters_max)
-        self._to_all = node.create_publisher(FrameMessage, _ALL, qos).handle.publish_raw
-        self._to_stations = node.create_publisher(FrameMessage, _FOR_STATIONS, qos).handle
-        self._robots = InboxPublishers(node, _ALL, qos, receivers, others, clock=time.monotonic)
+        marker = self.marker
+        self._to_all = marker.publish_function(
+            node.create_publisher(FrameMessage, _ALL, qos).handle
+        )
+        self._stations_publisher = node.create_publisher(FrameMessage, _FOR_STATIONS, qos).handle
+        self._to_stations = marker.publish_function(self._stations_publisher)
+        self._robots = InboxPublishers(
+            node, _ALL, qos, receivers, others, clock=time.monotonic, marker=marker
+        )
         self._stations = InboxPublishers(
-            node, _FOR_STATIONS, qos, receivers=(), others=(), clock=time.monotonic
+            node, _FOR_STATIONS, qos, receivers=(), others=(), clock=time.monotonic, marker=marker
         )
         self._named_robots = others
 
@@ -122,10 +132,13 @@ class DdsTopics:
             self._to_all(data)
         elif receiver in self._named_robots or self._robots.has_inbox(receiver):
             self._robots.send(receiver, data, self._to_all)
-        elif self._to_stations.get_subscription_count() > 1 and self._stations.has_inbox(receiver):
-            self._stations.send(receiver, data, self._to_stations.publish_raw)
+        elif self._has_several_stations() and self._stations.has_inbox(receiver):
+            self._stations.send(receiver, data, self._to_stations)
         else:
-            self._to_stations.publish_raw(data)
+            self._to_stations(data)
+
+    def _has_several_stations(self) -> bool:
+        return bool(self._stations_publisher.get_subscription_count() > 1)
 
     def prune(self) -> None:
         """Destroy the publishers for stations that have left."""

@@ -24,6 +24,7 @@ from rclpy.node import Node
 from rclpy.qos import QoSProfile
 
 from swarm_consensus.core.membership.ring import ring_neighbours
+from swarm_consensus.core.patches.packet_marks import DdsMarker, Publish
 from swarm_consensus.msg import Frame as FrameMessage
 
 # Part of the wire format.
@@ -43,8 +44,6 @@ TRANSFER_BYTES = 32_000
 TRANSFER_DISCOVERY_S = 0.2
 
 _TOKEN = re.compile(r'[A-Za-z][A-Za-z0-9_]{0,63}')
-
-Publish = Callable[[bytes], None]
 
 
 def inbox_topic(shared_topic: str, robot: str) -> str:
@@ -93,11 +92,13 @@ class InboxPublishers:
         receivers: Iterable[str],
         others: Iterable[str],
         clock: Callable[[], float],
+        marker: DdsMarker,
     ) -> None:
         self._node = node
         self._topic = topic
         self._qos = qos
         self._clock = clock
+        self._marker = marker
         self._handles: dict[str, Any] = {}
         self._detours: dict[str, _Detour] = {}
         self._ready = {
@@ -169,5 +170,4 @@ class InboxPublishers:
         with self._node.handle:
             handle = _rclpy.Publisher(self._node.handle, FrameMessage, topic, qos)
         self._handles[topic] = handle
-        publish: Publish = handle.publish_raw
-        return publish
+        return self._marker.publish_function(handle)

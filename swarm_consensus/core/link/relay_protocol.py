@@ -5,6 +5,8 @@ from __future__ import annotations
 from swarm_consensus.core.transport.frame import TRAFFIC_CLASS_AT, TrafficClass
 
 READY = 'ready'
+# Prefix of a line with a problem that does not end the relay.
+WARNING = 'warning: '
 EXIT_NEW_ADDRESS = 3
 # An outgoing message is the receiver's name, this byte, and the serialized frame.
 SEPARATOR = b'\0'

@@ -5,7 +5,9 @@ from __future__ import annotations
 from typing import Literal
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.patches.packet_marks import link_marks
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
+from swarm_consensus.core.transport.frame import TrafficClass
 
 # A `robot`, which may be a guest, and a `station` get broadcast frames and their own direct frames.
 # A `listener` gets the direct frames of all members too, and sends nothing.
@@ -32,3 +34,10 @@ class LinkSettings:
     depth: int
     reliable: bool
     frame_bytes_max: int
+
+    @property
+    def marks(self) -> dict[TrafficClass, int]:
+        """Return the DSCP of each traffic class that the carrier marks."""
+        network = self.network
+        is_enabled = network.dscp and (network.link != 'zenoh' or network.zenoh_dscp)
+        return link_marks(len(self.robots), is_enabled=is_enabled, is_reliable=self.reliable)

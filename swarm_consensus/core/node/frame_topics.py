@@ -17,11 +17,13 @@ from typing import Any
 from rclpy.guard_condition import GuardCondition
 from rclpy.impl.implementation_singleton import rclpy_implementation as _rclpy
 from rclpy.lifecycle import LifecycleNode
-from rclpy.qos import QoSProfile
+from rclpy.qos import QoSProfile, ReliabilityPolicy
 from rclpy.qos_overriding_options import QoSOverridingOptions
 from rclpy.subscription import Subscription
+from rclpy.utilities import get_rmw_implementation_identifier
 
 from swarm_consensus.core.link.inbox_topics import InboxPublishers, group_topic, inbox_topic
+from swarm_consensus.core.patches.packet_marks import DdsMarker, Publish, link_marks
 from swarm_consensus.core.ros.convert import FRAME_TOPICS
 from swarm_consensus.core.ros.serialized import frame_from_serialized, frame_to_serialized
 from swarm_consensus.core.runtime_types.events import Arrival, FrameArrived, FramesOutOfReach
@@ -49,6 +51,7 @@ class FrameTopics:
     :param receivers: robots that are expected to receive direct frames regularly.
     :param reaches: returns whether a robot is in range; None accepts all frames that DDS delivers.
     :param clock: monotonic clock in seconds.
+    :param dscp: whether to mark the packets of frames.
     """
 
     def __init__(
@@ -60,6 +63,8 @@ class FrameTopics:
         receivers: Sequence[str],
         reaches: Callable[[str], bool] | None = None,
         clock: Callable[[], float] = time.monotonic,
+        *,
+        dscp: bool = True,
     ) -> None:
         self._node = node
         self._reaches = reaches
@@ -91,14 +96,21 @@ class FrameTopics:
                 self.subscriptions.append(
                     node.create_subscription(FrameMessage, name, _unused_callback, deeper, raw=True)
                 )
+        self._marker = self._create_marker(len(robots), dscp=dscp)
         self._inboxes: dict[str, InboxPublishers] = {}
         for topic, grouped in ((_CONTROL, set(robots) - {robot}), (_BULK, set())):
             model = self._publishers[topic]
             self._inboxes[topic] = InboxPublishers(
-                node, model.topic_name, model.qos_profile, receivers, others=grouped, clock=clock
+                node,
+                model.topic_name,
+                model.qos_profile,
+                receivers,
+                others=grouped,
+                clock=clock,
+                marker=self._marker,
             )
         self._by_class = {
-            int(each): (self._publishers[topic], self._inboxes.get(topic, self._inboxes[_BULK]))
+            int(each): (self._while_active(topic), self._inboxes.get(topic, self._inboxes[_BULK]))
             for each, topic in FRAME_TOPICS.items()
         }
         # Origin of our own frames, which DDS also delivers back to us.
@@ -111,6 +123,21 @@ class FrameTopics:
         self._watched: dict[Any, tuple[Subscription, Callable[[bytes], None]]] = {}
         self._wake_condition = GuardCondition(None, None, node.context)
         self._wait_set = self._new_wait_set()
+
+    def _create_marker(self, robots: int, *, dscp: bool) -> DdsMarker:
+        is_reliable = any(
+            publisher.qos_profile.reliability != ReliabilityPolicy.BEST_EFFORT
+            for publisher in self._publishers.values()
+        )
+        # rmw_zenoh sends all topics through one connection, from a thread of its own.
+        is_enabled = dscp and get_rmw_implementation_identifier() != 'rmw_zenoh_cpp'
+        return DdsMarker(link_marks(robots, is_enabled=is_enabled, is_reliable=is_reliable))
+
+    def _while_active(self, topic: str) -> Publish:
+        """Return a function that publishes on a shared topic, unless the node is inactive."""
+        publisher = self._publishers[topic]
+        publish = self._marker.publish_function(publisher.handle)
+        return lambda data: publish(data) if publisher.is_activated else None
 
     def _new_wait_set(self) -> Any:
         context = self._node.context.handle
@@ -150,13 +177,13 @@ class FrameTopics:
     def send(self, frames: Sequence[Frame]) -> None:
         """Publish frames."""
         for frame in frames:
-            shared, inboxes = self._by_class[frame.header.traffic_class]
+            to_all, inboxes = self._by_class[frame.header.traffic_class]
             self._own_origin = _origin(frame.header)
             data = frame_to_serialized(*frame)
             if receiver := direct_receiver(frame.header):
-                inboxes.send(receiver, data, shared.publish)
+                inboxes.send(receiver, data, to_all)
             else:
-                shared.publish(data)
+                to_all(data)
 
     def wait(self, timeout_s: float) -> None:
         """Block until a frame arrives, `wake` is or was called, or the timeout expires."""
@@ -212,8 +239,8 @@ class FrameTopics:
                 pass
 
     def problems(self) -> tuple[str, ...]:
-        """Return nothing: the node itself reports the problems of its participant."""
-        return ()
+        """Return why frames are not marked; the node reports the problems of its participant."""
+        return (self._marker.problem,) if self._marker.problem else ()
 
 
 def _drain_subscription(subscription: Subscription, callback: Callable[[bytes], None]) -> None:

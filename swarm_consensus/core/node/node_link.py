@@ -49,6 +49,7 @@ class NodeLink:
                 robots=config.robots,
                 receivers=expected_receivers(config.robot, config.robots, config.voters_max),
                 reaches=reaches,
+                dscp=network_from(values).dscp,
             )
             self.frames: FrameLink = self.topics
             return

@@ -69,6 +69,14 @@ WRITE_RETRIES = Patch(
     when_off='On a busy machine, a node may exit with `cannot publish data`',
     tested_on=f'{_FAST_DDS}, {_RCLPY}',
 )
+PACKET_MARKS = Patch(
+    'packet-marks',
+    defect='DDS has no DSCP for each writer, and Zenoh has none for the peers that it discovers',
+    change="Sets `IP_TOS` on the middleware's UDP sockets: with DDS, only while a frame is written",
+    when_off='Frames have no [priority on Wi-Fi](network.md#priority-on-wi-fi)',
+    tested_on=f'{_FAST_DDS}, {_RCLPY}, Zenoh 1.10.2',
+    report='eclipse-cyclonedds/cyclonedds/issues/2225',
+)
 COROUTINE_PARKING = Patch(
     'coroutine-parking',
     defect='Executors poll waiting coroutines, which takes a whole core. Later versions lose an '

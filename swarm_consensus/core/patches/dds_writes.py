@@ -13,7 +13,7 @@ methods of its native classes are wrapped.
 from __future__ import annotations
 
 from collections.abc import Callable
-from functools import cache
+from functools import cache, wraps
 import time
 from typing import Any
 
@@ -54,6 +54,7 @@ def retry_writes() -> None:
 def retrying(write: Callable[..., Any]) -> Callable[..., Any]:
     """Wrap `write` so that it is retried on RCLError."""
 
+    @wraps(write, assigned=(), updated=())
     def write_or_retry(*arguments: Any) -> Any:
         for pause_s in PAUSES_S:
             try:

@@ -12,22 +12,19 @@ from collections import Counter
 from collections.abc import Callable, Iterator
 import ctypes
 import socket
-import struct
 
-from swarm_consensus.core.processes.descriptors import open_descriptors
+from swarm_consensus.core.base.udp_sockets import udp_sockets
 from swarm_consensus.core.processes.domains import dds_ports
 
 PERIOD_S = 3.0
 # Consecutive checks that must find the same datagram. They are counted instead of timed, because a
 # suspended process reads nothing either.
 CHECKS = 5
-# Size of `struct sockaddr_in`.
-_ADDRESS_BYTES = 16
 # Two datagrams count as the same if this many of their first bytes are equal.
 _PEEK_BYTES = 256
 _PEEK = socket.MSG_PEEK | socket.MSG_DONTWAIT
-# A Python socket object would apply the default timeout to the descriptor. These calls do not
-# block, so they keep the GIL.
+# A Python socket object would apply the default timeout to the descriptor. The call does not
+# block, so it keeps the GIL.
 _LIBC = ctypes.PyDLL(None)
 
 
@@ -58,21 +55,11 @@ class ReceiveWatch:
 
     def _unread_datagrams(self) -> Iterator[tuple[int, bytes]]:
         """Yield the port and the first queued datagram of each DDS socket that has one."""
-        for descriptor in open_descriptors():
-            port = _bound_port(descriptor)
-            if port is not None and port in self._ports:
+        for descriptor, port in udp_sockets():
+            if port in self._ports:
                 head = _peek(descriptor)
                 if head.startswith(b'RTPS'):
                     yield port, head
-
-
-def _bound_port(descriptor: int) -> int | None:
-    """Return the port of an IPv4 socket; None for any other descriptor, or a closed one."""
-    address = ctypes.create_string_buffer(_ADDRESS_BYTES)
-    if _LIBC.getsockname(descriptor, address, ctypes.byref(ctypes.c_uint(_ADDRESS_BYTES))):
-        return None
-    family, port = struct.unpack_from('HH', address.raw)
-    return socket.ntohs(port) if family == socket.AF_INET else None
 
 
 def _peek(descriptor: int) -> bytes:

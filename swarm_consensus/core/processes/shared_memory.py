@@ -15,7 +15,7 @@ from pathlib import Path
 import re
 import threading
 
-from swarm_consensus.core.processes.descriptors import descriptor_target, open_descriptors
+from swarm_consensus.core.base.descriptors import descriptor_target, open_descriptors
 
 PERIOD_S = 2.0
 # Names a JSON file with the variables that configure the node without shared memory.

@@ -25,12 +25,12 @@ from rclpy.exceptions import NameValidationException
 from rclpy.impl.implementation_singleton import rclpy_implementation
 from rclpy.signals import SignalHandlerOptions
 
+from swarm_consensus.core.base.descriptors import open_descriptors
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
 from swarm_consensus.core.base.parameter import Parameter
 from swarm_consensus.core.patches.catalog import UnknownPatchError
 from swarm_consensus.core.patches.interface_imports import import_type_support_alone
 from swarm_consensus.core.patches.participant import destroy_last_node
-from swarm_consensus.core.processes.descriptors import open_descriptors
 from swarm_consensus.core.processes.receive_watch import ReceiveWatch
 from swarm_consensus.core.processes.ros_home import NoLogFolderError
 from swarm_consensus.core.processes.shared_memory import SegmentWatch, resume_udp

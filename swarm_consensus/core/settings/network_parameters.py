@@ -48,6 +48,12 @@ class NetworkSettings(SettingsGroup):
     zenoh_config: str = ''
     """For `link: zenoh`: a Zenoh configuration file, relative to swarm.yaml, that replaces the
     other keys of the link except `certificates`."""
+    dscp: bool = True
+    """Mark the packets of urgent frames (DSCP), so that Wi-Fi sends them before video and
+    downloads. Bulk data and other ROS topics stay unmarked."""
+    zenoh_dscp: bool = False
+    """For `link: zenoh`, whose QUIC connections cannot be marked: also connect peers by plain UDP,
+    for the frames that `dscp` marks. Must be the same on all robots and stations."""
 
 
 NETWORK_PARAMETERS = NetworkSettings.parameters()
@@ -63,9 +69,10 @@ LINK_PARAMETERS = tuple(
 
 
 def link_parameters(network: NetworkSettings) -> dict[str, Value]:
-    """Return the values of `LINK_PARAMETERS` that differ from the defaults; none if `shared`."""
+    """Return the values of `LINK_PARAMETERS` that the link needs, unless they are defaults."""
     if network.link == 'shared':
-        return {}
+        # The environment of the node holds the other keys.
+        network = NetworkSettings(dscp=network.dscp)
     found = {x.name: getattr(network, x.name.removeprefix(_PREFIX)) for x in LINK_PARAMETERS}
     values = {name: list(x) if isinstance(x, tuple) else x for name, x in found.items()}
     return {x.name: values[x.name] for x in LINK_PARAMETERS if values[x.name] != x.default}

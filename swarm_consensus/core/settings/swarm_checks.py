@@ -354,7 +354,7 @@ def _check_link(draft: SwarmDraft) -> Iterator[Problem]:
                 'is "system_default", but the private link does not use the configuration of ROS; '
                 'use `subnet` or `static_peers`'
             )
-    for key in ('routers', 'certificates', 'zenoh_config'):
+    for key in ('routers', 'certificates', 'zenoh_config', 'zenoh_dscp'):
         if network.link != 'zenoh' and getattr(network, key):
             wrong[key] = 'needs `link: zenoh`'
     for key, message in wrong.items():

@@ -14,6 +14,7 @@ from rclpy.qos_overriding_options import QoSOverridingOptions
 from sensor_msgs.msg import Image
 from vision_msgs.msg import Detection2DArray
 
+from swarm_consensus.core.patches.packet_marks import pause_marks_for
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.inference.detection.boxes import Floats, Indices
 from swarm_consensus.inference.detection.detector import Boxes, Detector, Thresholds
@@ -156,4 +157,5 @@ class DetectionOutput:
         message.header.stamp = arrival.stamp
         message.header.frame_id = arrival.frame_id
         message.data = array('B', np.ascontiguousarray(picture).tobytes())
+        pause_marks_for(len(message.data))
         self._image_publisher.publish(message)

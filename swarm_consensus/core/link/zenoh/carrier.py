@@ -19,7 +19,7 @@ from zenoh.handlers import Callback
 
 from swarm_consensus.core.link.arrivals import Reaches, arrivals
 from swarm_consensus.core.link.settings import LinkSettings
-from swarm_consensus.core.link.zenoh.config import KEY_ROOT
+from swarm_consensus.core.link.zenoh.config import KEY_ROOT, PRIORITIES
 from swarm_consensus.core.link.zenoh.session import SessionKeeper
 from swarm_consensus.core.ros.serialized import frame_to_serialized
 from swarm_consensus.core.runtime_types.events import Arrival
@@ -30,13 +30,6 @@ from swarm_consensus.core.transport.frame import (
     direct_receiver,
 )
 
-PRIORITIES: dict[int, zenoh.Priority] = {
-    TrafficClass.ELECTION: zenoh.Priority.REAL_TIME,
-    TrafficClass.LOG: zenoh.Priority.INTERACTIVE_HIGH,
-    TrafficClass.AGREEMENT: zenoh.Priority.INTERACTIVE_LOW,
-    TrafficClass.BELIEF: zenoh.Priority.DATA,
-    TrafficClass.BULK: zenoh.Priority.BACKGROUND,
-}
 # A leader receives responses from all robots concurrently, so queue depth scales with their number.
 _DEPTH_PER_ROBOT = 2
 

@@ -9,6 +9,7 @@ docs/zenoh.md compares this with TCP and plain UDP.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from itertools import groupby
 import json
 import re
 from typing import Any
@@ -28,6 +29,7 @@ from swarm_consensus.core.link.zenoh.certificates import certificate_files
 from swarm_consensus.core.processes.domains import link_domain
 from swarm_consensus.core.processes.host_names import is_host_name
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
+from swarm_consensus.core.transport.frame import TrafficClass
 
 # Values by their path in Zenoh's configuration.
 Options = dict[str, Any]
@@ -38,6 +40,16 @@ CONNECT_TIMEOUT_MS = 4000
 # The maximum is below the idle timeout of QUIC, 30 s.
 LEASE_S_MIN = 4
 LEASE_S_MAX = 25
+
+PRIORITIES: dict[int, zenoh.Priority] = {
+    TrafficClass.ELECTION: zenoh.Priority.REAL_TIME,
+    TrafficClass.LOG: zenoh.Priority.INTERACTIVE_HIGH,
+    TrafficClass.AGREEMENT: zenoh.Priority.INTERACTIVE_LOW,
+    TrafficClass.BELIEF: zenoh.Priority.DATA,
+    TrafficClass.BULK: zenoh.Priority.BACKGROUND,
+}
+
+ALL_PRIORITIES = (0, 7)
 
 _QUEUES = ('real_time', 'interactive_high', 'interactive_low', 'data', 'background')
 _COMMON: Options = {
@@ -93,7 +105,7 @@ def peer_options(
     port = LISTENING_PORT + link_domain(network) if fixed_port else 0
     return {
         'mode': 'peer',
-        'listen/endpoints': [_peer_endpoint(network, host, port)],
+        **_listening_options(settings, host, port),
         'connect/endpoints': static_endpoints(network, addresses, named),
         'connect/retry': {'period_init_ms': 500, 'period_max_ms': 2000},
         **scouting_options(network, addresses),
@@ -102,6 +114,30 @@ def peer_options(
         # A connection that backs off after an outage is replaced when its lease ends. Keep-alives
         # grow with the square of the swarm, so the lease grows too.
         'transport/link/tx/lease': 1000 * min(max(len(settings.robots), LEASE_S_MIN), LEASE_S_MAX),
+    }
+
+
+def marked_ranges(settings: LinkSettings) -> dict[tuple[int, int], int]:
+    """Return the DSCP of each range of Zenoh priorities that has a connection of its own."""
+    ranges = {}
+    for dscp, classes in groupby(TrafficClass, settings.marks.get):
+        if dscp:
+            priorities = [int(PRIORITIES[each]) for each in classes]  # type: ignore[call-overload]
+            ranges[priorities[0], priorities[-1]] = dscp
+    return ranges
+
+
+def _listening_options(settings: LinkSettings, host: str, port: int) -> Options:
+    quic = _peer_endpoint(settings.network, host, port)
+    ranges = marked_ranges(settings)
+    if not ranges:
+        return {'listen/endpoints': [quic]}
+    # A frame takes the connection with the narrowest range that has its priority.
+    plain = [f'udp/{host}:0?prio={first}-{last};rel=0' for first, last in ranges]
+    return {
+        'listen/endpoints': [f'{quic};prio={ALL_PRIORITIES[0]}-{ALL_PRIORITIES[1]}', *plain],
+        # The stream and the datagrams of QUIC are two links.
+        'transport/unicast/max_links': 2 + len(plain),
     }
 
 
@@ -188,6 +224,12 @@ def check_config(settings: LinkSettings) -> None:
     for key in ('routers', 'static_peers', 'interface') if source else ():
         if key != source and getattr(network, key):
             raise ValueError(f'network.{key} has no effect with network.{source}; leave out one')
+    for key in ('zenoh_config', 'routers', 'static_peers', 'certificates'):
+        if network.zenoh_dscp and getattr(network, key):
+            raise ValueError(
+                f'network.zenoh_dscp needs unencrypted peers that multicast finds, so it does not '
+                f'work with network.{key}; leave out one'
+            )
     try:
         for router in router_endpoints(network):
             session_config(settings, client_options(router))

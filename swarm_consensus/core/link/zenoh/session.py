@@ -19,6 +19,7 @@ from swarm_consensus.core.link.settings import LinkSettings
 from swarm_consensus.core.link.zenoh import config
 from swarm_consensus.core.link.zenoh.addresses import router_endpoints
 from swarm_consensus.core.link.zenoh.causes import connection_problems
+from swarm_consensus.core.link.zenoh.marker import ZenohMarker
 from swarm_consensus.core.processes.host_names import HostNames
 from swarm_consensus.core.ros.exit_deadline import CleanupThread
 from swarm_consensus.core.ros.host_addresses import interface_addresses
@@ -57,6 +58,7 @@ class SessionKeeper:
         # The user of the session sets these, and each check clears them.
         self.has_sent = False
         self.has_received = False
+        self._marker = ZenohMarker(config.marked_ranges(settings))
         self._connected = False
         self._open_problem = ''
         self._failure = ''
@@ -77,10 +79,10 @@ class SessionKeeper:
             thread.join()
 
     def problems(self) -> tuple[str, ...]:
-        """Return why there is no connection, as far as that is known."""
+        """Return why there is no connection, as far as that is known, or why marks are missing."""
         if problem := self._failure or self._open_problem:
             return (problem,)
-        return () if self._connected else self._causes
+        return self._marker.problems if self._connected else self._causes
 
     def _run(self, work: Callable[[], None]) -> None:
         try:
@@ -176,6 +178,7 @@ class SessionKeeper:
             self.has_sent = False
             self.has_received = False
             self._connected = bool(session.info.transports())
+            self._marker.update(session)
             heard |= received
             unanswered = 0 if received else unanswered + (heard and sent)
             unconnected = 0 if self._connected else unconnected + 1

@@ -10,6 +10,7 @@ from typing import Any
 
 from rclpy.node import Node
 
+from swarm_consensus.core.patches.packet_marks import pause_marks_for
 from swarm_consensus.core.ros.definitions import message_type
 from swarm_consensus.core.ros.offered_qos import playback_qos
 from swarm_consensus.core.storage.turns import start_thread
@@ -76,6 +77,7 @@ class Player:
             last_ns = record.published_ns
             if self._closed.wait(min(due_s - time.monotonic(), threading.TIMEOUT_MAX)):
                 return
+            pause_marks_for(len(record.data))
             self._publisher.publish(record.data)
 
     def _records(self) -> Iterator[StreamRecord]:

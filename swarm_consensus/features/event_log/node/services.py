@@ -23,6 +23,7 @@ from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.loop.driver import Driver
 from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.patches.packet_marks import pause_marks_for
 from swarm_consensus.core.patches.parking import YieldingFuture
 from swarm_consensus.core.ros.offered_qos import qos_text
 from swarm_consensus.core.ros.same_fields import to_message
@@ -329,6 +330,7 @@ class StreamServices(NodePart):
         """Serve `read_records`."""
         found = await self._response(self.read, read_from_message(request))
         assert found is not None
+        pause_marks_for(max(found.sizes, default=0))
         return fill_read_response(response, found)
 
     def _response(self, serve: Callable[[Any, Any], None], request: object) -> YieldingFuture[Any]:

@@ -18,6 +18,7 @@ from swarm_consensus.core.client.decision_watch.changes import TRACKED_SUBJECTS_
 from swarm_consensus.core.decisions.policy import Policies, Policy
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.patches.packet_marks import pause_marks_for
 from swarm_consensus.core.patches.parking import YieldingFuture
 from swarm_consensus.core.settings.problems import did_you_mean
 from swarm_consensus.core.storage.journal import JOURNAL_FORMAT
@@ -315,4 +316,5 @@ class MemoryServices(NodePart):
             answer = await self._ask(lambda key: replace(asked, key=key))
             answer = answer and self._hinted(asked, answer)
         fill_recall_response(response, answer or RecallResponse(0, Status.REFUSED, INACTIVE))
+        pause_marks_for(sum(len(memory.picture) for memory in response.memories))
         return response

@@ -11,6 +11,7 @@ from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.patches.packet_marks import pause_marks_for
 from swarm_consensus.core.ros.qos import reliable_qos
 from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.features.search import messages
@@ -48,6 +49,7 @@ class SearchServices(NodePart):
             lambda key: messages.SearchListRequest(key, request.name, request.images)
         )
         found = found or messages.SearchListResponse(0, Status.REFUSED, INACTIVE)
+        pause_marks_for(sum(len(image.jpeg) for image in found.images))
         return to_message(
             response,
             found,

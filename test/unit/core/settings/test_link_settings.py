@@ -101,3 +101,14 @@ def test_check_warns_that_services_stay_open_on_shared_link(link, warns, tmp_pat
     assert main(['keys', str(file)]) == 0
     assert main(['check', str(file)]) == 0
     assert ('services are open' in capsys.readouterr().err) is warns
+
+
+@pytest.mark.parametrize('link', ['shared', 'private', 'zenoh'])
+def test_dscp_setting_reaches_the_node_on_every_link(link):
+    assert network_from(nodes(f'link: {link}')[0].parameters).dscp
+    assert not network_from(nodes(f'link: {link}, dscp: false')[0].parameters).dscp
+
+
+def test_zenoh_dscp_needs_the_zenoh_link():
+    with pytest.raises(SwarmFileError, match='zenoh_dscp needs `link: zenoh`'):
+        nodes('zenoh_dscp: true')
