@@ -92,6 +92,8 @@ class Behaviour:
     """A robot reports rest only with the stop on disk, even before all robots have started."""
     paces_agreement: bool = True
     """The level `agreed` keeps to a share of the channel's airtime."""
+    names_missing_links: bool = True
+    """A robot without a quorum reports the live voters that it does not hear directly."""
 
     def limited_to(self, format_max: int) -> Behaviour:
         """Return the behaviour of a robot that uses no format above `format_max`."""
@@ -120,6 +122,7 @@ RELEASE_0_5 = replace(
     encodes_state_in_steps=False,
     tolerates_rounding=False,
     saves_stop_before_rest=False,
+    names_missing_links=False,
     paces_agreement=False,
 )
 RELEASE_0_4 = replace(
