@@ -11,16 +11,16 @@ from collections import Counter
 from collections.abc import Callable, Mapping
 from functools import partial
 from random import Random
-from typing import Any, cast
+from typing import Any
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.link.inbox_topics import (
     InboxPublishers,
-    Publish,
     expected_receivers,
     group_topic,
     inbox_topic,
 )
+from swarm_consensus.core.patches.packet_marks import Publish
 from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.runtime_types.events import FrameArrived, Input, Output
 from swarm_consensus.core.transport.frame import TrafficClass, direct_receiver
@@ -45,7 +45,8 @@ class _Inboxes(InboxPublishers):
         self, topic: str, receivers: list[str], others: list[str], clock: Callable[[], float]
     ) -> None:
         self._chosen = topic
-        super().__init__(cast(Any, None), topic, cast(Any, None), receivers, others, clock)
+        unused: Any = None
+        super().__init__(unused, topic, unused, receivers, others, clock, marker=unused)
 
     def topic_for(self, robot: str, size: int) -> str:
         """Return the topic on which a direct frame is published."""
