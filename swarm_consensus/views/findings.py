@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding, Severity, merge_findings
 from swarm_consensus.core.health.finding_kinds import (
     LOGS_DIFFER,
@@ -17,16 +18,22 @@ from swarm_consensus.core.health.finding_kinds import (
 )
 from swarm_consensus.core.health.nodes import failed_detector_finding
 from swarm_consensus.core.runtime_types.events import RobotStatus
-from swarm_consensus.core.runtime_types.robot_findings import no_progress, robot_findings
+from swarm_consensus.core.runtime_types.robot_findings import (
+    DIRECT_LINK_FIX,
+    no_progress,
+    robot_findings,
+)
 from swarm_consensus.core.subjects.belief_health import listed
 from swarm_consensus.views.finding_kinds import SEVERAL_LEADERS
-from swarm_consensus.views.links import progress_problems
+from swarm_consensus.views.links import heard_peers, progress_problems
 from swarm_consensus.views.symptoms import without_symptoms
 from swarm_consensus.views.values import DetectorRow, DetectorState, SwarmView
 
 ALARMS_PER_CODE = 5
 # The headline and the rows of the robots already show this code.
 _NO_ALARM = NO_QUORUM.code
+# A leader that has sent nothing to a robot for this long has no link to it.
+_LEADER_SILENCE_NS = 3 * SECOND
 # These are about the swarm, whichever robots report them.
 _COMMON = (ROBOT_LIED.code, RELEASE_TOO_OLD.code, NO_SPARE_VOTER.code)
 
@@ -59,7 +66,23 @@ def swarm_findings(
     ]
     problems = sorted(progress_problems(statuses).items())
     found += [replace(no_progress(problem), robots=(name,)) for name, problem in problems]
-    return merge_findings(without_symptoms(found))
+    return merge_findings(without_symptoms([_with_leader(each, statuses) for each in found]))
+
+
+def _with_leader(finding: Finding, statuses: Mapping[str, RobotStatus]) -> Finding:
+    """Name the leader that a robot without a quorum lacks; the robot itself cannot know it."""
+    if finding.code != NO_QUORUM.code or len(finding.robots) != 1:
+        return finding
+    status = statuses.get(finding.robots[0])
+    leaders = [name for name, each in statuses.items() if each.leader == name and each.has_quorum]
+    if status is None or len(leaders) != 1:
+        return finding
+    (leader,) = leaders
+    is_member = status.robot in (*statuses[leader].voters, *statuses[leader].learners)
+    if is_member and leader in set(status.alive) - heard_peers(status, _LEADER_SILENCE_NS):
+        text = f'no quorum: {leader} leads, but is heard only through other robots'
+        return replace(finding, text=text, fix=DIRECT_LINK_FIX)
+    return finding
 
 
 def _is_common(finding: Finding) -> bool:

@@ -33,7 +33,8 @@ NO_QUORUM = FindingKind(
     FindingGroup.SWARM,
     meaning='a robot hears no leader',
     fix='start or reconnect [the voters that it names](operations.md#switch-off-and-on); '
-    'otherwise check `election_ticks`',
+    'restore a [missing link](committed.md#when-one-link-is-missing); otherwise check '
+    '`election_ticks`',
 )
 NO_SPARE_VOTER = FindingKind(
     'no-spare-voter',

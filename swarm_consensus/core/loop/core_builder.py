@@ -150,7 +150,13 @@ class CoreBuilder:
         raft = self._build_raft(sender)
         log_writer = LogWriter(self.disk)
         log_members = LogMembers(config, raft)
-        admission = Admission(config, raft, members, log_members)
+        admission = Admission(
+            config,
+            raft,
+            members,
+            log_members,
+            names_missing_links=self._behaviour.names_missing_links,
+        )
         request_ids = RequestIds(config.robot, self._boot.incarnation)
 
         def refusal_reason() -> str:

@@ -87,15 +87,23 @@ class Admission:
     :param raft: this robot's Raft instance.
     :param members: tracker of the reachable peers.
     :param log_members: the robots that take part in the log.
+    :param names_missing_links: see `Behaviour`.
     """
 
     def __init__(
-        self, config: RuntimeConfig, raft: Raft, members: PeerTracker, log_members: LogMembers
+        self,
+        config: RuntimeConfig,
+        raft: Raft,
+        members: PeerTracker,
+        log_members: LogMembers,
+        *,
+        names_missing_links: bool,
     ) -> None:
         self._config = config
         self._raft = raft
         self._members = members
         self._log_members = log_members
+        self._names_missing_links = names_missing_links
         self._reported = ''
         # Next time to notify each unknown robot that it is ignored.
         self._strangers: dict[str, int] = {}
@@ -196,13 +204,19 @@ class Admission:
         voters = status.membership.voters
         heard = sum(voter in alive for voter in voters)
         explained = status.outside or status.lost or heard < majority(len(voters))
-        if status.last_index or status.leader or explained:
+        if status.last_index or status.leader or explained or self._lacks_links(voters, now_ns):
             self._unanswered_ns = -1
         elif self._unanswered_ns < 0:
             self._unanswered_ns = now_ns
         # The first campaign starts within two election timeouts.
         wait_ns = max(UNANSWERED_NS, 3 * self._config.election_ticks * self._config.tick_ns)
         return 0 <= self._unanswered_ns <= now_ns - wait_ns
+
+    def _lacks_links(self, voters: Sequence[str], now_ns: int) -> bool:
+        """Return whether the leader may be out of range, which also leaves a robot unanswered."""
+        return self._names_missing_links and bool(
+            self._members.heard_through_others(voters, now_ns)
+        )
 
     def _configured_names(self) -> str:
         return _names_with_verb(self._config.robots).rpartition(' ')[0]

@@ -11,7 +11,7 @@ everything overloads its network before it has elected a leader.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
 from swarm_consensus.core.membership.name_claim import NameClaim
@@ -180,6 +180,17 @@ class PeerTracker:
             peers = (peers.union(presumed) - self.left | self.confirmed_alive) - self.deaf
         self._alive = tuple(sorted(peers - self.excluded | {self._config.robot}))
         return self._alive
+
+    def heard_through_others(self, robots: Iterable[str], now_ns: int) -> tuple[str, ...]:
+        """Return those of some robots that are alive, but sent no frame here within the timeout."""
+        alive = self.alive(now_ns)
+        return tuple(
+            robot
+            for robot in sorted(robots)
+            if robot in alive
+            and robot != self._config.robot
+            and not 0 <= self.silence(robot, now_ns)[0] <= self._config.peer_timeout_ns
+        )
 
     def filter_configured(self, robots: tuple[str, ...]) -> tuple[str, ...]:
         """Return the subset of `robots` that is listed in swarm.yaml."""

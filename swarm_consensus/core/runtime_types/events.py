@@ -153,6 +153,9 @@ class RobotStatus:
     :param handover: whether `has_quorum` is false only because the leader changes in good order.
     :param findings: problems that no other field shows; the node logs each once.
     :param newest_voters: the voters in the newest log in reach; two groups during a change.
+    :param unheard_voters: live voters that this voter has not heard directly during a lasting loss
+        of its quorum.
+    :param last_leader: the leader that this robot knew last, while there are `unheard_voters`.
     """
 
     swarm: str
@@ -197,6 +200,8 @@ class RobotStatus:
     handover: bool = field(default=False, repr=False)
     findings: tuple[Finding, ...] = field(default=(), repr=False)
     newest_voters: tuple[tuple[str, ...], ...] = field(default=(), repr=False)
+    unheard_voters: tuple[str, ...] = field(default=(), repr=False)
+    last_leader: str = field(default='', repr=False)
 
 
 @value

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.health.finding_kinds import (
@@ -24,6 +24,11 @@ from swarm_consensus.core.health.finding_kinds import (
 )
 from swarm_consensus.core.raft.quorum import majority
 from swarm_consensus.core.runtime_types.events import RobotStatus
+
+DIRECT_LINK_FIX = (
+    'the log needs a direct link to the leader, and the leader one to a majority of the voters; '
+    'move the robots closer, or add an access point or mesh routing'
+)
 
 
 def robot_findings(
@@ -58,24 +63,42 @@ def quorum_finding(status: RobotStatus) -> Finding | None:
     """Return why the robot cannot commit, or None if it can, is a guest or awaits a handover."""
     if status.guest or status.handover or status.has_quorum:
         return None
-    fix = 'enough voters are in reach, but none leads; if this lasts, check `election_ticks`'
+    text = (
+        f'no quorum: {len(status.alive)} of {len(status.peers) + 1} robots heard, '
+        f'{status.quorum_size} voters needed'
+    )
     groups = status.newest_voters or (status.voters,)
-    if needed := [text for group in groups if (text := _voters_to_start(status, group))]:
+    if needed := [voters for group in groups if (voters := _voters_to_start(status, group))]:
         fix = (
             f'start or reconnect {", and ".join(dict.fromkeys(needed))}; '
             'if most are gone for good, see `swarm recover --help`'
         )
-    return NO_QUORUM.finding(
-        f'no quorum: {len(status.alive)} of {len(status.peers) + 1} robots heard, '
-        f'{status.quorum_size} voters needed',
-        fix,
-        Severity.ERROR,
-    )
+    elif status.unheard_voters:
+        text = f'no quorum: {describe_unheard(status.unheard_voters, status.last_leader)}'
+        fix = DIRECT_LINK_FIX
+    elif status.robot in status.voters:
+        fix = (
+            'enough voters are alive, but no leader is heard; if this lasts, check `election_ticks`'
+        )
+    else:
+        # Voters send nothing to a learner, so it cannot tell a missing link from a failed election.
+        last = f' ({status.leader} led last)' if status.leader else ''
+        fix = (
+            f'enough voters are alive, but no leader is heard{last}. If a voter leads, this robot '
+            'needs a direct link to it for the log; otherwise see the findings of the voters'
+        )
+    return NO_QUORUM.finding(text, fix, Severity.ERROR)
+
+
+def describe_unheard(voters: Sequence[str], last_leader: str) -> str:
+    """Return which live voters a robot does not hear directly."""
+    last = f' ({last_leader} led last)' if last_leader in voters else ''
+    return f'of the live voters, this robot does not hear {", ".join(voters)} directly{last}'
 
 
 def _voters_to_start(status: RobotStatus, voters: tuple[str, ...]) -> str:
     """Return which of some voters a majority still needs, or ''."""
-    away = sorted(set(voters) - {status.robot, *status.alive})
+    away = sorted(set(voters) - {status.robot, *status.alive, *status.unheard_voters})
     count = majority(len(voters)) - (len(voters) - len(away))
     return f'{count} of the voters {", ".join(away)}' if away and count > 0 else ''
 
