@@ -32,16 +32,24 @@ QUEUE_PACKETS = 1_000
 LIFETIME_NS = 500 * MILLISECOND
 
 _BITS_PER_SECOND = 65_000_000
-_DISTANT_BITS_PER_SECOND = 26_000_000
+_DISTANT_BITS_PER_SECOND = 39_000_000
 _MULTICAST_BITS_PER_SECOND = 6_000_000
 _SLOT_NS = 9_000
 _SIFS_NS = 16_000
 _PREAMBLE_NS = 40_000
+# An acknowledgement, or the request for one.
 _ACK_NS = 30_000
+# After a collision, its transmitters wait this long for the acknowledgement.
+_ACK_TIMEOUT_SLOTS = 5
+# Other stations wait longer (EIFS) if they detected one of the frames. That share is fitted to
+# ns-3, as is the exemption of the access point, at which the frames are about equally strong.
+_EIFS_SLOTS = 7
+_DETECTING_SHARE = 0.9
 # MAC and LLC headers, checksum, delimiter and padding.
 _MAC_BYTES = 44
 _AGGREGATE_PACKETS = 64
 _AGGREGATE_NS = 5_484_000
+# A single packet is dropped after this many collisions; an aggregate stays until it expires.
 _ATTEMPTS = 7
 
 OnArrival = Callable[[], None]
@@ -86,8 +94,8 @@ class _Category:
 
 _BACKGROUND = _Category(wait=7, window_min=15, window_max=1023, opportunity_ns=0)
 _BEST_EFFORT = _Category(wait=3, window_min=15, window_max=1023, opportunity_ns=0)
-_VIDEO = _Category(wait=2, window_min=7, window_max=15, opportunity_ns=3_008_000)
-_VOICE = _Category(wait=2, window_min=3, window_max=7, opportunity_ns=1_504_000)
+_VIDEO = _Category(wait=2, window_min=7, window_max=15, opportunity_ns=4_096_000)
+_VOICE = _Category(wait=2, window_min=3, window_max=7, opportunity_ns=2_080_000)
 _CATEGORIES = (_BACKGROUND, _BEST_EFFORT, _VIDEO, _VOICE)
 # The index in `_CATEGORIES` of each 802.1D priority.
 _RANKS = (1, 0, 0, 1, 2, 2, 3, 3)
@@ -111,7 +119,10 @@ class _Queue:
         self.flows: dict[tuple[int, int], deque[tuple[int, _Packet]]] = {}
         self.length = 0
         self.failures = 0
-        # The slot after the last transmission in which this queue begins to transmit.
+        # After a collision of an aggregate, a block acknowledgement request comes first.
+        self.must_request = False
+        # In slots after the last transmission: when the backoff begins, and when it ends.
+        self.ready_slot = 0
         self.slot = 0
 
     def add(self, packet: _Packet, now_ns: int) -> None:
@@ -155,7 +166,7 @@ class AccessPoint:
     The fast model of a `Channel`.
 
     :param random: source of the backoffs.
-    :param distant: stations at the edge of the range, which have 26 Mbit/s instead of 65.
+    :param distant: stations at the edge of the range, which have 39 Mbit/s instead of 65.
     """
 
     def __init__(self, random: Random, distant: Collection[int] = ()) -> None:
@@ -219,12 +230,13 @@ class AccessPoint:
         if queue.length == 1 and not holds_channel and queue not in self._contenders:
             self._back_off(queue)
 
-    def _back_off(self, queue: _Queue) -> None:
+    def _back_off(self, queue: _Queue, timeout_slots: int = 0) -> None:
         """Let a queue contend; each failure doubles its window."""
         category = queue.category
         window = min((category.window_min + 1) << queue.failures, category.window_max + 1)
         idle_slots = -((self._idle_ns + _SIFS_NS - self._now_ns) // _SLOT_NS)
-        queue.slot = max(category.wait, idle_slots) + self._random.randrange(window)
+        queue.ready_slot = max(category.wait + timeout_slots, idle_slots)
+        queue.slot = queue.ready_slot + self._random.randrange(window)
         self._slot = min(self._slot, queue.slot) if self._contenders else queue.slot
         self._contenders.append(queue)
 
@@ -240,27 +252,33 @@ class AccessPoint:
             if transmission := self._aggregate(queue, limit_ns):
                 by_station[queue.station] = transmission
         transmissions = list(by_station.values())
+        collided = len(transmissions) > 1
         if transmissions:
             for queue in self._contenders:
-                queue.slot -= max(0, slot - queue.category.wait + 1)
-                queue.slot = max(queue.slot, queue.category.wait)
+                backoff = queue.slot - max(queue.ready_slot, slot + 1)
+                may_detect = collided and queue.station != ACCESS_POINT
+                detected = may_detect and self._random.random() < _DETECTING_SHARE
+                queue.ready_slot = queue.category.wait + (_EIFS_SLOTS if detected else 0)
+                queue.slot = queue.ready_slot + backoff
         self._slot = min((queue.slot for queue in self._contenders), default=0)
-        if len(transmissions) == 1:
+        if collided:
+            self._collide(transmissions)
+        elif transmissions:
             winner = transmissions[0].queue
             self._opportunity_until_ns = self._now_ns + winner.category.opportunity_ns
             self._transmit(transmissions[0], self._now_ns)
             due.remove(winner)
-        elif transmissions:
-            self._collide(transmissions)
         for queue in due:
             if queue.length:
-                self._back_off(queue)
+                self._back_off(queue, _ACK_TIMEOUT_SLOTS if collided else 0)
 
     def _aggregate(self, queue: _Queue, limit_ns: int) -> _Transmission | None:
         """Return the next transmission of a queue, or None if no packet fits into the time."""
         flow = queue.oldest_flow(self._now_ns)
         if flow is None:
             return None
+        if queue.must_request:
+            return _Transmission(queue, flow, 0, _ACK_NS)
         hop, rate, packets_max = flow[0], _BITS_PER_SECOND, _AGGREGATE_PACKETS
         if hop == MULTICAST:
             rate, packets_max = _MULTICAST_BITS_PER_SECOND, 1
@@ -278,6 +296,7 @@ class AccessPoint:
     def _transmit(self, transmission: _Transmission, start_ns: int) -> None:
         queue, flow, packets, duration_ns = transmission
         queue.failures = 0
+        queue.must_request = False
         self._on_air = queue, queue.take(flow, packets)
         self.busy_ns += duration_ns + _ACK_NS
         self._idle_ns = start_ns + duration_ns + _SIFS_NS + _ACK_NS
@@ -285,12 +304,14 @@ class AccessPoint:
     def _collide(self, transmissions: list[_Transmission]) -> None:
         duration_ns = max(each.duration_ns for each in transmissions)
         self.busy_ns += duration_ns
-        self._idle_ns = self._now_ns + duration_ns + _SIFS_NS + _ACK_NS
+        self._idle_ns = self._now_ns + duration_ns
         for queue, flow, packets, _ in transmissions:
             queue.failures += 1
+            queue.must_request = packets != 1
             if queue.failures == _ATTEMPTS:
                 queue.failures = 0
-                queue.take(flow, packets)
+                if packets == 1:
+                    queue.take(flow, packets)
 
     def _complete(self, queue: _Queue, packets: list[_Packet]) -> list[OnArrival]:
         """End an exchange, and return the packets that have reached their receiver."""
