@@ -159,6 +159,12 @@ DISK_TEMPORARY = FindingKind(
     meaning="the storage is in memory, `/tmp`, `/var/tmp` or a container's file system",
     fix='set `storage: {folder: ...}`, or mount a volume',
 )
+WIFI_POWER_SAVING = FindingKind(
+    'wifi-power-saving',
+    FindingGroup.MACHINE,
+    meaning="a robot's Wi-Fi [saves power](network.md#wi-fi-power-saving), which delays its frames",
+    fix="run the printed `iw` command, and set NetworkManager's `wifi.powersave` to 2",
+)
 SEND_BUFFER_SMALL = FindingKind(
     'send-buffer-small',
     FindingGroup.MACHINE,

@@ -1,5 +1,5 @@
 """
-The disk, the clock and the kernel limits of a robot's machine.
+The disk, the clock, the Wi-Fi and the kernel limits of a robot's machine.
 
 A full or slow disk is a finding of the robot. The other facts are harmless in a trial on one
 machine, or need a comparison, so the robot only reports them and `swarm doctor` judges them.
@@ -7,7 +7,7 @@ machine, or need a comparison, so the robot only reports them and `swarm doctor`
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 import os
 from pathlib import Path
 import re
@@ -18,6 +18,7 @@ import msgspec
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.health.finding_kinds import DISK_FULL, DISK_SLOW
+from swarm_consensus.core.health.wifi import PowerSaving, read_power_saving
 
 # Key of the report among the diagnostic values of consensus_node.
 MACHINE = 'machine'
@@ -56,6 +57,7 @@ class MachineReport:
     free_bytes: int | None
     write_s: float | None
     kernel: KernelLimits | None
+    power_saving: PowerSaving | None = None
 
     def to_text(self) -> str:
         """Return the report as JSON."""
@@ -67,9 +69,16 @@ class MachineMonitor:
     Measures the machine of one robot, given its storage directory. It is not thread-safe.
 
     :param writes: `DiskWrites.recent` of the robot; empty if it does not run.
+    :param power_saving: returns the state of the Wi-Fi; the default can block.
     """
 
-    def __init__(self, directory: Path, writes: Iterable[tuple[float, float]] = ()) -> None:
+    def __init__(
+        self,
+        directory: Path,
+        writes: Iterable[tuple[float, float]] = (),
+        power_saving: Callable[[], PowerSaving] = read_power_saving,
+    ) -> None:
+        self._power_saving = power_saving
         self._directory = directory
         self._why_temporary = why_temporary(directory)
         self._writes = writes
@@ -94,6 +103,7 @@ class MachineMonitor:
             free_bytes=_free_bytes(self._directory),
             write_s=writes_s[(len(writes_s) - 1) // 2] if writes_s else None,
             kernel=kernel_limits(),
+            power_saving=self._power_saving(),
         )
 
 

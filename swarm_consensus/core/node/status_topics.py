@@ -15,6 +15,7 @@ from diagnostic_msgs.msg import DiagnosticArray, KeyValue
 
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.health.machine import MACHINE, MachineMonitor
+from swarm_consensus.core.health.wifi import PowerSavingWatch
 from swarm_consensus.core.loop.driver import Driver
 from swarm_consensus.core.node.consensus_diagnostics import correlation_values, diagnosis
 from swarm_consensus.core.node.consensus_settings import folder_from
@@ -74,7 +75,9 @@ class StatusTopics(NodePart):
     def begin(self, driver: Driver) -> None:
         """Watch the disk and the addresses of this host."""
         super().begin(driver)
-        self._machine: MachineMonitor = MachineMonitor(folder_from(self._values), self._writes)
+        self._machine: MachineMonitor = MachineMonitor(
+            folder_from(self._values), self._writes, PowerSavingWatch().current
+        )
         if self._watches_addresses:
             self._address_watch = self._node.watch_addresses(
                 self._is_alone, 'no other robot is heard'

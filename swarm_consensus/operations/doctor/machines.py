@@ -1,10 +1,11 @@
-"""Examines the machines of the robots: clocks, disks and kernel buffers."""
+"""Examines the machines of the robots: clocks, disks, Wi-Fi and kernel buffers."""
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import dataclass, replace
 import os
+import shlex
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding
@@ -16,14 +17,16 @@ from swarm_consensus.core.health.machine import (
     slow_disk_finding,
     why_temporary,
 )
+from swarm_consensus.core.health.wifi import PowerSaving
 from swarm_consensus.core.node.consensus_settings import folder_from
+from swarm_consensus.core.processes.middleware import stays_here
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.storage.errors import StorageError
 from swarm_consensus.core.subjects.belief_health import listed, seconds
 from swarm_consensus.operations.doctor.examination import Examination
 from swarm_consensus.operations.doctor.statuses import NodeStatus
 from swarm_consensus.operations.file_findings import buffer_findings, needs_buffers
-from swarm_consensus.operations.finding_kinds import CLOCKS_APART, DISK_TEMPORARY
+from swarm_consensus.operations.finding_kinds import CLOCKS_APART, DISK_TEMPORARY, WIFI_POWER_SAVING
 from swarm_consensus.views.values import SwarmView
 
 # Tracks refuse stamps that are 2 s ahead, and two robots may be off in opposite directions.
@@ -92,7 +95,50 @@ def examine_machines(
             findings += _about(robot, buffer_findings(swarm.network, robots, report.kernel))
 
     unexamined = _unexamined(swarm, statuses.keys(), reports, clocks_s.keys(), trial=trial)
-    return Examination(tuple(findings), unexamined)
+    wifi = _examine_wifi(swarm, reports, holds_all=storage.holds_all)
+    return Examination((*findings, *wifi.findings), (*unexamined, *wifi.unexamined))
+
+
+def _examine_wifi(
+    swarm: Swarm | None, reports: Mapping[str, MachineReport], *, holds_all: bool
+) -> Examination:
+    """
+    Examine the power saving of the Wi-Fi interfaces that may carry frames.
+
+    :param holds_all: whether all robots seem to be on this machine; it counts only without a file.
+    """
+    if holds_all if swarm is None else _stays_on_one_machine(swarm):
+        return Examination()
+    findings = []
+    unknown = []
+    for robot, report in sorted(reports.items()):
+        state = report.power_saving or PowerSaving()
+        findings += _about(robot, map(_power_saving, _link_interfaces(swarm, state.enabled)))
+        if _link_interfaces(swarm, state.unknown):
+            unknown.append(robot)
+    gap = f'the Wi-Fi power saving of {listed(unknown)}: the driver does not report it'
+    return Examination(tuple(findings), (gap,) if unknown else ())
+
+
+def _stays_on_one_machine(swarm: Swarm) -> bool:
+    network = swarm.network
+    return stays_here(network) and not network.routers and not network.zenoh_config
+
+
+def _link_interfaces(swarm: Swarm | None, names: Iterable[str]) -> list[str]:
+    """Return the interfaces that `network.interface` permits; an address may be on any."""
+    chosen = '' if swarm is None else swarm.network.interface
+    is_name = bool(chosen) and not chosen.replace('.', '').isdecimal()
+    return [name for name in names if not is_name or name == chosen]
+
+
+def _power_saving(interface: str) -> Finding:
+    return WIFI_POWER_SAVING.finding(
+        f'{interface} saves power, so frames and stops for it can wait 100 ms or more',
+        f'run `sudo iw dev {shlex.quote(interface)} set power_save off`; to keep it off with '
+        'NetworkManager, set `wifi.powersave = 2` under `[connection]` in '
+        '/etc/NetworkManager/conf.d/wifi-powersave-off.conf',
+    )
 
 
 def _about(robot: str, findings: Iterable[Finding]) -> list[Finding]:
