@@ -54,6 +54,7 @@ def _parser() -> argparse.ArgumentParser:
     add('--drain', type=float, help='seconds under load after it')
     add('--stop', action='store_true', help='time a stop of all robots, at the end')
     add('--video', type=float, help='Mbit/s to a distant laptop; 36 fills the access point')
+    add('--settled', action='store_true', help='begin only when the newest format is in use')
     add('--keys', action='store_true', help='give the robots keys')
     add('--marks', type=_marks, help='DSCP of all classes, or of each: 0, or 40,40,0,0,0')
     add('--consensus', type=yaml.safe_load, help='that section of swarm.yaml')

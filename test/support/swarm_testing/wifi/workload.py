@@ -35,6 +35,8 @@ class Workload:
     :param drain: seconds under load after it, for the last answers and the stop.
     :param stop: whether the last robot stops all robots at the end of the measurement.
     :param video: Mbit/s of an unmarked stream from the wired network to a distant laptop.
+    :param settled: whether the run waits until the newest format is in use. Otherwise it depends
+        on the seed whether a large swarm still sends as the first release did.
     :param keys: whether the robots have keys.
     :param marks: DSCP of each traffic class, or one for all; empty uses the robots' default.
     :param consensus: that section of swarm.yaml.
@@ -52,6 +54,7 @@ class Workload:
     drain: float = 1
     stop: bool = False
     video: float = 0
+    settled: bool = False
     keys: bool = False
     marks: tuple[int, ...] = ()
     consensus: Mapping[str, Any] = field(default_factory=dict)
