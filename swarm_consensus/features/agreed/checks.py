@@ -16,6 +16,10 @@ from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.core.settings.draft import EntryDraft, SwarmDraft, text, texts
 from swarm_consensus.core.settings.problems import Problem, did_you_mean
 from swarm_consensus.core.settings.schema import YamlSchema
+from swarm_consensus.core.settings.swarm import Swarm
+
+# The largest swarm in which a decision takes under a second on one access point (docs/agreed.md).
+ROBOTS_MEANT_MAX = 20
 
 
 def _level(draft: SwarmDraft, subject: EntryDraft) -> Level | None:
@@ -97,11 +101,24 @@ def _swarm_is_not_too_large(draft: SwarmDraft) -> Iterator[Problem]:
                 yield Problem(setting.line, f'{setting.path}: {problem}')
 
 
+def _warnings(swarm: Swarm) -> Iterator[str]:
+    if len(swarm.robots) <= ROBOTS_MEANT_MAX:
+        return
+    for name, values in swarm.subjects.items():
+        if values.get('level') == 'agreed':
+            yield (
+                f'subjects.{name}.level: `agreed` is meant for up to {ROBOTS_MEANT_MAX} robots; '
+                f'among {len(swarm.robots)}, one decision takes seconds on Wi-Fi. '
+                'Use `committed` unless robots may lie'
+            )
+
+
 SCHEMA = YamlSchema(
     checks=(
         _rules_belong_to_levels,
         _support_has_an_effect,
         _faults_are_tolerated,
         _swarm_is_not_too_large,
-    )
+    ),
+    warnings=_warnings,
 )

@@ -9,3 +9,10 @@ AGREED_SUBJECTS_FULL = FindingKind(
     'finding is an error',
     fix='set or shorten [`keep`](agreed.md#forgetting-instances)',
 )
+AGREED_OVERLOADED = FindingKind(
+    'agreed-overloaded',
+    FindingGroup.SWARM,
+    meaning='the level `agreed` has more to decide than its [share of the radio]'
+    '(agreed.md#how-many-robots-it-is-meant-for) carries, so new epochs wait',
+    fix='decide fewer subjects or less often at this level, or use `level: committed`',
+)

@@ -59,6 +59,7 @@ from swarm_consensus.features.agreed.protocol.pending import PendingEffects
 from swarm_consensus.features.agreed.protocol.responder import CatchUpResponder
 from swarm_consensus.features.agreed.protocol.running import RunningInstances
 from swarm_consensus.features.agreed.protocol.settled import SettledInstances
+from swarm_consensus.features.agreed.protocol.statements import OwnStatements
 from swarm_consensus.features.agreed.protocol.subject import (
     SubjectEpochs,
     SubjectTable,
@@ -474,6 +475,11 @@ class Agreement:
         """Return the number of instances in progress."""
         return len(self._running)
 
+    @property
+    def advancing_count(self) -> int:
+        """Return the number of instances in progress that do not wait for a retransmission."""
+        return sum(not instance.is_repeated for instance in self._running.values())
+
     def awaits_own_input(self, subject: str, epoch: int) -> bool:
         """Return whether an opened instance is still waiting for this robot's input."""
         instance = self._running.get((subject, epoch))
@@ -491,3 +497,13 @@ class Agreement:
     def has_unsent_statements(self) -> bool:
         """Whether there are new statements that `take_effects` has not returned yet."""
         return bool(self._touched)
+
+    @property
+    def new_statements(self) -> list[OwnStatements]:
+        """Return the statements of each instance that has something new to send."""
+        touched = (instance.subset.statements for instance in self._touched.values())
+        return [statements for statements in touched if not statements.has_nothing_new]
+
+    def has_instance(self, subject: str, epoch: int) -> bool:
+        """Return whether an instance is running, or is settled and kept for peers."""
+        return (subject, epoch) in self._running or (subject, epoch) in self._settled

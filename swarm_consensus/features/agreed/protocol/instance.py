@@ -35,6 +35,7 @@ class Instance:
     :ivar settled_peers: mask of the robots that reported settling this instance or a newer one.
     :ivar accused: mask of the robots whose contradiction has been reported.
     :ivar is_delivered: whether the vector has been delivered.
+    :ivar is_repeated: whether there was a retransmission since the last progress.
     :ivar budgeted: copy of `AgreementConfig.budgeted`.
     """
 
@@ -56,7 +57,7 @@ class Instance:
         self.accused = 0
         self.is_delivered = False
         self.repetitions = 0
-        self._repeated = False
+        self.is_repeated = False
         self.budgeted = config.budgeted
         self._rules = rules
         self._resend_ticks = config.resend_ticks
@@ -76,11 +77,11 @@ class Instance:
         """Restart the retransmission timer after this robot made progress."""
         if not self.budgeted:
             self._wait = self._resend_ticks
-        elif not self._repeated:
+        elif not self.is_repeated:
             self._wait = max(self._resend_ticks, self._wait // 2)
         # After a retransmission, keep the longer wait (Karn's rule; RFC 6298, 5): responses may
         # just be queued, and resending messages that were not lost would fill the queues.
-        self._repeated = False
+        self.is_repeated = False
         self._due = now + self._wait
 
     def poll_retransmission(self, now: int) -> bool:
@@ -91,7 +92,7 @@ class Instance:
         self._due = now + self._wait
         self._all_answered = now + self._wait // 2
         self.repetitions += 1
-        self._repeated = True
+        self.is_repeated = True
         return True
 
     def is_stalled(self, now: int) -> bool:

@@ -151,6 +151,11 @@ class OwnStatements:
         return not (self._new_echoes or self._new_readies or self._new_votes or self._new_shares)
 
     @property
+    def new_hashes(self) -> int:
+        """Number of unsent echoes and readies, which make up most of a statement's size."""
+        return len(self._new_echoes) + len(self._new_readies)
+
+    @property
     def has_unsent_completion(self) -> bool:
         """Whether the instance's completion has yet to be announced."""
         return bool(self._settled) and not self._completion_sent

@@ -38,22 +38,17 @@ from swarm_consensus.features.agreed.protocol.effects import (
 from swarm_consensus.features.agreed.protocol.messages import Message, Piece, Statement
 from swarm_consensus.features.agreed.runtime.accusations import Accusation, Accusations
 from swarm_consensus.features.agreed.runtime.limit import limit_findings
+from swarm_consensus.features.agreed.runtime.linger import Linger
 from swarm_consensus.features.agreed.runtime.outcomes import (
     BALLOT_OVERHEAD_BYTES,
     OUTCOME_OVERHEAD_BYTES,
 )
+from swarm_consensus.features.agreed.runtime.pacer import UNPACED_ROBOTS_MAX, Pacer
 from swarm_consensus.features.agreed.runtime.retention import AgesKept, InstancesUsed, Retention
 from swarm_consensus.features.agreed.runtime.subjects import AgreedSubjects
 from swarm_consensus.features.agreed.settings import AgreedSettings
 
 PIECE_BYTES_MAX = 8192
-# How long a robot waits to batch similar messages, unless all peers have been heard from. Robots
-# send at nearly the same time, and each frame costs one signature plus one verification per peer.
-LINGER_NS = 1_000_000
-# With this many epochs in progress, their messages are batched. The linger time grows by LINGER_NS
-# per EPOCHS_TOGETHER epochs, up to LINGER_FACTOR_MAX times.
-EPOCHS_TOGETHER = 8
-LINGER_FACTOR_MAX = 5
 # Maximum number of ticks to catch up on after a pause; the timers of this level need no more.
 TICKS_MAX = 8
 # Number of ticks that count as one while messages wait for the byte budget.
@@ -64,11 +59,12 @@ PATIENCE_MAX = 16
 RECORDS = record_codec(MANIFEST)
 
 
-def agreement_config(config: RuntimeConfig, lost: bool) -> AgreementConfig:
+def agreement_config(config: RuntimeConfig, lost: bool, paced: bool = True) -> AgreementConfig:
     """
     Return the agreement configuration.
 
     :param lost: whether the records of this robot's earlier messages were lost.
+    :param paced: whether the level keeps to a share of the airtime.
     """
     frame_bytes = batch_bytes_max(TrafficClass.AGREEMENT, config.frame_bytes_max)
     settings = config.of(AgreedSettings)
@@ -87,7 +83,7 @@ def agreement_config(config: RuntimeConfig, lost: bool) -> AgreementConfig:
             config.value_bytes_max + OUTCOME_OVERHEAD_BYTES, config.frame_bytes_max - 2_000
         ),
         piece_bytes=min(PIECE_BYTES_MAX, frame_bytes // 2),
-        budgeted=config.bytes_per_second > 0,
+        budgeted=config.bytes_per_second > 0 or (paced and len(config.robots) > UNPACED_ROBOTS_MAX),
         lost=lost,
         roots=tuple(sorted({name.partition('/')[0] for name in names})),
     )
@@ -143,8 +139,9 @@ class AgreedFeature(AgreedLevel):
             if (keys := core.credentials.keys) and keys.coin_holders(config.robots)
             else None
         )
+        paced = core.behaviour.paces_agreement
         self.agreement = Agreement(
-            agreement_config(config, core.boot.records_lost),
+            agreement_config(config, core.boot.records_lost, paced),
             coin,
             core.random,
             kept,
@@ -176,8 +173,8 @@ class AgreedFeature(AgreedLevel):
         self._restored = [
             DecisionRepeated(decision) for decision in self.subjects.answers_at_boot()
         ]
-        # Creation time of the oldest message waiting to be batched; -1 if there is none.
-        self._sent_ns = -1
+        self._linger = Linger(self.agreement)
+        self._pacer = Pacer(self.agreement, core.sender, core.random, config.tick_ns, enabled=paced)
         # A swarm with no policy at this level sends no messages for it.
         wanted = any(policy.level is Level.AGREED for policy in config.policies)
         self.used = wanted and not config.guest
@@ -201,7 +198,9 @@ class AgreedFeature(AgreedLevel):
     @property
     def idle(self) -> bool:
         """Return whether no timer is pending, apart from those of `keep`."""
-        return self._unwritten_effects is None and self.agreement.is_idle and not self.subjects.open
+        if self.paused_by_full_disk or self._pacer.due_ns is not None:
+            return False
+        return self.agreement.is_idle and not self.subjects.open
 
     @property
     def standing_hash(self) -> int:
@@ -221,8 +220,8 @@ class AgreedFeature(AgreedLevel):
         }
 
     def findings(self, now_ns: int) -> Iterable[Finding]:
-        """Report that the stored subjects approach their limit."""
-        return limit_findings(self.agreement)
+        """Report that the stored subjects approach their limit, or that epochs wait."""
+        return (*limit_findings(self.agreement), *self._pacer.findings(now_ns))
 
     def on_peer_reconnected(self) -> None:
         """Resynchronize after this robot or a peer was disconnected."""
@@ -231,15 +230,16 @@ class AgreedFeature(AgreedLevel):
 
     def retransmit_stalled(self) -> None:
         """Retransmit the stalled agreements."""
-        if self.used and not self.paused_by_full_disk:
+        # A paced epoch looks stalled between any two rounds.
+        if self.used and not self.paused_by_full_disk and not self._pacer.is_slower_than_ticks:
             self.agreement.retransmit_stalled()
 
     @property
     def due_ns(self) -> int | None:
         """Return when the pending batch must be sent; None if it is empty or blocked."""
-        if self._sent_ns < 0 or self.paused_by_full_disk or self._waits_for_budget:
+        if self.paused_by_full_disk or self._waits_for_budget:
             return None
-        return self._sent_ns + self._linger_ns
+        return self._pacer.due_ns if self._pacer.is_on else self._linger.due_ns
 
     @property
     def _waits_for_budget(self) -> bool:
@@ -249,11 +249,6 @@ class AgreedFeature(AgreedLevel):
         New messages are held back meanwhile, so that they can be merged with later ones.
         """
         return self._sender.has_backlog(TrafficClass.AGREEMENT)
-
-    @property
-    def _linger_ns(self) -> int:
-        factor = 1 + self.agreement.running_count // EPOCHS_TOGETHER
-        return LINGER_NS * min(factor, LINGER_FACTOR_MAX)
 
     def compare_state_hash(self, peer: str, standing: int) -> None:
         """
@@ -270,7 +265,7 @@ class AgreedFeature(AgreedLevel):
             return
         differing = self._differing.setdefault(peer, _Differing())
         differing.signs += 1
-        if differing.signs >= differing.patience:
+        if differing.signs >= differing.patience and self._pacer.admit_resync():
             differing.signs = 0
             differing.patience = min(2 * differing.patience, PATIENCE_MAX)
             self.agreement.on_reconnected()
@@ -296,6 +291,8 @@ class AgreedFeature(AgreedLevel):
         elif _evades_proof(message, frame):
             self.agreement.dropped['WRONG_CLASS'] += 1
         else:
+            if isinstance(message, Piece):
+                self._pacer.on_piece(sender, message, now_ns)
             self.agreement.receive(sender, message, frame)
 
     def _note_proof(self, proven: tuple[Record, Accusation] | None) -> None:
@@ -315,6 +312,8 @@ class AgreedFeature(AgreedLevel):
         self._ticks += ticks
         if self._waits_for_budget:
             ticks = self._ticks // WAITING_TICKS - before // WAITING_TICKS
+        elif self._pacer.is_on:
+            ticks = self._pacer.protocol_ticks(ticks)
         if self._unwritten_effects is None and self.used:
             for _ in range(min(ticks, TICKS_MAX)):
                 self.agreement.tick()
@@ -329,6 +328,12 @@ class AgreedFeature(AgreedLevel):
         """Evaluate the subjects of this level and execute the resulting effects."""
         if not self.used:
             return
+        self._pacer.adapt(now_ns)
+        self._advance_subjects(ticked, now_ns, outputs)
+        if self._pacer.is_on and not self.paused_by_full_disk:
+            self._pacer.send_due(now_ns)
+
+    def _advance_subjects(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
         if ticked and not self.paused_by_full_disk:
             before = len(outputs)
             self.subjects.retry_deferred(now_ns, outputs)
@@ -353,7 +358,10 @@ class AgreedFeature(AgreedLevel):
         while looked_at:
             room = self._sender.available_bytes(TrafficClass.AGREEMENT)
             before = len(outputs)
-            subjects.submit_ballots(looked_at, now_ns, alive, outputs, room)
+            admit = (
+                self._pacer.admit_epoch if self._pacer.limits_epochs(len(subjects.open)) else None
+            )
+            subjects.submit_ballots(looked_at, now_ns, alive, outputs, room, admit)
             self._answer_waiting_requests(outputs, before)
             self._execute_effects(now_ns, outputs)
             # A finished epoch may allow the next one to start.
@@ -376,25 +384,13 @@ class AgreedFeature(AgreedLevel):
             self._restored = []
             self._answer_waiting_requests(outputs, before)
         while True:
-            queued = self._waits_for_budget
-            hold = queued or self._sent_ns < 0 or now_ns - self._sent_ns < self._linger_ns
-            many = queued or self.agreement.running_count >= EPOCHS_TOGETHER
-            effects = self._unwritten_effects or self.agreement.take_effects(hold, many)
-            if not self.agreement.has_unsent_statements:
-                self._sent_ns = -1
-            elif self._sent_ns < 0:
-                self._sent_ns = now_ns
+            effects = self._unwritten_effects or self._take_effects(now_ns)
             if effects is None and not self._records and not self._proofs_to_send:
                 return
             effects = effects or AgreementEffects()
             if not self._write(effects, outputs):
                 return
-            sends: Iterable[AgreementSend] = effects.send
-            if self._sender.budgeted:
-                # A peer joins an epoch as soon as it learns of it, so send our input first.
-                sends = sorted(sends, key=lambda send: not isinstance(send.message, Piece))
-            for send in sends:
-                self._sender.offer(send.message, send.to)
+            self._send(effects.send)
             for accusation, to in self._proofs_to_send:
                 self._sender.offer(accusation, to)
             self._proofs_to_send.clear()
@@ -412,6 +408,21 @@ class AgreedFeature(AgreedLevel):
                 proof = self.accusations.proof_of(contradiction)
                 if proof is not None:
                     self._note_proof(self.accusations.accuse(proof, outputs))
+
+    def _take_effects(self, now_ns: int) -> AgreementEffects | None:
+        if self._pacer.is_on:
+            return self._pacer.take_effects(now_ns)
+        return self._linger.take_effects(now_ns, self._waits_for_budget)
+
+    def _send(self, sends: Iterable[AgreementSend]) -> None:
+        if self._sender.budgeted:
+            # A peer joins an epoch as soon as it learns of it, so send our input first.
+            sends = sorted(sends, key=lambda send: not isinstance(send.message, Piece))
+        if self._pacer.is_on:
+            self._pacer.queue(sends)
+            return
+        for send in sends:
+            self._sender.offer(send.message, send.to)
 
     def _write(self, effects: AgreementEffects, outputs: list[Output]) -> bool:
         """Persist the pending records and return whether that succeeded."""

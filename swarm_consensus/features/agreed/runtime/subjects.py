@@ -194,6 +194,7 @@ class AgreedSubjects:
         alive: Collection[str],
         outputs: list[Output],
         room: int | None = None,
+        admit: Callable[[int], bool] | None = None,
     ) -> None:
         """
         Submit pending ballots and report rounds that have missed their deadline.
@@ -204,8 +205,14 @@ class AgreedSubjects:
         :param room: bytes that the byte budget allows to send immediately; None without a budget.
             An input that does not fit starts no epoch, since the peers would finish that epoch and
             the following ones without it.
+        :param admit: given the time, returns whether an epoch may start; None admits all.
         """
         no_quorum = self.no_quorum_reason(alive)
+        if admit is not None:
+            # Subjects take turns. Among new ones the newest is first: the peers' evidence of an old
+            # one would expire before they learn of its epoch.
+            waiting = [name for name in subjects if name in self._subjects][::-1]
+            subjects = sorted(waiting, key=lambda name: self._subjects[name].put_ns)
         for subject in tuple(subjects):
             agreed = self._subjects.get(subject)
             if agreed is None:
@@ -218,7 +225,7 @@ class AgreedSubjects:
             if agreed.is_unchallenged:
                 agreed.close_round()
             self._voting.cast_ballots(
-                subject, agreed, outcome, now_ns, has_quorum=not no_quorum, room=room
+                subject, agreed, outcome, now_ns, has_quorum=not no_quorum, room=room, admit=admit
             )
             self._voting.check_deadline(
                 subject, agreed, outcome, now_ns, no_quorum=no_quorum, outputs=outputs

@@ -51,6 +51,7 @@ class BallotCaster:
         *,
         has_quorum: bool,
         room: int | None,
+        admit: Callable[[int], bool] | None,
     ) -> None:
         """Join the epochs of peers, then start epochs for the input that remains."""
         self._join_epochs(subject, agreed, outcome, now_ns)
@@ -58,7 +59,7 @@ class BallotCaster:
             if room is not None and not agreed.may_begin_epoch(room, now_ns):
                 break
             epoch = self._agreement.next_free_epoch(subject)
-            if epoch is None:
+            if epoch is None or (admit is not None and not admit(now_ns)):
                 break
             self._cast_ballot(subject, agreed, epoch, outcome, now_ns)
 

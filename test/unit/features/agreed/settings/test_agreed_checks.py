@@ -11,6 +11,7 @@ import pytest
 from swarm_consensus.core.decisions.rule_names import AGREED_RULES
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm import Swarm
+from swarm_consensus.core.settings.swarm_checks import doubtful_settings
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 
 
@@ -91,3 +92,9 @@ def test_keys_need_no_extra_robots_without_byzantine_agreement() -> None:
     assert with_keys(level='committed').keys_folder == '/somewhere/keys'
     assert with_keys('agreed_faults: crash').robots
     assert with_keys(robots='4').robots
+
+
+def test_swarm_beyond_the_intended_size_gets_a_warning() -> None:
+    assert doubtful_settings(read(robots='20')) == []
+    (warning,) = doubtful_settings(read(robots='21'))
+    assert warning.startswith('subjects.sign.level: `agreed` is meant for up to 20 robots')
