@@ -1,5 +1,5 @@
 """
-One 802.11n access point of ns-3 as a `Channel`: 20 MHz, one spatial stream, at most 65 Mbit/s.
+One 802.11n access point of ns-3 as a `SharedChannel`: 20 MHz, one spatial stream, at most 65 Mbit/s.
 
 The conditions are good: stations within 12 m, no fading, ideal rate control, no other networks and
 no power saving. The access point has no fair queues. ns-3 is global, so a process has one channel.
@@ -91,7 +91,7 @@ class Ns3Channel:
         priority: int,
         on_arrival: OnArrival | None,
     ) -> None:
-        """Queue an IP packet; see `Channel`."""
+        """Queue an IP packet; see `SharedChannel`."""
         number = 0
         if on_arrival is not None:
             number = next(self._numbers)
@@ -100,7 +100,7 @@ class Ns3Channel:
         self._library.channel_send(at_ns + self._offset_ns, node, receiver, number, size, priority)
 
     def run(self, until_ns: int) -> tuple[int, list[OnArrival]]:
-        """Advance the channel; see `Channel`."""
+        """Advance the channel; see `SharedChannel`."""
         now_ns = self._library.channel_run(until_ns + self._offset_ns) - self._offset_ns
         arrivals = []
         while number := self._library.channel_take():

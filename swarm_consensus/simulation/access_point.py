@@ -55,7 +55,7 @@ _ATTEMPTS = 7
 OnArrival = Callable[[], None]
 
 
-class Channel(Protocol):
+class SharedChannel(Protocol):
     """A Wi-Fi channel with its own clock, which the caller advances. Stations count from 0."""
 
     @property
@@ -163,7 +163,7 @@ class _Transmission(NamedTuple):
 
 class AccessPoint:
     """
-    The fast model of a `Channel`.
+    The fast model of a `SharedChannel`.
 
     :param random: source of the backoffs.
     :param distant: stations at the edge of the range, which have 39 Mbit/s instead of 65.
@@ -195,12 +195,12 @@ class AccessPoint:
         priority: int,
         on_arrival: OnArrival | None,
     ) -> None:
-        """Queue an IP packet; see `Channel`."""
+        """Queue an IP packet; see `SharedChannel`."""
         packet = _Packet(receiver, size, priority, on_arrival)
         heapq.heappush(self._planned, (at_ns, next(self._order), sender, packet))
 
     def run(self, until_ns: int) -> tuple[int, list[OnArrival]]:
-        """Advance the channel; see `Channel`."""
+        """Advance the channel; see `SharedChannel`."""
         planned = self._planned
         while True:
             due_ns = until_ns + 1

@@ -17,7 +17,7 @@ from random import Random
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.transport.frame import TrafficClass
-from swarm_consensus.simulation.access_point import MULTICAST, Channel, OnArrival
+from swarm_consensus.simulation.access_point import MULTICAST, OnArrival, SharedChannel
 from swarm_consensus.simulation.wifi import WifiChannel
 
 # The MTU of Ethernet and Wi-Fi; `transport.budget.wire_bytes` assumes it too.
@@ -103,7 +103,7 @@ class Network:
         self.mtus: dict[str, int] = {}
         self.bits_per_second = 0
         self.queue_packets = QUEUE_PACKETS
-        self.access_point: Channel | None = None
+        self.access_point: SharedChannel | None = None
         self.marks: Mapping[TrafficClass, int] | None = None
         self.packets_by: Counter[str] = Counter()
         self.bytes_by: Counter[str] = Counter()

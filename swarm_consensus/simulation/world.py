@@ -29,7 +29,7 @@ from swarm_consensus.core.transport.frame import FORMAT_MARK, Frame, TrafficClas
 from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.core.transport.marks import dscp_by_class
 from swarm_consensus.features.models.chunks import MemoryChunks
-from swarm_consensus.simulation.access_point import Channel
+from swarm_consensus.simulation.access_point import SharedChannel
 from swarm_consensus.simulation.fuse import Fuse
 from swarm_consensus.simulation.host import Host
 from swarm_consensus.simulation.network import Faults, Network
@@ -283,7 +283,7 @@ class World:
             self._run_channel(self.network.access_point, until_ns)
         self._run_agenda(until_ns)
 
-    def _run_channel(self, channel: Channel, until_ns: int) -> None:
+    def _run_channel(self, channel: SharedChannel, until_ns: int) -> None:
         """Advance the channel and the agenda in lockstep."""
         agenda = self._agenda
         while self.now_ns < until_ns:

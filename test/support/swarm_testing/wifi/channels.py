@@ -6,7 +6,7 @@ from collections.abc import Collection
 from random import Random
 from typing import Protocol
 
-from swarm_consensus.simulation.access_point import AccessPoint, Channel
+from swarm_consensus.simulation.access_point import AccessPoint, SharedChannel
 
 
 class OpenChannel(Protocol):
@@ -20,7 +20,7 @@ class OpenChannel(Protocol):
         now_ns: int,
         priorities: Collection[int],
         distant: Collection[int] = (),
-    ) -> Channel: ...
+    ) -> SharedChannel: ...
 
 
 def fast_channel(
@@ -30,6 +30,6 @@ def fast_channel(
     now_ns: int,
     priorities: Collection[int],
     distant: Collection[int] = (),
-) -> Channel:
+) -> SharedChannel:
     """Return the package's own model, whose stations need not join."""
     return AccessPoint(Random(seed), distant)

@@ -26,7 +26,7 @@ from swarm_consensus.core.runtime_types.events import FrameArrived, Input, Outpu
 from swarm_consensus.core.transport.frame import TrafficClass, direct_receiver
 from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.core.transport.marks import UNMARKED
-from swarm_consensus.simulation.access_point import Channel
+from swarm_consensus.simulation.access_point import SharedChannel
 from swarm_consensus.simulation.in_process import CachingCodec, CachingCommandCodec
 from swarm_consensus.simulation.world import World
 
@@ -92,7 +92,7 @@ class DdsWorld(World):
         self._inboxes: dict[tuple[str, str], _Inboxes] = {}
         self._subscribers: dict[str, list[str]] = {}
 
-    def attach(self, channel: Channel) -> None:
+    def attach(self, channel: SharedChannel) -> None:
         """Move all traffic to a channel, whose first stations are the robots."""
         self.network.access_point = channel
         robots = self.robots

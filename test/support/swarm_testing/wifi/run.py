@@ -13,7 +13,7 @@ from swarm_consensus.core.subjects.messages import BeliefSeen
 from swarm_consensus.core.transport.frame import TrafficClass
 from swarm_consensus.core.transport.marks import dscp_by_class
 from swarm_consensus.features.stop.messages import StopRequest
-from swarm_consensus.simulation.access_point import ACCESS_POINT, Channel
+from swarm_consensus.simulation.access_point import ACCESS_POINT, SharedChannel
 from swarm_testing.keyed_swarm import swarm_keys
 from swarm_testing.wifi.channels import OpenChannel, fast_channel
 from swarm_testing.wifi.dds_world import DdsWorld
@@ -126,7 +126,7 @@ class Run:
                 return
         raise RuntimeError(f'the swarm did not form within {FORMING_S_MAX} s')
 
-    def _attach(self, open_channel: OpenChannel) -> Channel:
+    def _attach(self, open_channel: OpenChannel) -> SharedChannel:
         workload = self._workload
         marks = dscp_by_class(workload.robots)
         if len(workload.marks) == 1:
