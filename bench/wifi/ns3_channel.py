@@ -1,5 +1,5 @@
 """
-One 802.11n access point of ns-3 as a `SharedChannel`: 20 MHz, one spatial stream, at most 65 Mbit/s.
+One 802.11n access point of ns-3 as a `SharedChannel`: 20 MHz, one stream, at most 65 Mbit/s.
 
 The conditions are good: stations within 12 m, no fading, ideal rate control, no other networks and
 no power saving. The access point has no fair queues. ns-3 is global, so a process has one channel.
