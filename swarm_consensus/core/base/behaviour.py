@@ -94,6 +94,14 @@ class Behaviour:
     """The level `agreed` keeps to a share of the channel's airtime."""
     names_missing_links: bool = True
     """A robot without a quorum reports the live voters that it does not hear directly."""
+    paces_evidence: bool = True
+    """Evidence waits for the robot's share of the airtime, and large swarms gather it."""
+    spares_crowded_radio: bool = True
+    """A very large swarm sends fewer heartbeats and reports, and its learners answer in turns."""
+    marks_new_stops: bool = True
+    """A learner of a large swarm also sends its new stop in a traffic class that is marked."""
+    announces_format_to_new_leader: bool = True
+    """A robot announces its format as soon as it has a new leader, unless the format is in use."""
 
     def limited_to(self, format_max: int) -> Behaviour:
         """Return the behaviour of a robot that uses no format above `format_max`."""
@@ -124,6 +132,10 @@ RELEASE_0_5 = replace(
     saves_stop_before_rest=False,
     names_missing_links=False,
     paces_agreement=False,
+    paces_evidence=False,
+    marks_new_stops=False,
+    spares_crowded_radio=False,
+    announces_format_to_new_leader=False,
 )
 RELEASE_0_4 = replace(
     RELEASE_0_5,
