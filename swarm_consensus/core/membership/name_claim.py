@@ -141,7 +141,7 @@ class NameClaim:
         self._probe_until_ns = now_ns + self._config.name_probe_ns
 
     def take_due_presence(
-        self, now_ns: int, standing: int, pressure: float, *, direct: bool
+        self, now_ns: int, standing: int, pressure: float, *, direct: bool, period_ns: int = 0
     ) -> Presence | None:
         """
         Return the heartbeat to send, if one is due.
@@ -150,11 +150,12 @@ class NameClaim:
         :param pressure: byte budget pressure, 0.0..1.0; it slows the heartbeats, but never enough
             for peers to time out.
         :param direct: whether this robot sends direct frames.
+        :param period_ns: the time until the next heartbeat, if it is not `presence_period`.
         """
         if now_ns < self.presence_due_ns:
             return None
         # While probing, send often enough for both sides to hear each other within the probe time.
-        period = self._config.presence_period_ns
+        period = period_ns or self._config.presence_period_ns
         if pressure:
             seldom = max(period, self._config.peer_timeout_ns // PRESENCES_A_TIMEOUT)
             period += int((seldom - period) * pressure)

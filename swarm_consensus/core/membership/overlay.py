@@ -22,6 +22,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.membership.peer_tracker import PeerTracker
 from swarm_consensus.core.membership.ring import SIDE, ring_neighbours
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.core.settings.consensus import ConsensusSettings
 
 SMALL_SWARM = 2 * SIDE + 1
 # With more robots in range, a searching robot picks a subset instead of broadcasting. Otherwise
@@ -33,12 +34,27 @@ SEARCH_TIMEOUTS = 5
 IN_RANGE_TIMEOUTS = 15
 # Repeats that every robot must receive keep their configured period up to this many robots.
 STRETCH_ROBOTS = 10
+# From this many robots, periodic messages alone take a quarter of an 802.11n access point.
+CROWDED_ROBOTS_MIN = 32
+# Heartbeats are then further apart by up to this factor, and at most this part of `peer_timeout`:
+# after half of it, a neighbour would probe.
+CROWDED_HEARTBEAT_STRETCH = 1.75
+CROWDED_HEARTBEAT_TIMEOUT_PART = 0.43
 # The rate limit of the whole swarm, and the approximate sizes that count against it.
 NEWS_BYTES_PER_SECOND = 600_000
 FRAME_BYTES = 200
 CLAIM_BYTES = 30
 # Burst size of one robot: enough to broadcast a suspicion and then its outcome.
 BURST_BROADCASTS = 2
+
+
+def crowded_heartbeat_ns(config: ConsensusSettings) -> int:
+    """Return the period of the heartbeats in a crowded swarm."""
+    period_ns = min(
+        config.presence_period_ns * CROWDED_HEARTBEAT_STRETCH,
+        config.peer_timeout_ns * CROWDED_HEARTBEAT_TIMEOUT_PART,
+    )
+    return max(config.presence_period_ns, int(period_ns))
 
 
 @value
@@ -58,18 +74,27 @@ class Overlay:
     """
     The regular peers of one robot.
 
+    :param may_be_crowded: False only in the replay of an earlier release.
     :ivar large: whether frames are direct and not all robots are neighbours.
     :ivar ring: the neighbours that this robot watches.
     :ivar audience: receivers of gossip; () means all robots.
+    :ivar channel_robots: number of robots that share this robot's channel, itself included: all
+        that are alive, or those in range while it is searching among few.
+    :ivar is_crowded: whether periodic messages are sent less often, because of the swarm's size.
     :ivar stretch: factor for the period of repeats that go to all robots.
     """
 
-    def __init__(self, config: RuntimeConfig, peers: PeerTracker, nonce: int) -> None:
+    def __init__(
+        self, config: RuntimeConfig, peers: PeerTracker, nonce: int, *, may_be_crowded: bool = True
+    ) -> None:
+        self._may_be_crowded = may_be_crowded
         self._config = config
         self._peers = peers
         self.large = False
         self.ring: tuple[str, ...] = ()
         self.audience: tuple[str, ...] = ()
+        self.channel_robots = 1
+        self.is_crowded = False
         self.stretch = 1
         self._basis: tuple[object, ...] = ()
         self._since_ns: dict[str, int] = {}
@@ -100,6 +125,7 @@ class Overlay:
         self._basis = basis
         self._size = max(len(self._config.robots), len(alive))
         self.large = peers.direct and len(alive) > SMALL_SWARM
+        self.is_crowded = self._may_be_crowded and self.large and len(alive) >= CROWDED_ROBOTS_MIN
         self.stretch = -(-len(alive) // STRETCH_ROBOTS) if self.large else 1
         self.ring = ring_neighbours(robot, peers.suspects.union(alive) if self.large else alive)
         self._since_ns = {each: self._since_ns.get(each, now_ns) for each in self.ring}
@@ -159,6 +185,7 @@ class Overlay:
 
     def _choose_audience(self, now_ns: int) -> None:
         audience = {*self.ring, *self._searchers} if self.large else set()
+        self.channel_robots = len(self._peers.alive(now_ns))
         if audience and now_ns < self._search_until_ns:
             since_ns = now_ns - IN_RANGE_TIMEOUTS * self._config.peer_timeout_ns
             in_range = [robot for robot, _, _ in self._peers.heard_since(since_ns)]
@@ -166,4 +193,5 @@ class Overlay:
                 audience.update(ring_neighbours(self._config.robot, in_range))
             else:
                 audience.clear()
+                self.channel_robots = len(in_range) + 1
         self.audience = tuple(sorted(audience))

@@ -3,7 +3,8 @@ Send schedule for learners, used when each recipient of a message costs a packet
 
 Learners receive only committed entries, so one message both replicates and commits. The first batch
 after an idle period is sent immediately, and later ones are rate-limited. Learners receive half as
-many heartbeats as voters and answer every second one. They also report gaps.
+many heartbeats as voters and answer every second one. They also report gaps. If there are many,
+they answer less often and take turns, because simultaneous answers collide on a radio.
 
 The runtime depends on this schedule in two places, whose rules are here too: `heartbeat_due_ns` and
 `WaitingLearners`. They count ns, because the runtime uses them between ticks.
@@ -26,6 +27,9 @@ ACK_APPENDS = 8
 PATIENCE = 3
 # A learner that is up to date on a lossless link gets one heartbeat in this many rounds.
 QUIET_ROUNDS = 2
+# The time between a learner's answers is half an election timeout for each this many learners, up
+# to half of its timeout.
+LEARNERS_PER_HALF_ELECTION = 15
 # A learner counts as waiting for appends for this long after the reply to its proposal or read.
 AWAIT_NS = 100 * MILLISECOND
 
@@ -62,17 +66,32 @@ class Learners:
         return commit if now < self._eager_until.get(robot, 0) else self._batch_end
 
     def due_heartbeats(
-        self, followers: Iterable[FollowerProgress], commit: int, lossy: Container[str], now: int
+        self,
+        followers: Iterable[FollowerProgress],
+        commit: int,
+        lossy: Container[str],
+        now: int,
+        *,
+        take_turns: bool,
     ) -> dict[tuple[int, bool], list[str]]:
-        """Return the learners that are due a heartbeat, by (commit index, answer wanted)."""
+        """
+        Return the learners that are due a heartbeat, by (commit index, answer wanted).
+
+        :param take_turns: False only in the replay of an earlier release.
+        """
         beat = self._config.heartbeat_ticks
         election = self._config.election_ticks
         quiet_period = QUIET_ROUNDS * beat
         groups: dict[tuple[int, bool], list[str]] = {}
-        for peer in followers:
+        stretch = answer_stretch(len(self.names)) if take_turns else 1
+        answer_ticks = stretch * election // 2
+        turns = max(1, answer_ticks // beat)
+        for place, peer in enumerate(followers):
             if peer.robot not in self.names:
                 continue
-            ask = peer.flow is not Flow.REPLICATE or now - peer.answered_at > election // 2
+            silence = now - peer.answered_at
+            has_turn = stretch > 1 and (now // beat + place) % turns == 0 and silence > quiet_period
+            ask = peer.flow is not Flow.REPLICATE or silence > answer_ticks or has_turn
             urgent = (ask or peer.robot in lossy) and now - peer.heard_at < PATIENCE * election
             # Send at least three heartbeats per election timeout.
             period = beat if urgent or election < 3 * quiet_period else quiet_period
@@ -81,6 +100,11 @@ class Learners:
                 # A commit index beyond the sent entries would look like a gap.
                 groups.setdefault((min(commit, peer.next - 1), ask), []).append(peer.robot)
         return groups
+
+
+def answer_stretch(learners: int) -> int:
+    """Return after how many half election timeouts each of so many learners answers again."""
+    return max(1, min(PATIENCE, learners // LEARNERS_PER_HALF_ELECTION))
 
 
 def heartbeat_due_ns(*, heard_ns: int, appended_ns: int, round_ns: int, lossy: bool) -> int:

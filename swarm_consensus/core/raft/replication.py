@@ -308,7 +308,9 @@ class LogReplicator:
         """Send the upcoming round's heartbeats to the learners."""
         lossy = self._host.lossy
         now = self._state.now
-        groups = self.learners.due_heartbeats(self.followers, self._log.commit, lossy, now)
+        groups = self.learners.due_heartbeats(
+            self.followers, self._log.commit, lossy, now, take_turns=self._host.learners_take_turns
+        )
         for (commit, ask), names in groups.items():
             self._send_heartbeat(tuple(names), commit, self.round + 1 if ask else 0)
 

@@ -121,7 +121,7 @@ class Sender:
         self._config = config
         self._own = (config.robot,)
         self._station_swarm = swarm_hash(config.swarm)
-        self.overlay = Overlay(config, peers, nonce)
+        self.overlay = Overlay(config, peers, nonce, may_be_crowded=behaviour.spares_crowded_radio)
         rate = config.radio_bytes_per_second
         self.radio = Radio(Budget(rate, rate, now_ns) if rate else None, self._listener_count)
         self._budgets = [limit for limit in (budget, self.radio.budget) if limit is not None]
@@ -276,9 +276,13 @@ class Sender:
     def gossip_later(self, message: object, key: str = '') -> None:
         """Like `gossip`, but a large swarm sends the latest of each type with the heartbeat."""
         if self.overlay.audience or self._defers_gossip():
-            self._with_heartbeat[type(message)] = message
+            self.gossip_with_heartbeat(message)
         else:
             self.offer(message, (), key)
+
+    def gossip_with_heartbeat(self, message: object) -> None:
+        """Send the latest message of each type with the next heartbeat, if frames are direct."""
+        self._with_heartbeat[type(message)] = message
 
     def _defers_gossip(self) -> bool:
         """Return whether few robots of a large fleet are alive, so that gossip would go to all."""
