@@ -329,7 +329,7 @@ class World:
 
     def _relay(self, sender: str, arrival: FrameArrived, packets: tuple[int, ...]) -> None:
         """Send a copy of a frame through the access point to each receiver that is running."""
-        dscp = self._dscp(TrafficClass(arrival.header.traffic_class))
+        dscp = self._dscp(sender, TrafficClass(arrival.header.traffic_class))
         direct = direct_receiver(arrival.header)
         for place, host in (self._named.get(direct, {}) if direct else self._hosts).items():
             if place != sender and host.runtime is not None:
@@ -339,8 +339,9 @@ class World:
                     sender, place, packets, dscp=dscp, now_ns=self.now_ns, on_arrival=land
                 )
 
-    def _dscp(self, traffic_class: TrafficClass) -> int:
-        return (self.network.marks or dscp_by_class(len(self._hosts)))[traffic_class]
+    def _dscp(self, sender: str, traffic_class: TrafficClass) -> int:
+        config = self._hosts[sender].config
+        return (self.network.marks or dscp_by_class(config.robot, config.robots))[traffic_class]
 
     def _land(
         self, sender: str, host: Host, arrival: FrameArrived, packets: tuple[int, ...]

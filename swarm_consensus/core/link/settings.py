@@ -40,4 +40,4 @@ class LinkSettings:
         """Return the DSCP of each traffic class that the carrier marks."""
         network = self.network
         is_enabled = network.dscp and (network.link != 'zenoh' or network.zenoh_dscp)
-        return link_marks(len(self.robots), is_enabled=is_enabled, is_reliable=self.reliable)
+        return link_marks(self.name, self.robots, is_enabled=is_enabled, is_reliable=self.reliable)

@@ -96,7 +96,7 @@ class FrameTopics:
                 self.subscriptions.append(
                     node.create_subscription(FrameMessage, name, _unused_callback, deeper, raw=True)
                 )
-        self._marker = self._create_marker(len(robots), dscp=dscp)
+        self._marker = self._create_marker(robot, robots, dscp=dscp)
         self._inboxes: dict[str, InboxPublishers] = {}
         for topic, grouped in ((_CONTROL, set(robots) - {robot}), (_BULK, set())):
             model = self._publishers[topic]
@@ -124,14 +124,14 @@ class FrameTopics:
         self._wake_condition = GuardCondition(None, None, node.context)
         self._wait_set = self._new_wait_set()
 
-    def _create_marker(self, robots: int, *, dscp: bool) -> DdsMarker:
+    def _create_marker(self, robot: str, robots: Sequence[str], *, dscp: bool) -> DdsMarker:
         is_reliable = any(
             publisher.qos_profile.reliability != ReliabilityPolicy.BEST_EFFORT
             for publisher in self._publishers.values()
         )
         # rmw_zenoh sends all topics through one connection, from a thread of its own.
         is_enabled = dscp and get_rmw_implementation_identifier() != 'rmw_zenoh_cpp'
-        return DdsMarker(link_marks(robots, is_enabled=is_enabled, is_reliable=is_reliable))
+        return DdsMarker(link_marks(robot, robots, is_enabled=is_enabled, is_reliable=is_reliable))
 
     def _while_active(self, topic: str) -> Publish:
         """Return a function that publishes on a shared topic, unless the node is inactive."""

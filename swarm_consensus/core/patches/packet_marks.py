@@ -11,7 +11,7 @@ that is about to publish a user's image in the process of consensus_node calls `
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from operator import call
 import os
@@ -54,7 +54,9 @@ def pause_marks_for(payload_bytes: int) -> None:
             _PAUSE.until_s = time.monotonic() + PAUSE_S
 
 
-def link_marks(robots: int, *, is_enabled: bool, is_reliable: bool) -> dict[TrafficClass, int]:
+def link_marks(
+    member: str, robots: Sequence[str], *, is_enabled: bool, is_reliable: bool
+) -> dict[TrafficClass, int]:
     """
     Return the DSCP of each class that a link must mark.
 
@@ -62,7 +64,7 @@ def link_marks(robots: int, *, is_enabled: bool, is_reliable: bool) -> dict[Traf
     """
     if not is_enabled or is_reliable or not PACKET_MARKS.is_enabled:
         return {}
-    return {each: dscp for each, dscp in dscp_by_class(robots).items() if dscp}
+    return {each: dscp for each, dscp in dscp_by_class(member, robots).items() if dscp}
 
 
 def marking_problem(cause: str) -> str:

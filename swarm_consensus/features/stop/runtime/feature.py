@@ -22,7 +22,9 @@ from swarm_consensus.core.runtime.proposals import OperationKind
 from swarm_consensus.core.runtime.wire import KINDS
 from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.storage.errors import StorageFull
+from swarm_consensus.core.transport.frame import TrafficClass
 from swarm_consensus.core.transport.guard import Receipt
+from swarm_consensus.core.transport.marks import dscp_by_class
 from swarm_consensus.features.stop.messages import (
     ButtonUpdate,
     GateUpdate,
@@ -141,6 +143,7 @@ class StopFeature(Feature):
         self._behaviour = core.behaviour
         self._routes = StopRoutes(config.robot)
         self._ping_ns = 0
+        self._broadcast_stops: tuple[object, ...] = ()
 
     # -- local requests and the gate ---------------------------------------------------------------
 
@@ -382,7 +385,22 @@ class StopFeature(Feature):
         holds_known = self._state.format >= KINDS[HoldNews].format
         for part, to in parts:
             message = self.fleet.attach_hold_reasons(part) if holds_known else part
+            if not to and self._has_unmarked_new_stop(part):
+                self._sender.offer(message, in_class=TrafficClass.LOG)
             self._sender.offer(message, to, urgent=True)
+
+    def _has_unmarked_new_stop(self, news: StopNews) -> bool:
+        """
+        Return True once for each stop of this robot, if Wi-Fi would give its frame no priority.
+
+        A learner of a large swarm marks only the class LOG (core/transport/marks.py).
+        """
+        own = tuple(stop for stop in news.stops if stop.robot == self._config.robot)
+        is_new = bool(own) and own != self._broadcast_stops
+        self._broadcast_stops = own
+        if not (is_new and self._behaviour.marks_new_stops):
+            return False
+        return not dscp_by_class(self._config.robot, self._config.robots)[TrafficClass.ELECTION]
 
     def _save_stops(self, outputs: list[Output]) -> None:
         try:

@@ -21,7 +21,7 @@ from swarm_consensus.core.transport.frame import VERSION, FrameHeader, TrafficCl
 from swarm_consensus.core.transport.hashes import swarm_hash
 from swarm_consensus.core.transport.marks import dscp_by_class
 
-DSCP = dscp_by_class(len(ROBOTS))
+DSCP = dscp_by_class(ROBOTS[0], ROBOTS)
 # Positions in an Ethernet frame with IPv4.
 TOS_AT, SOURCE_AT = 15, slice(26, 30)
 

@@ -128,17 +128,19 @@ class Run:
 
     def _attach(self, open_channel: OpenChannel) -> SharedChannel:
         workload = self._workload
-        marks = dscp_by_class(workload.robots)
+        robots = self.world.robots
+        marks = None
         if len(workload.marks) == 1:
             marks = dict.fromkeys(TrafficClass, workload.marks[0])
         elif workload.marks:
             marks = dict(zip(TrafficClass, workload.marks, strict=True))
+        tables = [marks or dscp_by_class(robot, robots) for robot in robots]
         laptops = [workload.robots] if workload.video else []
         channel = open_channel(
             workload.robots + len(laptops),
             seed=workload.seed,
             now_ns=self.world.now_ns,
-            priorities={0, *(dscp >> 3 for dscp in marks.values())},
+            priorities={0, *(dscp >> 3 for table in tables for dscp in table.values())},
             distant=laptops,
         )
         self.world.network.marks = marks

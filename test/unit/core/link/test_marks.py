@@ -22,15 +22,29 @@ def settings(link: str, values=None, **network):
 
 def use_values(monkeypatch, *values: int) -> None:
     table = dict(zip(TrafficClass, values, strict=True))
-    monkeypatch.setattr(packet_marks, 'dscp_by_class', lambda _robots: table)
+    monkeypatch.setattr(packet_marks, 'dscp_by_class', lambda _member, _robots: table)
 
 
 @pytest.mark.parametrize('robots', [0, 1, 5, 50, 1000])
 def test_each_class_has_a_dscp_and_bulk_data_is_unmarked(robots):
-    table = dscp_by_class(robots)
-    assert set(table) == set(TrafficClass)
-    assert all(0 <= dscp < 64 for dscp in table.values())
-    assert table[TrafficClass.BULK] == 0
+    names = [f'r{number}' for number in range(robots)]
+    for member in ('laptop', *names[:1], *names[-1:]):
+        table = dscp_by_class(member, names)
+        assert set(table) == set(TrafficClass)
+        assert all(0 <= dscp < 64 for dscp in table.values())
+        assert table[TrafficClass.BULK] == 0
+        assert table[TrafficClass.LOG] > table[TrafficClass.BELIEF]
+        assert table[TrafficClass.ELECTION] >= table[TrafficClass.BELIEF]
+
+
+def test_large_swarm_marks_only_what_few_members_send():
+    names = [f'r{number}' for number in range(50)]
+    marking = {
+        kind: {member for member in ('laptop', *names) if dscp_by_class(member, names)[kind]}
+        for kind in TrafficClass
+    }
+    assert marking[TrafficClass.ELECTION] == {'laptop', *names[:5]}
+    assert not marking[TrafficClass.BELIEF] | marking[TrafficClass.AGREEMENT]
 
 
 def test_each_switch_ends_the_marks(monkeypatch):
