@@ -3,7 +3,9 @@ Exchanges evidence with the other robots, so that their tables of a subject conv
 swarm, only the voters may get all evidence on a committed subject (evidence_routes.py).
 
 Outgoing: the loop calls `on_own_belief`. If the belief matters (own_beliefs.py), it becomes a
-signed item (evidence_items.py) of the relay (protocol/relay.py), which `send_pending` broadcasts.
+signed item (evidence_items.py) of the relay (protocol/relay.py). `send_pending` sends it as soon as
+the robot's share of the radio allows (pace.py): to all robots, or to one that gathers the items of
+a large swarm and passes them on (gathering.py).
 
 Incoming: the loop calls `receive`. The relay drops duplicates, repairs losses and calls
 `_admit_item`, which passes the evidence to `DecisionCoordinator.add_evidence`. The subject is
@@ -33,20 +35,28 @@ from swarm_consensus.core.fusion.fused_subjects import (
     hello_ticks,
     ticks,
 )
+from swarm_consensus.core.fusion.gathering import Gatherer
 from swarm_consensus.core.fusion.own_beliefs import OutgoingBelief, OwnBeliefs
+from swarm_consensus.core.fusion.pace import EvidencePace
 from swarm_consensus.core.fusion.present_robots import PresentRobots
 from swarm_consensus.core.fusion.protocol.messages import (
     BODY_BYTES_MAX,
     MESSAGE_TYPES,
+    DelayProbe,
     Estimate,
+    Gathered,
+    Hello,
     Items,
     Message,
+    PassOn,
     RelayItem,
     Shares,
+    Vector,
 )
 from swarm_consensus.core.fusion.protocol.relay import FOR_EVER, KNOWN, REFUSED, Relay
 from swarm_consensus.core.fusion.protocol.relay_records import RelayConfig
 from swarm_consensus.core.fusion.support_reports import SupportReports
+from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import NEVER, Feature, ticks_until
 from swarm_consensus.core.runtime.sender import Sender
@@ -71,7 +81,7 @@ FAR_FACTOR = 2
 # Messages that several robots could send are spread over 1/SPREAD_SHARE of the hello interval.
 SPREAD_SHARE = 5
 
-EVIDENCE_MESSAGES = (*MESSAGE_TYPES, RobotEvidence, SupportReport)
+EVIDENCE_MESSAGES = (*MESSAGE_TYPES, RobotEvidence, SupportReport, PassOn, Gathered, DelayProbe)
 
 
 # Evidence rejected with one of these results is not requested again.
@@ -90,6 +100,8 @@ class EvidenceExchange(Feature):
     :param swarm: hash of the swarm name.
     :param signer: signs this robot's items; None if the swarm has no keys.
     :ivar present: the robots whose evidence counts.
+    :ivar pace: this robot's share of the radio.
+    :ivar due_ns: when `send_pending` is due between two ticks; None if it is not.
     :ivar used: whether evidence is exchanged for any subject.
     :ivar needs_step: whether a received message has left work, apart from judging its subjects.
     """
@@ -114,6 +126,7 @@ class EvidenceExchange(Feature):
         # Whether new work may have arrived since the last `send_pending`.
         self._has_work = True
         self.needs_step = False
+        self.due_ns: int | None = None
         self.used = config.objects or any(
             policy.labels and (policy.level is not Level.AGREED or policy.revise)
             for policy in config.policies
@@ -134,8 +147,12 @@ class EvidenceExchange(Feature):
             self._fusions.append(self._averages)
         if self._uses_robust:
             self._fusions.append(self._robust_fusion)
-        self._routes = EvidenceRoutes(core, self._relay, needs_range=bool(self._fusions))
-        self._reports = SupportReports(core)
+        self.pace = EvidencePace(core)
+        self._gatherer = Gatherer(core, self._relay, self.pace)
+        self._routes = EvidenceRoutes(
+            core, self._relay, self.pace, self._gatherer, needs_range=bool(self._fusions)
+        )
+        self._reports = SupportReports(core, self.pace)
         self._own_beliefs = OwnBeliefs(
             core, contest=self._reports.leading_labels_fusion, send=self._send_own_belief
         )
@@ -178,7 +195,7 @@ class EvidenceExchange(Feature):
     def receive(
         self,
         receipt: Receipt[object],
-        message: Message | RobotEvidence | SupportReport,
+        message: Message | RobotEvidence | SupportReport | PassOn | Gathered | DelayProbe,
         now_ns: int,
         outputs: list[Output],
     ) -> None:
@@ -189,19 +206,36 @@ class EvidenceExchange(Feature):
         self._received_from = sender
         self._now_ns = now_ns
         self._has_work = True
-        if isinstance(message, SupportReport):
-            self._reports.receive(sender, message, now_ns)
-            return
-        if isinstance(message, Shares):
-            self._averages.receive(sender, message)
-            return
-        if isinstance(message, Estimate):
-            self._robust_fusion.receive(sender, message)
-            return
-        if not isinstance(message, RobotEvidence):
+        if isinstance(message, (Items, Hello, Vector)):
             self._relay.receive(sender, message)
             self.needs_step |= bool(self._fusions) or self._relay.has_items_to_relay
+        elif isinstance(message, PassOn):
+            self._on_item_to_pass_on(sender, message, now_ns)
+        elif isinstance(message, Gathered):
+            self._gatherer.on_volunteer(sender, now_ns)
+            self._relay.receive(sender, Items(message.items))
+        elif isinstance(message, SupportReport):
+            self._reports.receive(sender, message, now_ns)
+        elif isinstance(message, DelayProbe):
+            self.pace.on_probe(sender, message, now_ns)
+        elif isinstance(message, Shares):
+            self._averages.receive(sender, message)
+        elif isinstance(message, Estimate):
+            self._robust_fusion.receive(sender, message)
+        else:
+            self._on_bare_evidence(sender, message)
+
+    def _on_item_to_pass_on(self, sender: str, message: PassOn, now_ns: int) -> None:
+        item = message.item
+        if item.origin != sender:
+            self._coordinator.dropped['FORGED'] += 1
             return
+        is_new = not self._relay.knows(item)
+        self._relay.receive(sender, Items((item,)))
+        if self._relay.knows(item):
+            self._gatherer.add(item, now_ns, can_wait=message.can_wait, is_new=is_new)
+
+    def _on_bare_evidence(self, sender: str, message: RobotEvidence) -> None:
         # Bare evidence is unsigned, so it is accepted only from its origin.
         if message.robot != sender:
             self._coordinator.dropped['FORGED'] += 1
@@ -271,13 +305,16 @@ class EvidenceExchange(Feature):
     def send_pending(self, sender: Sender, now_ns: int) -> None:
         """Send the pending messages."""
         closed = self._coordinator.subjects.take_closed()
-        if not self.used or not (self._has_work or closed or self._carried.has_queued):
+        has_work = self._has_work or closed or self.due_ns is not None
+        if not self.used or not (has_work or self._carried.has_queued):
             return
-        self._routes.update()
+        self.pace.step(now_ns)
+        self._routes.update(now_ns)
         for subject in closed:
             self._relay.forget(subject)
             self._own_beliefs.close(subject)
             self._reports.close(subject)
+            self._routes.close(subject)
         self._own_beliefs.step(self._touched, now_ns)
         self._has_work = False
         self.needs_step = False
@@ -289,16 +326,33 @@ class EvidenceExchange(Feature):
             neighbour_list = self._robust_fusion.take_neighbour_list()
             if neighbour_list is not None:
                 self._relay.publish(self._signer.sign(neighbour_list))
-        batches = [self._relay.take_effects(sender.has_backlog(TrafficClass.BELIEF))]
-        for fusion in self._fusions:
-            batches += fusion.take_effects()
-        for effects in batches:
-            for send in effects.send if effects is not None else ():
-                self._routes.send(send)
-        self._routes.step()
+        self._send_effects(sender, now_ns)
         if self._relay.dropped:
             self._coordinator.dropped.update(self._relay.dropped)
             self._relay.dropped.clear()
+
+    def _send_effects(self, sender: Sender, now_ns: int) -> None:
+        """Send the messages of the relay and of the rounds, as far as the pace allows."""
+        may_send = self.pace.own.is_open(now_ns)
+        holds_repairs = not self.pace.repairs.is_open(now_ns)
+        batches = [
+            self._relay.take_effects(holds_repairs or sender.has_backlog(TrafficClass.BELIEF))
+        ]
+        if may_send:
+            for fusion in self._fusions:
+                batches += fusion.take_effects()
+        for effects in batches:
+            for send in effects.send if effects is not None else ():
+                self._routes.send(send, now_ns)
+        self._routes.step(now_ns, may_send=may_send)
+        self.due_ns = self._routes.turn_ns
+        if self._gatherer.due_ns is not None:
+            self._gatherer.step(now_ns)
+            self.due_ns = min(filter(None, (self.due_ns, self._gatherer.due_ns)), default=None)
+
+    def send_gathered_to_voters(self) -> None:
+        """As the leader, send the voters their evidence ahead of a decision that rests on it."""
+        self._gatherer.flush_to_voters()
 
     def send_support_reports(self, judged: Iterable[str], now_ns: int) -> None:
         """As the leader of a large swarm, tell the learners what the tables say."""
@@ -330,6 +384,10 @@ class EvidenceExchange(Feature):
         for due_ns in (self._own_beliefs.due_ns, self._reports.due_ns):
             ticks = min(ticks, ticks_until(due_ns, now_ns, self._config.tick_ns))
         return ticks
+
+    def findings(self, now_ns: int) -> Iterable[Finding]:
+        """Report that evidence keeps waiting for the radio."""
+        return self.pace.findings(now_ns)
 
     def set_sync_interval(self, resend_ns: int) -> None:
         """Set the interval at which robots compare their evidence."""

@@ -10,15 +10,21 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 
+from swarm_consensus.core.base.airtime import airtime_ns
 from swarm_consensus.core.decisions.contest import CONFIDENCE_TOLERANCE, Contest
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.timers import SubjectTimers
 from swarm_consensus.core.decisions.types import LIVE_FORMAT, Level
 from swarm_consensus.core.fusion.own_beliefs import RENEWAL_NS_MIN, RENEWALS_PER_LIFE
+from swarm_consensus.core.fusion.pace import EvidencePace
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.formats import known_format
+from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.subjects.support import Support
 from swarm_consensus.core.subjects.support_report import ReportedSupport, SupportReport
+
+# Factor on the time between reports in a crowded swarm (overlay.py).
+CROWDED_STRETCH = 2
 
 
 @dataclass(slots=True)
@@ -33,8 +39,9 @@ class _Reported:
 class SupportReports:
     """Sends reports as the leader, and takes them as a learner."""
 
-    def __init__(self, core: Core) -> None:
+    def __init__(self, core: Core, pace: EvidencePace) -> None:
         self._core = core
+        self._pace = pace
         self._coordinator = core.coordinator
         self._is_enabled = known_format(core.config) >= LIVE_FORMAT
         self._reported: dict[str, _Reported] = {}
@@ -99,12 +106,18 @@ class SupportReports:
         for subject in judged:
             if (policy := self._committed_policy(subject)) is not None:
                 self._timers.set_earlier(subject, self._next_report_ns(subject, policy, now_ns))
-        for subject in self._timers.take_due(now_ns):
-            self._report(subject, now_ns)
+        if self._pace.reports.is_open(now_ns) and (due := self._timers.take_due(now_ns)):
+            voters = core.raft.membership.voters
+            learners = tuple(robot for robot in core.members.alive(now_ns) if robot not in voters)
+            size = sum(self._report(subject, learners, now_ns) for subject in due)
+            if size:
+                self._pace.reports.spend(airtime_ns(size, len(learners)), now_ns)
 
     def _next_report_ns(self, subject: str, policy: Policy, now_ns: int) -> int:
         # Routine reports on all subjects leave together, in one frame.
-        routine_ns = (now_ns // RENEWAL_NS_MIN + 1) * RENEWAL_NS_MIN
+        stretch = CROWDED_STRETCH if self._core.sender.overlay.is_crowded else 1
+        period_ns = stretch * RENEWAL_NS_MIN
+        routine_ns = (now_ns // period_ns + 1) * period_ns
         if not policy.is_revisable:
             return routine_ns
         reported = self._reported.get(subject)
@@ -114,27 +127,33 @@ class SupportReports:
             return now_ns
         contest = self._coordinator.subjects.leading_labels_fusion(subject, now_ns)
         if reported is not None and _has_moved(contest, reported.contest, policy):
-            return min(routine_ns, reported.sent_ns + self._core.config.belief_resend_ns)
+            return min(routine_ns, reported.sent_ns + stretch * self._core.config.belief_resend_ns)
         return routine_ns
 
-    def _report(self, subject: str, now_ns: int) -> None:
+    def _report(self, subject: str, learners: tuple[str, ...], now_ns: int) -> int:
+        """Send the report on a subject, if there is one, and return its size in bytes."""
         core = self._core
         policy = self._committed_policy(subject)
         supports = self._coordinator.support.recent_supports(subject)
-        voters = core.raft.membership.voters
-        learners = tuple(robot for robot in core.members.alive(now_ns) if robot not in voters)
         if policy is None or not supports or not learners:
-            return
+            return 0
         contest = self._coordinator.subjects.leading_labels_fusion(subject, now_ns)
         told = tuple(_as_reported(support, now_ns) for support in supports)
         report = SupportReport(subject, policy.labels_hash, told, contest)
         core.sender.offer(report, learners, f'support {subject}')
-        if subject not in self._coordinator.subjects.open:
-            return
+        if subject in self._coordinator.subjects.open:
+            self._record_report(subject, policy, supports[-1], contest, now_ns)
+        return len(MESSAGES.encode(report))
+
+    def _record_report(
+        self, subject: str, policy: Policy, newest: Support, contest: Contest | None, now_ns: int
+    ) -> None:
+        """Remember what the learners were told, and plan the repeat that an expiry needs."""
+        core = self._core
         before = self._reported.get(subject)
         firm_label = self._newest_confident_label(subject)
         self._reported[subject] = _Reported(now_ns, firm_label, contest)
-        life_ns = supports[-1].born_ns + policy.expires_after_ns - now_ns
+        life_ns = newest.born_ns + policy.expires_after_ns - now_ns
         if policy.expires_after_ns and life_ns > 0:
             # A lost report would make the decision expire on that learner, so it is repeated.
             delay_ns = max(life_ns // RENEWALS_PER_LIFE, core.config.tick_ns)

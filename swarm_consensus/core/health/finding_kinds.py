@@ -49,6 +49,13 @@ RADIO_CONGESTED = FindingKind(
     'suspended for 20 s',
     fix='lower the rate of beliefs and other traffic; check the CPU load',
 )
+EVIDENCE_PACED = FindingKind(
+    'evidence-paced',
+    FindingGroup.SWARM,
+    meaning="beliefs change faster than the robot's [share of the radio](traffic.md#pace) carries, "
+    'so decisions come later and less often',
+    fix='lower `rate_max`, raise `evidence_age_max`, use fewer subjects or a faster radio',
+)
 NO_PROGRESS = FindingKind(
     'no-progress',
     FindingGroup.SWARM,

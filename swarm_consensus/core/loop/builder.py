@@ -120,6 +120,7 @@ def build_robot(config: RuntimeConfig, options: BootOptions) -> tuple[Core, Loop
         core,
         features,
         flow=flow,
+        pace=evidence.pace,
         counters=base.guard.counters,
         allowances=base.allowances,
         swim=swim,
@@ -138,7 +139,9 @@ def build_robot(config: RuntimeConfig, options: BootOptions) -> tuple[Core, Loop
     handlers = _input_handlers(core, evidence, reporter, receiver)
     return core, LoopParts(
         clock=options.clock,
-        timer=LoopTimer(core, features, swim=swim, raft_driver=raft_driver, reporter=reporter),
+        timer=LoopTimer(
+            core, features, swim=swim, evidence=evidence, raft_driver=raft_driver, reporter=reporter
+        ),
         disk=base.disk,
         allowances=base.allowances,
         frame_receiver=receiver,

@@ -7,41 +7,13 @@ from collections.abc import Collection, Iterator
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.health.finding_kinds import RADIO_CONGESTED
+from swarm_consensus.core.health.impairment import Impairment
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime_types.events import Notice, Output, PeerLink, RadioStatus
 from swarm_consensus.core.transport.link_meter import LOSSY, outage_ns
 
 # Minimum duration of a reported congestion.
 CONGESTION_REPORT_NS = 20 * SECOND
-
-
-class _Impairment:
-    """
-    A period in which the radio keeps losing or queueing frames.
-
-    It lasts from its first symptom to its latest, so a single burst stays short however long the
-    average loss remembers it.
-
-    :param quiet_ns: time without a symptom that ends the period.
-    """
-
-    def __init__(self, quiet_ns: int) -> None:
-        self._quiet_ns = quiet_ns
-        self._first_ns: int | None = None
-        self._latest_ns = 0
-
-    @property
-    def duration_ns(self) -> int:
-        """The length of the current period; 0 if there is none."""
-        return 0 if self._first_ns is None else self._latest_ns - self._first_ns
-
-    def update(self, symptoms_ns: Collection[int], now_ns: int) -> None:
-        """Begin, extend or end the period, given the times of symptoms."""
-        self._latest_ns = max([self._latest_ns, *symptoms_ns])
-        if now_ns - self._latest_ns > self._quiet_ns:
-            self._first_ns = None
-        elif self._first_ns is None and symptoms_ns:
-            self._first_ns = self._latest_ns
 
 
 class LinkHealth:
@@ -55,7 +27,7 @@ class LinkHealth:
         self._sender = core.sender
         # Minimum duration of a reported problem, and the age at which a measurement is stale.
         self._patience_ns = outage_ns(core.config.peer_timeout_ns)
-        self._impairment = _Impairment(self._patience_ns)
+        self._impairment = Impairment(self._patience_ns)
         self._since_ns: dict[str, int] = {}
         # (applied index, since when) for each lagging robot, including this one.
         self._behind: dict[str, tuple[int, int]] = {}

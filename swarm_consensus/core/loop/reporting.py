@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from swarm_consensus.core.decisions.belief_flow import BeliefFlow
+from swarm_consensus.core.fusion.pace import EvidencePace
 from swarm_consensus.core.loop.feature_loader import FeatureSet
 from swarm_consensus.core.loop.link_health import LinkHealth
 from swarm_consensus.core.loop.notices import DropNotices, ForkNotices, FormatNotices, RaftNotices
@@ -41,6 +42,7 @@ class Reporter:
         features: FeatureSet,
         *,
         flow: BeliefFlow,
+        pace: EvidencePace,
         counters: FrameCounters,
         allowances: Allowances,
         swim: MembershipService,
@@ -49,6 +51,7 @@ class Reporter:
         self._core = core
         self._features = features
         self._flow = flow
+        self._pace = pace
         self._counters = counters
         self._swim = swim
         self._admission = admission
@@ -82,9 +85,8 @@ class Reporter:
         leadership = (raft.role, raft.leader, raft.term)
         if leadership == self._leadership and not ticked:
             return
-        sender = self._core.sender
-        if sender.budgeted and self._flow.update_rate(now_ns, sender.pressure(TrafficClass.BELIEF)):
-            outputs.append(FlowNotification(self._flow.rate_hz, sender.pressures()))
+        if self._core.sender.budgeted or self._pace.has_waited:
+            self._report_flow(now_ns, outputs)
 
         members = self._core.members
         alive = members.alive(now_ns)
@@ -117,6 +119,14 @@ class Reporter:
         self._fork_notices.report(status, outputs)
         self._format_notices.report(alive, now_ns, outputs)
         self._report_status(status, alive, now_ns, outputs, handover=handover)
+
+    def _report_flow(self, now_ns: int, outputs: list[Output]) -> None:
+        """Limit the producers while beliefs wait for the byte budget or the pace."""
+        pressures = list(self._core.sender.pressures())
+        pressure = max(pressures[TrafficClass.BELIEF], self._pace.take_pressure())
+        pressures[TrafficClass.BELIEF] = pressure
+        if self._flow.update_rate(now_ns, pressure):
+            outputs.append(FlowNotification(self._flow.rate_hz, tuple(pressures)))
 
     def _report_status(
         self,

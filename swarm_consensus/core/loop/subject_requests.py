@@ -266,6 +266,8 @@ class SubjectRequests(Feature):
         present = self._evidence.present.update(members.alive(now_ns), members.left)
         alive = self._log_members.filter_members(present)
         proposals, decisions = self._coordinator.evaluate(subjects, now_ns, alive, leads)
+        if proposals and leads:
+            self._evidence.send_gathered_to_voters()
         for command in proposals:
             ticks = max(1, self._config.proposal_timeout_ns // self._config.tick_ns)
             self._raft.propose(command.request_id, self._codec.encode(command), ticks)

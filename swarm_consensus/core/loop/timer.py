@@ -7,6 +7,7 @@ passes on all elapsed ticks at once.
 
 from __future__ import annotations
 
+from swarm_consensus.core.fusion.evidence_exchange import EvidenceExchange
 from swarm_consensus.core.loop.feature_loader import FeatureSet
 from swarm_consensus.core.loop.raft_driver import RaftDriver
 from swarm_consensus.core.loop.reporting import Reporter
@@ -28,11 +29,13 @@ class LoopTimer:
         features: FeatureSet,
         *,
         swim: MembershipService,
+        evidence: EvidenceExchange,
         raft_driver: RaftDriver,
         reporter: Reporter,
     ) -> None:
         self._core = core
         self._swim = swim
+        self._evidence = evidence
         self._raft_driver = raft_driver
         self._reporter = reporter
         self._agreed = features.loaded(AgreedLevel)
@@ -102,7 +105,8 @@ class LoopTimer:
         core = self._core
         self.planned_ticks = self._ticks_until_due(now_ns)
         wake_ns = core.boot.time_ns + (self._tick + self.planned_ticks) * self._tick_ns
-        for due_ns in (self._agreed.due_ns if self._agreed else None, core.sender.due_ns):
+        agreed_ns = self._agreed.due_ns if self._agreed else None
+        for due_ns in (agreed_ns, self._evidence.due_ns, core.sender.due_ns):
             if due_ns is not None and due_ns < wake_ns:
                 wake_ns = due_ns
         if self._raft_driver.is_commit_notice_delayed():

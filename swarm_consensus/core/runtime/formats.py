@@ -19,6 +19,7 @@ from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import LIVE_FORMAT
+from swarm_consensus.core.fusion.protocol.messages import GATHER_FORMAT
 from swarm_consensus.core.manifest import Manifest, manifests
 from swarm_consensus.core.membership.messages import RESYNC_FORMAT, VOTES_FORMAT
 from swarm_consensus.core.membership.peer_tracker import PeerTracker
@@ -47,6 +48,7 @@ _SHARED = {
     RESYNC_FORMAT: ('core',),
     VOTES_FORMAT: ('core',),
     LIVE_FORMAT: ('core', 'agreed'),
+    GATHER_FORMAT: ('core',),
 }
 
 
@@ -165,6 +167,12 @@ class Formats:
         """Return the format that a boot of a peer has announced, or 0 if none has arrived."""
         boot, newest = self._announced.get(robot, (0, 0))
         return newest if boot == incarnation else 0
+
+    def is_known_to(self, robot: str, format_: int, peers: PeerTracker) -> bool:
+        """Return whether this robot may use a format, and the present boot of a peer knows it."""
+        incarnation = peers.silence(robot, 0)[1]
+        announced = self.announced_by(robot, incarnation)
+        return format_ <= min(self.known, announced or self.in_force)
 
     def is_known_to_all(self, format_: int, peers: PeerTracker, now_ns: int) -> bool:
         """Return whether a format is in use, or known to all live robots while others are off."""

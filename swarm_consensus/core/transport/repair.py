@@ -61,6 +61,11 @@ class RepairGate:
         self._off_until_ns = -HOLD_NS_MAX
         self._bucket = TokenBucket(BYTES_PER_SECOND, BYTES_PER_SECOND, 0)
 
+    @property
+    def shortest_round_trip_ns(self) -> int:
+        """Return the shortest round trip to any peer so far, or a long time if there was none."""
+        return self._shortest_ns
+
     def is_allowed(self, now_ns: int) -> bool:
         """Return whether fast repair is on."""
         return self.enabled and not self._is_suspended(now_ns)

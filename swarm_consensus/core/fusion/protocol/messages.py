@@ -7,6 +7,9 @@ from typing import Annotated
 from swarm_consensus.core.base.bounds import SIGNED, UNSIGNED_64, Bounds
 from swarm_consensus.core.base.values import value
 
+# The format of `PassOn`, `Gathered` and `DelayProbe`.
+GATHER_FORMAT = 31
+
 ROBOTS_MAX = 1024
 # Limited by the frame size.
 BODY_BYTES_MAX = 1_000_000
@@ -20,6 +23,8 @@ AGE_US_MAX = 2**53
 # One day; an item that has travelled for longer is expired everywhere.
 TRAVEL_US_MAX = 86_400_000_000
 
+# The numbers and length fields of an encoded item.
+_ITEM_NUMBERS_BYTES = 26
 _VALUE = Bounds(minimum=-80, maximum=0)
 
 # Same range as the incarnation in a frame header.
@@ -59,6 +64,12 @@ class RelayItem:
         """Return the version that orders the origin's items on this topic."""
         return self.incarnation, self.sequence
 
+    @property
+    def size_bytes(self) -> int:
+        """Return the encoded size, or slightly more, if the names are ASCII."""
+        texts = len(self.origin) + len(self.topic)
+        return _ITEM_NUMBERS_BYTES + texts + len(self.body) + len(self.signature)
+
 
 # (incarnation, sequence)
 Version = tuple[int, int]
@@ -96,6 +107,33 @@ class Items:
     """Items from any origin, for robots that lack them."""
 
     items: Annotated[tuple[RelayItem, ...], Bounds(length_max=ITEMS_MAX)]
+
+
+@value
+class PassOn:
+    """
+    Asks the receiver to pass an item of the sender on to the robots that need it (gathering.py).
+
+    :param can_wait: whether the item only renews the previous one.
+    """
+
+    item: RelayItem
+    can_wait: bool
+
+
+@value
+class Gathered:
+    """Like `Items`, from a robot that offers to pass on further items although it does not lead."""
+
+    items: Annotated[tuple[RelayItem, ...], Bounds(length_max=ITEMS_MAX)]
+
+
+@value
+class DelayProbe:
+    """Measures the round trip in the traffic class of evidence (pace.py); it is echoed at once."""
+
+    number: int
+    is_reply: bool
 
 
 # (robot, incarnation, sequence)

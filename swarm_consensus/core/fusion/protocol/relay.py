@@ -126,6 +126,28 @@ class Relay:
             if known.item is not None
         }
 
+    def knows(self, item: RelayItem) -> bool:
+        """Return whether an item, or a newer one of its origin, has been admitted."""
+        state = self._topics.get(item.topic)
+        known = None if state is None else state.known.get(item.origin)
+        return known is not None and known.version >= item.version
+
+    def item_to_send(self, topic: str, origin: str) -> RelayItem | None:
+        """Return a live item with its current age, unless it lacks its origin's signature."""
+        state = self._topics.get(topic)
+        known = None if state is None else state.known.get(origin)
+        if known is None or known.item is None or not self._vouch_for(known):
+            return None
+        return self._with_current_age(known)
+
+    def _vouch_for(self, known: KnownItem) -> bool:
+        """Verify a live item once; one that came directly from its origin may be unsigned."""
+        assert known.item is not None
+        known.vouched = known.vouched or self._verify(known.item)
+        if not known.vouched:
+            self.dropped['FORGED'] += 1
+        return known.vouched
+
     def digest(self, topic: str) -> int:
         """Return the digest of a topic's items, or 0 if there are none."""
         state = self._topics.get(topic)
@@ -444,12 +466,9 @@ class Relay:
             if (known := self._topics[topic].known[origin]).due <= self._now
         ]
         for _, topic, origin, known in sorted(due, key=lambda entry: entry[:3]):
-            if not known.vouched and not self._verify(known.item):  # type: ignore[arg-type]
-                # The item came directly from its origin but lacks a valid signature for relaying.
-                self.dropped['FORGED'] += 1
+            if not self._vouch_for(known):
                 self._cancel_relay(topic, origin, known)
                 continue
-            known.vouched = True
             item = self._with_current_age(known)
             size = _ITEM_OVERHEAD_BYTES + len(item.body) + len(item.signature)
             size += 4 * (len(item.origin) + len(item.topic))

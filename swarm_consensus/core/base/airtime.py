@@ -1,0 +1,28 @@
+"""
+Estimates for how long packets occupy a Wi-Fi channel.
+
+The reference is 802.11n with one stream on 20 MHz (`make bench ONLY=wifi`). A packet between two
+robots crosses the air twice, up to the access point and down. Each hop costs a contention, a
+preamble and an acknowledgement, whatever the packet's size. A radio that has several packets for
+one receiver sends them together, so the estimate is too high on a busy channel.
+"""
+
+from __future__ import annotations
+
+# Both hops of a packet without a payload, with the headers of IP, UDP, DDS and the frame.
+PACKET_NS = 450_000
+# Both hops of one more byte, at 65 Mbit/s.
+BYTE_NS = 250
+# The payload of a full packet, if the frame is signed.
+PAYLOAD_BYTES = 950
+
+
+def airtime_ns(payload_bytes: int, copies: int = 1) -> int:
+    """Return the airtime of a batch that is sent to `copies` robots."""
+    packets = max(1, -(-payload_bytes // PAYLOAD_BYTES))
+    return copies * (packets * PACKET_NS + payload_bytes * BYTE_NS)
+
+
+def packed_airtime_ns(payload_bytes: int, copies: int) -> int:
+    """Return the airtime of bytes that share full packets with others."""
+    return airtime_ns(PAYLOAD_BYTES, copies) * payload_bytes // PAYLOAD_BYTES
