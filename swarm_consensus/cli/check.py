@@ -13,6 +13,7 @@ from swarm_consensus.cli._support.validation import validate_nodes
 from swarm_consensus.core.base.node_spec import NodeSpec
 from swarm_consensus.core.cli.arguments import file_name
 from swarm_consensus.core.cli.input import PICTURE_FILE, read_file
+from swarm_consensus.core.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.processes.domains import domain_for, link_domain
 from swarm_consensus.core.processes.parameter_file import parameter_yaml
 from swarm_consensus.core.settings.compose import compose
@@ -22,6 +23,7 @@ from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_checks import file_warning, mistaken_settings
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.inference.labels import abridged
+from swarm_consensus.operations.airtime_estimate import AirtimeEstimate, estimate_airtime
 from swarm_consensus.operations.file_findings import check_findings, start_warnings, warning_line
 from swarm_consensus.operations.network_findings import machine_warnings
 from swarm_consensus.simulation.node.simulated import simulated
@@ -85,12 +87,15 @@ def run(arguments: argparse.Namespace) -> int:
         print('\n'.join(wrong), file=sys.stderr)
         print(_counted(len(wrong)), file=sys.stderr)
         return 2
-    for line in (*_summary(swarm, specs), *(f'  {told}' for told in models.told)):
+    consensus = next(spec for spec in specs if spec.executable == CONSENSUS_NODE)
+    airtime = estimate_airtime(swarm, consensus.parameters)
+    for line in (*_summary(swarm, specs, airtime), *(f'  {told}' for told in models.told)):
         print(line)
     findings = check_findings(swarm, {spec.robot for spec in specs})
     for warning in (
         *(file_warning(swarm, x) for x in machine_warnings(swarm.network, os.environ)),
         *start_warnings(swarm, len(specs)),
+        *(file_warning(swarm, x) for x in airtime.warnings()),
         *(warning_line(swarm, x) for x in findings),
     ):
         print(warning, file=sys.stderr)
@@ -115,7 +120,7 @@ def _counted(problems: int) -> str:
     return f'{problems} problem{"s" if problems != 1 else ""}'
 
 
-def _summary(swarm: Swarm, specs: list[NodeSpec]) -> list[str]:
+def _summary(swarm: Swarm, specs: list[NodeSpec], airtime: AirtimeEstimate) -> list[str]:
     lines = [f'{swarm.file.name} is valid: swarm {swarm.name}']
     for robot in swarm.robots:
         nodes = [spec.name for spec in specs if spec.robot == robot.name]
@@ -141,7 +146,10 @@ def _summary(swarm: Swarm, specs: list[NodeSpec]) -> list[str]:
         if isinstance(labels, list) and labels:
             among = f'among {abridged([str(label) for label in labels])}'
         lines.append(f'  decides {subject} {among}')
-    return lines + [f'  {line}' for schema in schemas() for line in schema.summary(swarm)]
+    lines += [f'  {line}' for schema in schemas() for line in schema.summary(swarm)]
+    if len(swarm.robots) > 1:
+        lines.append(f'  {airtime.summary()}')
+    return lines
 
 
 def _node(spec: NodeSpec) -> str:
