@@ -29,8 +29,10 @@ CHEAP_ROUND_NS = 20 * MILLISECOND
 
 # The speed changes at most once in this period, which is about that of the link reports.
 ADAPT_NS = SECOND // 2
-# The speed rises below the first round-trip time, and falls above the second queueing delay.
-FAST_ROUND_TRIP_NS = 5 * MILLISECOND
+# The speed rises below this round-trip time, which loaded Wi-Fi does not reach. A higher limit
+# would be met by link reports that overtake this level in a priority queue.
+FAST_ROUND_TRIP_NS = 3 * MILLISECOND // 2
+# The speed falls above this queueing delay.
 SLOW_QUEUE_NS = 120 * MILLISECOND
 # Periods under load after which the round-trip times reflect it.
 LOADED_PERIODS = 3
@@ -121,7 +123,7 @@ class AirtimePace:
             self.speed = max(SPEED_MIN, self.speed / SPEED_STEP)
         elif self._limited_periods >= LOADED_PERIODS and max(round_trips_ns) < FAST_ROUND_TRIP_NS:
             self.speed = min(SPEED_MAX, self.speed * SPEED_STEP)
-        elif self.speed > 1.0 and queue_ns > SLOW_QUEUE_NS // 4:
+        elif self.speed > 1.0 and round_trip_ns > 2 * FAST_ROUND_TRIP_NS:
             self.speed = max(1.0, self.speed / SPEED_STEP)
         elif self.speed < 1.0 and queue_ns < SLOW_QUEUE_NS // 2:
             self.speed = min(1.0, self.speed * SPEED_STEP)

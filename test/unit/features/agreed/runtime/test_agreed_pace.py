@@ -42,8 +42,9 @@ def test_path_that_is_always_slow_is_no_queue() -> None:
 def test_pace_speeds_up_only_if_the_channel_stays_fast_under_load() -> None:
     assert speed_after([1] * 10) > 10
     assert speed_after([1] * 10, is_limiting=False) == 1
-    assert speed_after([3, 4, *[20] * 8]) == 1
-    assert speed_after([*[1] * 10, *[50] * 10]) == 1
+    # Marked link reports take this long on Wi-Fi, however full the queue of this level is.
+    assert speed_after([3] * 10) == 1
+    assert speed_after([*[1] * 10, *[5] * 10]) == 1
 
 
 def test_large_statement_is_split_into_packets_without_losing_anything() -> None:
