@@ -86,6 +86,8 @@ class Behaviour:
     """A robot does not drive further on an outdated route."""
     encodes_state_in_steps: bool = True
     """The encoding of a snapshot or backup is spread over several steps."""
+    counts_fast_dds_headers: bool = True
+    """The radio's budget and counters include all submessages that Fast DDS adds to a frame."""
     tolerates_rounding: bool = True
     """The replay of a mission accepts floats that differ by rounding."""
     saves_stop_before_rest: bool = True
@@ -128,6 +130,7 @@ RELEASE_0_5 = replace(
     newest_format=28,
     replans_quickly=False,
     encodes_state_in_steps=False,
+    counts_fast_dds_headers=False,
     tolerates_rounding=False,
     saves_stop_before_rest=False,
     names_missing_links=False,

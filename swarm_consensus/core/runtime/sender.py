@@ -28,7 +28,7 @@ from swarm_consensus.core.runtime.formats import Formats
 from swarm_consensus.core.runtime.ports import Transport
 from swarm_consensus.core.runtime.wire import KINDS, MESSAGES, coalescing_key
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.transport.budget import Budget, TokenBucket
+from swarm_consensus.core.transport.budget import Budget, TokenBucket, least_wire_bytes, wire_bytes
 from swarm_consensus.core.transport.compression import Compressor
 from swarm_consensus.core.transport.errors import EncodeError
 from swarm_consensus.core.transport.frame import (
@@ -122,8 +122,10 @@ class Sender:
         self._own = (config.robot,)
         self._station_swarm = swarm_hash(config.swarm)
         self.overlay = Overlay(config, peers, nonce, may_be_crowded=behaviour.spares_crowded_radio)
+        self._frame_cost = wire_bytes if behaviour.counts_fast_dds_headers else least_wire_bytes
         rate = config.radio_bytes_per_second
-        self.radio = Radio(Budget(rate, rate, now_ns) if rate else None, self._listener_count)
+        radio_budget = Budget(rate, rate, now_ns) if rate else None
+        self.radio = Radio(radio_budget, self._listener_count, self._frame_cost)
         self._budgets = [limit for limit in (budget, self.radio.budget) if limit is not None]
         self.budgeted = bool(self._budgets)
         self._with_heartbeat: dict[type, object] = {}
@@ -159,6 +161,7 @@ class Sender:
             outage_ns=outage_ns(config.peer_timeout_ns) if detects_outages else sys.maxsize,
             applied=applied,
             dropped=self._dropped,
+            frame_cost=self._frame_cost,
             probes=behaviour.probes_lossy_links,
             probe_allowance=probe_allowance,
             repair=RepairGate(config.tick_ns if detects_outages else 0, enabled=may_repair),

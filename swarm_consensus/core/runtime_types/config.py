@@ -18,7 +18,12 @@ from swarm_consensus.core.settings.consensus import (
     FeatureSettings,
     feature_groups,
 )
-from swarm_consensus.core.transport.budget import RATE_MIN, least_burst, wire_bytes
+from swarm_consensus.core.transport.budget import (
+    RATE_MIN,
+    least_burst,
+    least_wire_bytes,
+    wire_bytes,
+)
 from swarm_consensus.core.transport.frame import SIGNATURE_BYTES
 
 # Not configurable through a parameter.
@@ -133,14 +138,15 @@ class RuntimeConfig(ConsensusSettings):
     @property
     def _burst_bytes_min(self) -> int:
         name_bytes = self.name_bytes
-        frame = wire_bytes(name_bytes, name_bytes, self.frame_bytes_max, SIGNATURE_BYTES)
+        frame = least_wire_bytes(name_bytes, name_bytes, self.frame_bytes_max, SIGNATURE_BYTES)
         return least_burst(self.bytes_per_second, frame)
 
     @property
     def _rate_min(self) -> int:
         """Return the minimum byte budget that a leader needs."""
         period_ns = self.tick_ns * self.heartbeat_ticks
-        return max(RATE_MIN, heartbeat_rate(self.name_bytes, period_ns, 2))
+        heartbeat = least_wire_bytes(self.name_bytes, 0, HEARTBEAT_BYTES + self.name_bytes, 0)
+        return max(RATE_MIN, 2 * heartbeat * SECOND // period_ns)
 
     def _check_budget(self) -> None:
         if min(self.linger_ns, self.compress_min_bytes) < 0:
@@ -152,8 +158,8 @@ class RuntimeConfig(ConsensusSettings):
         if self.radio_bytes_per_second and self.radio_bytes_per_second < least:
             raise ValueError(
                 f'radio_bytes_per_second is {self.radio_bytes_per_second}, must be 0 for no budget '
-                f'or at least {least}, twice what the heartbeats of a leader of {len(self.robots)} '
-                'robots take: raise it, or heartbeat_ticks and election_ticks'
+                f'or at least {least}, to leave room beside the heartbeats of a leader of '
+                f'{len(self.robots)} robots: raise it, or heartbeat_ticks and election_ticks'
             )
         if not self.bytes_per_second:
             if self.burst_bytes:

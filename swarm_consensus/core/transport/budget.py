@@ -15,7 +15,7 @@ next frame once it has saved enough.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.transport.frame import TrafficClass
@@ -26,6 +26,8 @@ _EVER = 2**62
 _IP_BYTES = 20
 _UDP_BYTES = 8
 _RTPS_BYTES = 20 + 12 + 24
+# Further submessages of Fast DDS, as captured: INFO_DST, and one of the vendor (0x80).
+_FAST_DDS_BYTES = 16 + 60
 # Datagram bytes per IP packet over Ethernet or Wi-Fi.
 _FRAGMENT_BYTES = 1480
 # CDR overhead of msg/Frame.msg: encapsulation, version, class and swarm, the other numbers, four
@@ -56,16 +58,31 @@ RATE_MIN = 1_000
 # Queueing time at which the pressure reaches its maximum.
 PRESSURE_FULL_NS = SECOND
 
+# `wire_bytes` or `least_wire_bytes`.
+FrameCost = Callable[[int, int, int, int], int]
+
 
 def wire_bytes(sender_bytes: int, to_bytes: int, batch_bytes: int, signature_bytes: int) -> int:
     """
-    Estimate the size of one copy of a frame on the network, with IPv4, UDP and RTPS.
+    Estimate the size of one copy of a frame on the network, with IPv4, UDP and Fast DDS's RTPS.
 
     The estimate excludes DDS's own traffic: discovery, acknowledgements of reliable topics, and
     per-receiver copies.
 
     :param sender_bytes: length of the name of the sender.
     :param to_bytes: length of the only receiver's name; 0 for a broadcast.
+    """
+    return least_wire_bytes(sender_bytes, to_bytes, batch_bytes + _FAST_DDS_BYTES, signature_bytes)
+
+
+def least_wire_bytes(
+    sender_bytes: int, to_bytes: int, batch_bytes: int, signature_bytes: int
+) -> int:
+    """
+    Return `wire_bytes` with only the submessages that every DDS sends.
+
+    Releases up to 0.5 counted this size. Pieces, the smallest valid budgets and `bytes_per_second`
+    still use it: a leader's heartbeats could otherwise exceed a budget that a release accepted.
     """
     datagram = (
         _UDP_BYTES + _RTPS_BYTES + _CDR_BYTES
@@ -135,7 +152,7 @@ class Budget:
     """
     The byte budget of a robot.
 
-    :param rate: bytes per second, counting whole frames with `wire_bytes`.
+    :param rate: bytes per second, counting whole frames with their headers.
     :param burst: maximum burst in bytes; see `least_burst`.
     :ivar frame_bytes: maximum size of a batch of several messages.
     :raises ValueError: the settings would prevent some frames from ever being sent.

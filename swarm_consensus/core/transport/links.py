@@ -16,7 +16,7 @@ from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from swarm_consensus.core.transport.budget import TokenBucket, wire_bytes
+from swarm_consensus.core.transport.budget import FrameCost, TokenBucket, least_wire_bytes
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.frame import DIRECT_MARK, Frame, TrafficClass, batch_bytes_max
 from swarm_consensus.core.transport.framer import Framer
@@ -39,7 +39,8 @@ from swarm_consensus.core.transport.pieces import (
 from swarm_consensus.core.transport.repair import CONGESTED_NS, RepairGate
 
 LINK_MESSAGES = (BatchPiece, PieceAck, LinkReport)
-# IP packet size; it leaves space for DDS overhead below the smallest common MTU, 1,280.
+# IP packet size by `least_wire_bytes`. With the rest of Fast DDS's headers, it stays below the
+# smallest common MTU, 1,280.
 PACKET_BYTES = 1_200
 # Maximum size of a report in a batch.
 _REPORT_BYTES = 44
@@ -84,6 +85,7 @@ class Links:
     :param outage_ns: see `LinkMeter`.
     :param applied: returns the index up to which this robot has applied the log.
     :param dropped: counter of batches dropped because their lane was full.
+    :param frame_cost: the size of an extra probe, as `probe_allowance` counts it.
     :ivar batch_bytes: the largest batch that fits into one packet.
     :ivar probes: whether lanes send extra probes to a peer that is heard on a lossy link.
     :ivar probe_allowance: limits the bytes of those probes; None sets no limit.
@@ -105,6 +107,7 @@ class Links:
         outage_ns: int,
         applied: Callable[[], int],
         dropped: Counter[str],
+        frame_cost: FrameCost,
         probes: bool,
         probe_allowance: TokenBucket | None,
         repair: RepairGate,
@@ -117,7 +120,8 @@ class Links:
         self._outage_ns = outage_ns
         self._applied = applied
         self._dropped = dropped
-        self._header_bytes = wire_bytes(name_bytes, name_bytes + 1, 0, framer.signature_bytes)
+        self._frame_cost = frame_cost
+        self._header_bytes = least_wire_bytes(name_bytes, name_bytes + 1, 0, framer.signature_bytes)
         room = PACKET_BYTES - self._header_bytes - PIECE_OVERHEAD_BYTES
         self._piece_bytes = max(PIECE_BYTES_MIN, room)
         self.batch_bytes = self._piece_bytes + PIECE_OVERHEAD_BYTES
@@ -263,7 +267,11 @@ class Links:
             room = batch_bytes_max(traffic_class, self._frame_bytes_max) - PIECE_OVERHEAD_BYTES
             size = self._piece_bytes
             lanes[traffic_class] = OutgoingLane(
-                self._number, size, room // size, _QUEUE_BYTES[traffic_class]
+                self._number,
+                size,
+                room // size,
+                _QUEUE_BYTES[traffic_class],
+                frame_cost=self._frame_cost,
             )
         self._number += 1
         self._active[robot, traffic_class] = lanes[traffic_class]

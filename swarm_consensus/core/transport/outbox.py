@@ -20,7 +20,7 @@ from enum import Enum
 from typing import TYPE_CHECKING, Generic
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.transport.budget import Budget, wire_bytes
+from swarm_consensus.core.transport.budget import Budget, least_wire_bytes
 from swarm_consensus.core.transport.codec import Codec, MessageT, array_header
 from swarm_consensus.core.transport.compression import Compressor
 from swarm_consensus.core.transport.frame import (
@@ -355,12 +355,12 @@ class Outbox(Generic[MessageT]):
         return frames
 
     def _next_cost(self, traffic_class: TrafficClass) -> int:
-        """Prepare the next frame of a class and return its size on the network."""
+        """Prepare the next frame of a class and return what `bytes_per_second` counts for it."""
         pack = self._ready.get(traffic_class)
         if pack is None:
             pack = self._prepare_pack(traffic_class)
             self._ready[traffic_class] = pack
-        return wire_bytes(
+        return least_wire_bytes(
             len(self.framer.robot.encode()),
             len(pack.to.encode()),
             len(pack.batch),

@@ -16,7 +16,7 @@ from swarm_consensus.core.membership.name_claim import Presence
 from swarm_consensus.core.raft.messages import AppendEntries, SnapshotChunk
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import FlowNotification, StatusReport
-from swarm_consensus.core.transport.budget import wire_bytes
+from swarm_consensus.core.transport.budget import least_wire_bytes
 from swarm_consensus.core.transport.frame import Frame, TrafficClass, direct_receiver
 from swarm_consensus.core.transport.pieces import PieceAck
 from swarm_consensus.features.keyvalue.protocol.operations import Put
@@ -40,7 +40,7 @@ class Radio(Observer):
         """Record the sent frames."""
         for frame in frames:
             header, batch, signature = frame
-            cost = wire_bytes(len(robot), len(header.to), len(batch), len(signature))
+            cost = least_wire_bytes(len(robot), len(header.to), len(batch), len(signature))
             found = list(self._reader.messages(frame))
             self.messages += [(now_ns, robot, *each) for each in found]
             # Acknowledgements do not count against bytes_per_second.

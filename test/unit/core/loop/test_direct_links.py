@@ -144,3 +144,12 @@ def test_radio_budget_covers_all_unicast_copies(format_max):
     # The budget allows 10 s at the rate, plus a burst of 1 s.
     assert 5 * rate < swarm.world.network.bytes_by[leader] - before <= 11 * rate
     assert swarm.leader == leader
+
+
+def test_smallest_radio_budget_of_release_0_5_keeps_its_leader():
+    smallest = 16_240
+    with pytest.raises(ValueError, match=f'at least {smallest}'):
+        VirtualSwarm(5, radio_bytes_per_second=smallest - 1)
+    swarm, leader, _ = led(5, radio_bytes_per_second=smallest)
+    assert write(swarm, leader, 5, 100, 0.5) == {Status.DECIDED}
+    assert swarm.leader == leader

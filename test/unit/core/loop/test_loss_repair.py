@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from functools import partial
+from itertools import product
 from random import Random
 
 import pytest
@@ -112,17 +113,18 @@ def test_lossless_links_carry_no_more_bytes_before_and_after_a_lossy_period():
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('queue_packets', [10, 1000])
 def test_a_full_channel_is_offered_about_as_many_packets_as_without_repair(queue_packets):
-    offered = []
-    for repair in (False, True):
-        swarm = started(Level.FUSED, 3, loss=0.1, loss_repair=repair)
+    offered = {False: 0, True: 0}
+    # The ratio of a single seed varies by a tenth.
+    for repair, seed in product(offered, (1, 2, 3)):
+        swarm = started(Level.FUSED, 3, seed, loss=0.1, loss_repair=repair)
         network = swarm.world.network
         # About four fifths of what the swarm sends without repair.
-        network.bits_per_second, network.queue_packets = 280_000, queue_packets
+        network.bits_per_second, network.queue_packets = 350_000, queue_packets
         bytes_of_decisions(swarm, 40, 0.1)
         before = network.packets + network.overflows
         bytes_of_decisions(swarm, 40, 0.1)
-        offered.append(network.packets + network.overflows - before)
-    assert offered[1] < 1.1 * offered[0]
+        offered[repair] += network.packets + network.overflows - before
+    assert offered[True] < 1.1 * offered[False]
 
 
 @pytest.mark.slow

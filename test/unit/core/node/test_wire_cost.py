@@ -6,8 +6,8 @@ from swarm_consensus.core.ros.serialized import frame_to_serialized
 from swarm_consensus.core.transport.budget import wire_bytes
 from swarm_consensus.core.transport.frame import FrameHeader
 
-# IPv4, UDP, RTPS header, INFO_TS and DATA.
-AROUND = 20 + 8 + 20 + 12 + 24
+# IPv4, UDP, RTPS header, INFO_DST, INFO_TS, DATA and the vendor submessage of Fast DDS.
+AROUND = 20 + 8 + 20 + 16 + 12 + 24 + 60
 PADDING_MAX = 13
 
 

@@ -17,6 +17,7 @@ from swarm_consensus.core.transport.budget import (
     Budget,
     TokenBucket,
     least_burst,
+    least_wire_bytes,
     wire_bytes,
 )
 from swarm_consensus.core.transport.codec import Codec
@@ -26,7 +27,7 @@ from swarm_consensus.core.transport.outbox import QUEUE_SECONDS, Outbox
 SECOND = 1_000_000_000
 ELECTION, LOG, AGREEMENT, BELIEF, BULK = TrafficClass
 FRAME_BYTES_MAX = 5_000
-LARGEST = wire_bytes(2, 2, FRAME_BYTES_MAX, 64)
+LARGEST = least_wire_bytes(2, 2, FRAME_BYTES_MAX, 64)
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,7 +86,7 @@ class Radio:
 
 
 def cost(frame: Frame) -> int:
-    return wire_bytes(2, len(frame.header.to), len(frame.batch), len(frame.signature))
+    return least_wire_bytes(2, len(frame.header.to), len(frame.batch), len(frame.signature))
 
 
 def check_windows(taken: list[tuple[int, int]], rate: int, burst: int) -> None:
