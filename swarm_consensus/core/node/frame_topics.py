@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from copy import copy
+from functools import partial
 import time
 from typing import Any
 
@@ -32,6 +33,7 @@ from swarm_consensus.msg import Frame as FrameMessage
 
 _CONTROL = FRAME_TOPICS[TrafficClass.ELECTION]
 _BULK = FRAME_TOPICS[TrafficClass.BULK]
+_BELIEF = int(TrafficClass.BELIEF)
 # Topics for direct frames below each shared topic. Beliefs use the bulk inbox.
 _DIRECT_TOPICS = {_CONTROL: (group_topic, inbox_topic), _BULK: (inbox_topic,)}
 # A leader receives responses from all robots concurrently, so queue depth scales with their number.
@@ -181,6 +183,10 @@ class FrameTopics:
             self._own_origin = _origin(frame.header)
             data = frame_to_serialized(*frame)
             if receiver := direct_receiver(frame.header):
+                if frame.header.traffic_class == _BELIEF:
+                    # All robots may write to a new leader or gatherer at once, so their detour
+                    # must not reach all robots.
+                    to_all = partial(self._inboxes[_CONTROL].send, receiver, to_all=to_all)
                 inboxes.send(receiver, data, to_all)
             else:
                 to_all(data)

@@ -116,6 +116,8 @@ class DdsWorld(World):
         if direct:
             size = HEADER_BYTES + len(arrival.batch)
             topic = self._inboxes[sender, topic].topic_for(direct, size)
+            if topic == BULK and traffic_class is TrafficClass.BELIEF:
+                topic = self._inboxes[sender, CONTROL].topic_for(direct, size)
         dscp, now_ns = self._dscp(sender, traffic_class), self.now_ns
         for robot in self._subscribers[topic]:
             if robot == sender:
