@@ -14,18 +14,11 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from swarm_consensus.core.base.airtime import PAYLOAD_BYTES, airtime_ns, packed_airtime_ns
-from swarm_consensus.core.decisions.types import Level
+from swarm_consensus.core.decisions.types import GATHER_FORMAT, Level
 from swarm_consensus.core.fusion.gathering import GATHER_ROBOTS_MIN, Gatherer
 from swarm_consensus.core.fusion.pace import EvidencePace
 from swarm_consensus.core.fusion.protocol.effects import FusionSend
-from swarm_consensus.core.fusion.protocol.messages import (
-    GATHER_FORMAT,
-    Hello,
-    Items,
-    PassOn,
-    RelayItem,
-    Vector,
-)
+from swarm_consensus.core.fusion.protocol.messages import Hello, Items, PassOn, RelayItem, Vector
 from swarm_consensus.core.fusion.protocol.relay import Relay
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import NEVER

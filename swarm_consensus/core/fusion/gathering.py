@@ -20,9 +20,9 @@ from dataclasses import dataclass, field
 
 from swarm_consensus.core.base.airtime import PAYLOAD_BYTES, airtime_ns
 from swarm_consensus.core.base.units import MILLISECOND
-from swarm_consensus.core.decisions.types import Level
+from swarm_consensus.core.decisions.types import GATHER_FORMAT, Level
 from swarm_consensus.core.fusion.pace import EvidencePace
-from swarm_consensus.core.fusion.protocol.messages import GATHER_FORMAT, Gathered, Items, RelayItem
+from swarm_consensus.core.fusion.protocol.messages import Gathered, Items, RelayItem
 from swarm_consensus.core.fusion.protocol.relay import Relay
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.transport.frame import TrafficClass

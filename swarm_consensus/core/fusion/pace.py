@@ -18,7 +18,8 @@ from collections.abc import Iterator
 
 from swarm_consensus.core.base.airtime_allowance import AirtimeAllowance
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.fusion.protocol.messages import GATHER_FORMAT, DelayProbe
+from swarm_consensus.core.decisions.types import GATHER_FORMAT
+from swarm_consensus.core.fusion.protocol.messages import DelayProbe
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.health.finding_kinds import EVIDENCE_PACED
 from swarm_consensus.core.health.impairment import Impairment

@@ -18,8 +18,7 @@ from typing import Annotated
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import LIVE_FORMAT
-from swarm_consensus.core.fusion.protocol.messages import GATHER_FORMAT
+from swarm_consensus.core.decisions.types import GATHER_FORMAT, LIVE_FORMAT
 from swarm_consensus.core.manifest import Manifest, manifests
 from swarm_consensus.core.membership.messages import RESYNC_FORMAT, VOTES_FORMAT
 from swarm_consensus.core.membership.peer_tracker import PeerTracker

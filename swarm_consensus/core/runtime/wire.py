@@ -17,7 +17,7 @@ from operator import attrgetter
 from typing import Any
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import LIVE_FORMAT, RobotEvidence
+from swarm_consensus.core.decisions.types import GATHER_FORMAT, LIVE_FORMAT, RobotEvidence
 from swarm_consensus.core.fusion.protocol import messages as fusion
 from swarm_consensus.core.manifest import Manifest, MessageKind, check_unique, manifests
 from swarm_consensus.core.membership.admission import NotNamed
@@ -112,9 +112,9 @@ _CORE: tuple[tuple[int, type, MessageRules], ...] = (
     (40, ProfileRequest, MessageRules(_ELECTION, format=PROFILE_FORMAT, any_time=True)),
     (41, ProfilePart, MessageRules(_BULK, format=PROFILE_FORMAT, any_time=True)),
     (42, SupportReport, MessageRules(_BELIEF, format=LIVE_FORMAT, any_time=True)),
-    (43, fusion.PassOn, MessageRules(_BELIEF, format=fusion.GATHER_FORMAT, any_time=True)),
-    (44, fusion.Gathered, MessageRules(_BELIEF, format=fusion.GATHER_FORMAT)),
-    (45, fusion.DelayProbe, MessageRules(_BELIEF, format=fusion.GATHER_FORMAT, any_time=True)),
+    (43, fusion.PassOn, MessageRules(_BELIEF, format=GATHER_FORMAT, any_time=True)),
+    (44, fusion.Gathered, MessageRules(_BELIEF, format=GATHER_FORMAT)),
+    (45, fusion.DelayProbe, MessageRules(_BELIEF, format=GATHER_FORMAT, any_time=True)),
     (48, Presence, MessageRules(_ELECTION, coalescing=_coalesce_by())),
     (49, NameInUse, MessageRules(_ELECTION)),
     (50, HandoverRequest, MessageRules(_ELECTION, named_only=True, log_guests=True)),

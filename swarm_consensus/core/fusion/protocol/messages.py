@@ -7,9 +7,6 @@ from typing import Annotated
 from swarm_consensus.core.base.bounds import SIGNED, UNSIGNED_64, Bounds
 from swarm_consensus.core.base.values import value
 
-# The format of `PassOn`, `Gathered` and `DelayProbe`.
-GATHER_FORMAT = 31
-
 ROBOTS_MAX = 1024
 # Limited by the frame size.
 BODY_BYTES_MAX = 1_000_000
