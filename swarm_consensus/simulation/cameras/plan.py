@@ -19,6 +19,7 @@ from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.types import Level
+from swarm_consensus.core.fusion.gathering import GATHER_ROBOTS_MIN
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.profile import Profile
 from swarm_consensus.core.transport.hashes import labels_hash
@@ -44,6 +45,9 @@ STEADY_NS = 1_500 * MILLISECOND
 FORGET_NS = 4 * SECOND
 # With more robots away, the choice of voters would determine which part of a swarm can decide.
 AWAY_MAX = 2
+# These seeds of each period have so many robots that evidence is gathered, one for each level.
+CROWD_PERIOD = 60
+CROWD_SEEDS = (57, 58, 59)
 
 
 @value
@@ -156,6 +160,8 @@ def draw(seed: int) -> CameraPlan:
     """Generate the plan for a seed. Consecutive seeds have different levels."""
     random = Random(f'{seed}/cameras')
     count = random.randint(7, 9) if random.random() < 0.1 else random.choice([3, 3, 3, 4, 5])
+    if seed % CROWD_PERIOD in CROWD_SEEDS:
+        count = GATHER_ROBOTS_MIN + random.randint(0, AWAY_MAX)
     policy = _draw_policy(random, level=list(Level)[seed % 3], robots=count)
     correlation = Random(f'{seed}/correlation').choice([0.0, 0.0, 0.5, 0.9])
     policy = replace(policy, correlation=correlation)
