@@ -4,8 +4,8 @@ Inbox topics, which carry a direct frame to its receiver only.
 Every robot subscribes to two topics of its own. DDS announces each publisher to all participants,
 so a robot creates inbox publishers only where needed: at startup for its ring neighbours and if
 either robot is an initial voter, otherwise once it sends there regularly. Other direct frames take
-a *detour* over a connected topic: urgent frames use the receiver's group topic, the rest a shared
-topic.
+a *detour* over a connected topic: the pieces of bulk transfers use a shared topic, the rest the
+receiver's group topic.
 
 Content filters are not an option. Cyclone DDS and Jazzy's rclpy lack them; Fast DDS applies at most
 32 at the writer and adds 16 bytes per filter to every packet.
@@ -25,6 +25,7 @@ from rclpy.qos import QoSProfile
 
 from swarm_consensus.core.membership.ring import ring_neighbours
 from swarm_consensus.core.patches.packet_marks import DdsMarker, Publish
+from swarm_consensus.core.transport.frame import TrafficClass
 from swarm_consensus.msg import Frame as FrameMessage
 
 # Part of the wire format.
@@ -42,6 +43,8 @@ DISCOVERY_S = 3.0
 # Larger transfers switch to the inbox sooner: resending pieces is cheaper than broadcasting them.
 TRANSFER_BYTES = 32_000
 TRANSFER_DISCOVERY_S = 0.2
+# A smaller batch of bulk data is a request or a short response, and no piece of a transfer.
+REQUEST_BYTES_MAX = 700
 
 _TOKEN = re.compile(r'[A-Za-z][A-Za-z0-9_]{0,63}')
 
@@ -55,6 +58,18 @@ def inbox_topic(shared_topic: str, robot: str) -> str:
 def group_topic(shared_topic: str, robot: str) -> str:
     """Return the name of the topic that a robot shares with the others of its group."""
     return f'{shared_topic}/group/g{sha256(robot.encode()).digest()[0] % GROUPS}'
+
+
+def detours_over_control(traffic_class: int, batch_bytes: int) -> bool:
+    """
+    Return whether a direct frame of a bulk topic takes the control topics while it has no inbox.
+
+    Its own detour reaches all robots. That suits the first pieces of a transfer, but not the
+    beliefs and requests that all robots may send at the same time.
+    """
+    if traffic_class == TrafficClass.BULK:
+        return batch_bytes <= REQUEST_BYTES_MAX
+    return traffic_class == TrafficClass.BELIEF
 
 
 def expected_receivers(robot: str, robots: Sequence[str], voters_max: int) -> list[str]:

@@ -23,7 +23,12 @@ from rclpy.qos_overriding_options import QoSOverridingOptions
 from rclpy.subscription import Subscription
 from rclpy.utilities import get_rmw_implementation_identifier
 
-from swarm_consensus.core.link.inbox_topics import InboxPublishers, group_topic, inbox_topic
+from swarm_consensus.core.link.inbox_topics import (
+    InboxPublishers,
+    detours_over_control,
+    group_topic,
+    inbox_topic,
+)
 from swarm_consensus.core.patches.packet_marks import DdsMarker, Publish, link_marks
 from swarm_consensus.core.ros.convert import FRAME_TOPICS
 from swarm_consensus.core.ros.serialized import frame_from_serialized, frame_to_serialized
@@ -33,7 +38,6 @@ from swarm_consensus.msg import Frame as FrameMessage
 
 _CONTROL = FRAME_TOPICS[TrafficClass.ELECTION]
 _BULK = FRAME_TOPICS[TrafficClass.BULK]
-_BELIEF = int(TrafficClass.BELIEF)
 # Topics for direct frames below each shared topic. Beliefs use the bulk inbox.
 _DIRECT_TOPICS = {_CONTROL: (group_topic, inbox_topic), _BULK: (inbox_topic,)}
 # A leader receives responses from all robots concurrently, so queue depth scales with their number.
@@ -183,9 +187,7 @@ class FrameTopics:
             self._own_origin = _origin(frame.header)
             data = frame_to_serialized(*frame)
             if receiver := direct_receiver(frame.header):
-                if frame.header.traffic_class == _BELIEF:
-                    # All robots may write to a new leader or gatherer at once, so their detour
-                    # must not reach all robots.
+                if detours_over_control(frame.header.traffic_class, len(frame.batch)):
                     to_all = partial(self._inboxes[_CONTROL].send, receiver, to_all=to_all)
                 inboxes.send(receiver, data, to_all)
             else:

@@ -11,15 +11,16 @@ from __future__ import annotations
 from collections.abc import Sequence
 from statistics import median_low
 
+from swarm_consensus.core.base.airtime import BYTE_NS, PACKET_NS
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 
-# Airtime of a packet from one robot to another, with its headers, and of each byte of its batch.
-PACKET_NS = 450_000
-BYTE_NS = 250
 # A batch that needs several packets is acknowledged, and each packet has headers of its own.
 LANE_BYTE_NS = 400
-# Share of the channel for this level, in percent.
-SHARE_PERCENT = 60
+# Share of the channel for this level, in percent. Above 20 robots it leaves more to the heartbeats.
+SHARE_PERCENT_MAX = 60
+SHARE_PERCENT_MIN = 15
+SHARED_WITH_HEARTBEATS_PERCENT = 72
+HEARTBEATS_PERCENT_PER_ROBOT = 0.6
 # Unused allowance is saved for this long, so that a single epoch need not wait for it.
 BURST_NS = 300 * MILLISECOND
 # The robots take turns if a round needs more airtime than this, since a stop queues behind it.
@@ -62,6 +63,8 @@ class AirtimePace:
     def __init__(self, robots: int, position: int, now_ns: int) -> None:
         self._robots = robots
         self._position = position
+        left = SHARED_WITH_HEARTBEATS_PERCENT - round(robots * HEARTBEATS_PERCENT_PER_ROBOT)
+        self._share_percent = min(max(left, SHARE_PERCENT_MIN), SHARE_PERCENT_MAX)
         self.speed = 1.0
         self.free_ns = now_ns - BURST_NS
         self._adapted_ns = now_ns
@@ -76,7 +79,7 @@ class AirtimePace:
     @property
     def period_ns(self) -> int:
         """Time between two small frames of a robot that has used up its allowance."""
-        return self._round_ns(0) * 100 // SHARE_PERCENT
+        return self._round_ns(0) * 100 // self._share_percent
 
     def patience_ns(self, size: int) -> int:
         """Return how long an incomplete step waits for the other robots' frames of this size."""
@@ -87,11 +90,11 @@ class AirtimePace:
         return self._spread_ns(size) * self._position // self._robots
 
     def _spread_ns(self, size: int) -> int:
-        return max(0, self._round_ns(size) - ROUND_AT_ONCE_NS) * 100 // SHARE_PERCENT
+        return max(0, self._round_ns(size) - ROUND_AT_ONCE_NS) * 100 // self._share_percent
 
     def charge(self, frame_ns: int, senders: int, now_ns: int) -> None:
         """Spend the airtime of a frame, of which `senders` robots are assumed to send one each."""
-        wait_ns = round(frame_ns * senders * 100 / SHARE_PERCENT / self.speed)
+        wait_ns = round(frame_ns * senders * 100 / self._share_percent / self.speed)
         self.free_ns = max(self.free_ns, now_ns - BURST_NS) + wait_ns
 
     def is_adaptation_due(self, now_ns: int) -> bool:

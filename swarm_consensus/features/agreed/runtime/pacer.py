@@ -42,6 +42,8 @@ BALLOTS_MAX = 60
 RESEND_PERIODS = 3
 # A robot counts as a sender of large inputs for this long after its last piece.
 LARGE_INPUT_NS = 5 * SECOND
+# A frame for one robot usually takes a detour over DDS, which reaches one in so many robots.
+ROBOTS_PER_DETOUR_COPY = 16
 # The state hashes of a busy swarm always differ; it resynchronizes at most once in this time.
 RESYNC_NS = 10 * SECOND
 
@@ -176,7 +178,8 @@ class Pacer:
             return 0
         for message in messages:
             self._sender.offer(message, to)
-        frame_ns = airtime_ns(size, self._frame_bytes) * (len(to) or self._robots - 1)
+        copies = -(-self._robots // ROBOTS_PER_DETOUR_COPY) if to else self._robots - 1
+        frame_ns = airtime_ns(size, self._frame_bytes) * copies
         senders = self._robots
         if size > self._frame_bytes and isinstance(messages[0], Piece):
             # Often a single robot has a large input. Half of the share is left for the votes.

@@ -16,6 +16,7 @@ from typing import Any
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.link.inbox_topics import (
     InboxPublishers,
+    detours_over_control,
     expected_receivers,
     group_topic,
     inbox_topic,
@@ -116,7 +117,7 @@ class DdsWorld(World):
         if direct:
             size = HEADER_BYTES + len(arrival.batch)
             topic = self._inboxes[sender, topic].topic_for(direct, size)
-            if topic == BULK and traffic_class is TrafficClass.BELIEF:
+            if topic == BULK and detours_over_control(traffic_class, len(arrival.batch)):
                 topic = self._inboxes[sender, CONTROL].topic_for(direct, size)
         dscp, now_ns = self._dscp(sender, traffic_class), self.now_ns
         for robot in self._subscribers[topic]:
