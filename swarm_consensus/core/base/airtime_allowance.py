@@ -6,8 +6,6 @@ import math
 
 from swarm_consensus.core.base.units import SECOND
 
-# An allowance that is not used saves up for this long.
-BURST_NS = SECOND
 SCALE_MIN = 0.1
 SCALE_MAX = 100.0
 
@@ -18,14 +16,16 @@ class AirtimeAllowance:
 
     There is no limit until `set_share` is called.
 
+    :ivar burst_ns: for how long an allowance that is not used saves up.
     :ivar scale: a factor on the rate, for a channel that is slower or faster than the reference.
     """
 
     def __init__(self, now_ns: int) -> None:
         self._share = math.inf
+        self.burst_ns = SECOND
         self.scale = 1.0
         # The time by which all airtime so far is earned (the virtual scheduling of ITU-T I.371).
-        self._paid_at_ns = now_ns - BURST_NS
+        self._paid_at_ns = now_ns - self.burst_ns
         # The time that it takes to earn the airtime spent since the last `take_usage`.
         self._used_ns = 0
         self._was_exhausted = False
@@ -42,7 +42,7 @@ class AirtimeAllowance:
     def spend(self, airtime_ns: int, now_ns: int) -> None:
         """Charge the airtime of a message."""
         duration_ns = int(airtime_ns / (self._share * self.scale))
-        self._paid_at_ns = max(self._paid_at_ns, now_ns - BURST_NS) + duration_ns
+        self._paid_at_ns = max(self._paid_at_ns, now_ns - self.burst_ns) + duration_ns
         self._used_ns += duration_ns
 
     def mark_exhausted(self) -> None:

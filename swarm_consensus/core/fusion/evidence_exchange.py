@@ -230,7 +230,8 @@ class EvidenceExchange(Feature):
         if item.origin != sender:
             self._coordinator.dropped['FORGED'] += 1
             return
-        is_new = not self._relay.knows(item)
+        # After a change of gatherer an item cannot wait, though a neighbour may have brought it.
+        is_new = not (message.can_wait and self._relay.knows(item))
         self._relay.receive(sender, Items((item,)))
         if self._relay.knows(item):
             self._gatherer.add(item, now_ns, can_wait=message.can_wait, is_new=is_new)

@@ -127,8 +127,10 @@ class EvidenceRoutes:
         robot = ''
         if self._gathers:
             leader = self._gatherer.usable_leader(now_ns)
-            robot = leader or self._gatherer.volunteer(now_ns)
-        if robot and robot != self._gathering_robot:
+            volunteer = self._gatherer.volunteer(now_ns)
+            robot = leader or volunteer
+        before = self._gathering_robot
+        if robot != before and not self._gatherer.is_volunteer(before):
             # The previous gatherer may have failed before it passed these items on.
             for topic in self._repeats:
                 if leader or not self._is_only_for_voters(topic):
@@ -184,7 +186,7 @@ class EvidenceRoutes:
         has_changed = hello.digests != self._digests
         self._digests = hello.digests
         # Among many robots some item is always new, and a hello of its own pays only under loss.
-        is_costly = self._gathers or not overlay.audience
+        is_costly = self._gathers or not overlay.audience or self._pace.repairs.scale < 1.0
         if not (is_paced and is_costly):
             (sender.gossip if has_changed else sender.gossip_later)(hello, key)
         elif (sender.links.lossy or not self._gathers) and self._pace.repairs.is_open(now_ns):
@@ -251,13 +253,13 @@ class EvidenceRoutes:
         :param may_send: whether the allowance was open before the other messages of this step.
         """
         self._routine.clear()
+        self.turn_ns = None
         if self._repeats:
             self._repeat_due_items(now_ns)
         if may_send and self._unsent_hello is not None:
             self._sender.offer(self._unsent_hello, (), 'hello')
             self._pace.own.spend(self._cost_ns(self._unsent_hello, ()), now_ns)
             self._unsent_hello = None
-        self.turn_ns = None
         if may_send and self._gathers and self._unsent:
             may_send = self._is_own_turn(now_ns)
         while may_send and self._unsent:
@@ -374,7 +376,8 @@ class EvidenceRoutes:
         gatherer = self._gathering_leader if is_for_voters else self._gathering_robot
         if not gatherer and self._gathers and not is_for_voters:
             if self._core.formats.allows(GATHER_FORMAT):
-                if not self._gatherer.may_volunteer(now_ns):
+                if now_ns < (at_ns := self._gatherer.volunteer_at_ns(now_ns)):
+                    self.turn_ns = at_ns
                     return False
                 gatherer = self._robot
                 is_repeat = False

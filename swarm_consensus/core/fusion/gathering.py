@@ -128,6 +128,10 @@ class Gatherer:
         self._volunteers[robot] = now_ns
         self._volunteer_at_ns = None
 
+    def is_volunteer(self, robot: str) -> bool:
+        """Return whether a robot was among the volunteers at the last call of `volunteer`."""
+        return robot in self._volunteers
+
     def volunteer(self, now_ns: int) -> str:
         """Return the volunteer that has passed items on recently, or '' if there is none."""
         if self._volunteers:
@@ -135,15 +139,17 @@ class Gatherer:
             self._volunteers = {r: at for r, at in self._volunteers.items() if at >= oldest_ns}
         return min(self._volunteers, default='')
 
-    def may_volunteer(self, now_ns: int) -> bool:
-        """Return whether this robot, which needs a gatherer, has waited long enough for one."""
+    def volunteer_at_ns(self, now_ns: int) -> int:
+        """Return until when this robot, which needs a gatherer, waits for another volunteer."""
         robots = self._core.sender.overlay.channel_robots
         # With this window, about one more robot volunteers before the first is heard.
-        window_ns = robots * airtime_ns(0, robots) // 2
-        is_stale = self._volunteer_at_ns is not None and now_ns > self._volunteer_at_ns + window_ns
+        window_ns = robots * airtime_ns(0, robots)
+        is_stale = (
+            self._volunteer_at_ns is not None and now_ns > self._volunteer_at_ns + self._silent_ns
+        )
         if self._volunteer_at_ns is None or is_stale:
             self._volunteer_at_ns = now_ns + self._random.randrange(window_ns)
-        return now_ns >= self._volunteer_at_ns
+        return self._volunteer_at_ns
 
     # -- passing items on --------------------------------------------------------------------------
 

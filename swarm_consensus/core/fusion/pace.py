@@ -25,27 +25,34 @@ from swarm_consensus.core.health.finding_kinds import EVIDENCE_PACED
 from swarm_consensus.core.health.impairment import Impairment
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.transport.budget import PRESSURE_FULL_NS
+from swarm_consensus.core.transport.frame import TrafficClass
 
 # The shares of the reference channel. The first two are divided among all robots.
 OWN_SHARE = 0.35
 REPAIRS_SHARE = 0.1
 GATHERER_SHARE = 0.15
 REPORTS_SHARE = 0.12
+# A robot saves up its own share for longer in a large swarm, where it holds only a few messages.
+# All robots may spend their savings at once, before any has measured that the channel is slow.
+BURST_NS_MIN = 300 * MILLISECOND
+BURST_NS_MAX = SECOND
+BURST_NS_PER_ROBOT = 30 * MILLISECOND
 # The scale is updated at this period, which grows with the swarm to limit the number of probes.
 PERIOD_NS_MIN = 250 * MILLISECOND
 PERIOD_NS_PER_ROBOT = 30 * MILLISECOND
 # An allowance is in heavy use from this part of it.
 BUSY_USAGE = 0.8
 # One queue moves a scale towards 1: down if it is long, and up if it is not. The scale rises above
-# 1 if the last few queues were all short, and falls below 1 if they were all standing.
+# 1 if the last few queues were all short, and falls below 1 if they were all standing, or one full.
 QUEUES_KEPT = 3
 QUEUE_SHORT_NS = 15 * MILLISECOND
 QUEUE_LONG_NS = 40 * MILLISECOND
 QUEUE_STANDING_NS = 80 * MILLISECOND
+QUEUE_FULL_NS = 300 * MILLISECOND
 FALL = 0.6
 RISE = 1.25
 # This many probes in a row without a reply count as a long queue.
-UNANSWERED_MAX = 6
+UNANSWERED_MAX = 4
 # Evidence that has waited this long is late. It is reported if that keeps happening.
 LATE_NS = 100 * MILLISECOND
 REPORT_AFTER_NS = 2 * SECOND
@@ -96,6 +103,7 @@ class EvidencePace:
         if robots != self._robots:
             self._robots = robots
             self.own.set_share(OWN_SHARE / robots, now_ns)
+            self.own.burst_ns = min(max(BURST_NS_MIN, robots * BURST_NS_PER_ROBOT), BURST_NS_MAX)
             self.repairs.set_share(REPAIRS_SHARE / robots, now_ns)
             self.gatherer.set_share(GATHERER_SHARE, now_ns)
             self.reports.set_share(REPORTS_SHARE, now_ns)
@@ -117,7 +125,10 @@ class EvidencePace:
                 # A measurement holds only for the traffic that it was made with (as in RFC 7661).
                 factor = min(max(1 / allowance.scale, 1 / RISE), RISE)
                 allowance.rescale(factor, now_ns)
-        if self._busy:
+        if sender.has_backlog(TrafficClass.BELIEF):
+            # A probe would measure this robot's byte budget, and not the channel.
+            self._unanswered.clear()
+        elif self._busy:
             self._send_probe(now_ns)
 
     def _send_probe(self, now_ns: int) -> None:
@@ -160,7 +171,7 @@ class EvidencePace:
         if queue_ns > QUEUE_LONG_NS and sent_ns >= self._fell_ns:
             self._fell_ns = now_ns
             # One probe may have met a burst, which only ends the gain over the reference channel.
-            is_standing = min(self._queues_ns) > QUEUE_STANDING_NS
+            is_standing = min(self._queues_ns) > QUEUE_STANDING_NS or queue_ns > QUEUE_FULL_NS
             for allowance in self._allowances:
                 factor = FALL if is_standing else min(1.0, max(FALL, 1 / allowance.scale))
                 allowance.rescale(factor, now_ns)

@@ -111,7 +111,7 @@ class PassOn:
     """
     Asks the receiver to pass an item of the sender on to the robots that need it (gathering.py).
 
-    :param can_wait: whether the item only renews the previous one.
+    :param can_wait: whether the item only renews the previous one, or is a repeat.
     """
 
     item: RelayItem
