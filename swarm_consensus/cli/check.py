@@ -13,7 +13,6 @@ from swarm_consensus.cli._support.validation import validate_nodes
 from swarm_consensus.core.base.node_spec import NodeSpec
 from swarm_consensus.core.cli.arguments import file_name
 from swarm_consensus.core.cli.input import PICTURE_FILE, read_file
-from swarm_consensus.core.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.processes.domains import domain_for, link_domain
 from swarm_consensus.core.processes.parameter_file import parameter_yaml
 from swarm_consensus.core.settings.compose import compose
@@ -87,8 +86,7 @@ def run(arguments: argparse.Namespace) -> int:
         print('\n'.join(wrong), file=sys.stderr)
         print(_counted(len(wrong)), file=sys.stderr)
         return 2
-    consensus = next(spec for spec in specs if spec.executable == CONSENSUS_NODE)
-    airtime = estimate_airtime(swarm, consensus.parameters)
+    airtime = estimate_airtime(swarm)
     for line in (*_summary(swarm, specs, airtime), *(f'  {told}' for told in models.told)):
         print(line)
     findings = check_findings(swarm, {spec.robot for spec in specs})

@@ -9,27 +9,29 @@ maps, or the traffic of others.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 import math
 from typing import Any
 
 from swarm_consensus.core.base.airtime import airtime_ns, packed_airtime_ns
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.settings import serving
+from swarm_consensus.core.decisions.settings import SUBJECT_PREFIX, SubjectSettings, serving
 from swarm_consensus.core.decisions.summary import WHOLE_LABELS_MAX
 from swarm_consensus.core.decisions.types import Gossip, Level
 from swarm_consensus.core.fusion.gathering import GATHER_ROBOTS_MIN
 from swarm_consensus.core.fusion.own_beliefs import RENEWAL_NS_MIN, renewal_period_ns
 from swarm_consensus.core.fusion.pace import OWN_SHARE
 from swarm_consensus.core.fusion.support_reports import CROWDED_STRETCH
+from swarm_consensus.core.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.membership.overlay import (
     CROWDED_ROBOTS_MIN,
     SMALL_SWARM,
     crowded_heartbeat_ns,
 )
-from swarm_consensus.core.node.consensus_settings import policies_from
+from swarm_consensus.core.node.consensus_settings import policy_from
 from swarm_consensus.core.raft.learners import QUIET_ROUNDS, answer_stretch
+from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.consensus import ConsensusSettings
 from swarm_consensus.core.settings.consensus_parameters import with_defaults
 from swarm_consensus.core.settings.swarm import Swarm
@@ -91,11 +93,12 @@ class AirtimeEstimate:
             )
 
 
-def estimate_airtime(swarm: Swarm, parameters: Mapping[str, Any]) -> AirtimeEstimate:
-    """Return the estimate, given the valid parameters of one robot's consensus_node."""
-    values = with_defaults(parameters)
+def estimate_airtime(swarm: Swarm) -> AirtimeEstimate:
+    """Return the estimate for a valid file, with the timers of its first robot."""
+    specs = compose(swarm, swarm.robots[0].name)
+    values = with_defaults(next(s.parameters for s in specs if s.executable == CONSENSUS_NODE))
     config = ConsensusSettings.from_values(values)
-    policies = {policy.name: policy for policy in policies_from(values)}
+    policies = {name: _policy(name, values) for name in values['subjects']}
     signature_bytes = SIGNATURE_BYTES if swarm.keys_folder else 0
     # By subject: the airtime of one belief from each of its models.
     rounds_ns: dict[str, int] = {}
@@ -124,6 +127,12 @@ def estimate_airtime(swarm: Swarm, parameters: Mapping[str, Any]) -> AirtimeEsti
         costliest=costliest,
         hint=_hint(policies[costliest]) if costliest else '',
     )
+
+
+def _policy(name: str, values: Mapping[str, Any]) -> Policy:
+    given = SubjectSettings.from_values(values, f'{SUBJECT_PREFIX}{name}.')
+    # A rule of the user's may be installed only on the robots, and does not affect the traffic.
+    return policy_from(name, replace(given, fusion=SubjectSettings().fusion), len(values['robots']))
 
 
 def _is_crowded(config: ConsensusSettings) -> bool:

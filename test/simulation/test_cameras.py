@@ -137,7 +137,7 @@ RECORDED: dict[Bug, tuple[int, str]] = {
     support_is_too_young: (2018, 'age'),
     instance_is_forgotten_early: (552, 'keep'),
     instance_is_never_forgotten: (2018, 'keep'),
-    long_period_is_not_reported: (659, 'finding'),
+    long_period_is_not_reported: (29, 'finding'),
     correlation_is_ignored: (65, 'age'),
     rejected_label_is_decided: (814, 'age'),
     restart_forgets_the_tuning: (5, 'tuning'),

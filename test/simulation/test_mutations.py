@@ -84,10 +84,10 @@ RECORDED = {
         25157, ('Stalls', 'SlowDisks'), budget=True, focus=12
     ),
     'vote_not_durable': Recorded(6250, ('Rollbacks', 'Transfers', 'Crashes')),
-    'truncation_without_conflict': Recorded(117, ('Weather',)),
+    'truncation_without_conflict': Recorded(245, ('Weather',)),
     'no_log_check_on_vote': Recorded(73, ('Cuts',)),
     'read_without_a_round': Recorded(21, ('Transfers',)),
-    'read_before_a_commit_of_the_term': Recorded(117, ('Transfers', 'Weather')),
+    'read_before_a_commit_of_the_term': Recorded(182, ('Transfers', 'Weather')),
     'acknowledgement_before_sync': Recorded(31, ('Crashes',)),
     'no_match_check_on_append': Recorded(640, ('Cuts', 'Crashes')),
     'two_votes_in_a_term': Recorded(1, ('Cuts',)),

@@ -45,26 +45,17 @@ def robot_from(values: Mapping[str, Any]) -> tuple[RuntimeConfig, Keys | None]:
         fix.
     :raises KeysError: the keys are unusable.
     """
-    policies = policies_from(values)
+    robots = len(values['robots'])
+    policies = tuple(
+        policy_from(name, SubjectSettings.from_values(values, f'{SUBJECT_PREFIX}{name}.'), robots)
+        for name in values['subjects']
+    )
     keys = keys_from(values)
     config = config_from(values, policies, has_keys=keys is not None)
     if keys is not None:
         for feature in config.features.values():
             feature.check_keys(config, keys)
     return config, keys
-
-
-def policies_from(values: Mapping[str, Any]) -> tuple[Policy, ...]:
-    """
-    Return the policies of all subjects for the parameters of the node.
-
-    :raises ValueError: a setting is invalid; the message names the subject and suggests a fix.
-    """
-    robots = len(values['robots'])
-    return tuple(
-        policy_from(name, SubjectSettings.from_values(values, f'{SUBJECT_PREFIX}{name}.'), robots)
-        for name in values['subjects']
-    )
 
 
 def config_from(

@@ -78,6 +78,7 @@ def test_check_lists_the_nodes_of_a_valid_file(
         '  /b: consensus_node\n'
         '  decides sign among stop, go\n'
         '  decides mode by proposals\n'
+        '  takes about 1% of an 802.11n access point when idle\n'
     )
 
 

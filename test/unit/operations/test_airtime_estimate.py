@@ -8,7 +8,6 @@ from swarm_testing.wifi.workload import Workload
 
 from swarm_consensus.core.base.airtime import airtime_ns
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.operations.airtime_estimate import SMALL_MESSAGE_BYTES, estimate_airtime
 
@@ -25,7 +24,7 @@ def estimate(robots, subjects=1, consensus=None, **policy):
         'consensus': consensus or {},
     }
     swarm = parse_swarm(json.dumps(file), 'swarm.yaml')
-    return estimate_airtime(swarm, compose(swarm, 'robot_1')[0].parameters)
+    return estimate_airtime(swarm)
 
 
 @pytest.mark.parametrize('robots', [3, 12, pytest.param(40, marks=pytest.mark.slow)])

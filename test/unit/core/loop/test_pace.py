@@ -3,6 +3,7 @@
 from random import Random
 
 import pytest
+from swarm_testing.finding_codes import produces
 from swarm_testing.virtual_swarm import VirtualSwarm, policy
 from swarm_testing.wifi.run import measure
 from swarm_testing.wifi.workload import Workload
@@ -60,6 +61,7 @@ def test_fast_network_soon_carries_every_belief():
 
 
 @pytest.mark.slow
+@produces('evidence-paced')
 def test_slow_channel_lowers_the_pace_and_the_cameras_and_is_reported():
     swarm = flickering(8, 30)
     # This carries about 800 packets a second; the shares of the reference channel would be 1,300.

@@ -6,6 +6,7 @@ from random import Random
 
 import pytest
 from swarm_testing.agreed_subjects import agreement_frames, is_quiet, policies
+from swarm_testing.finding_codes import produces
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import MILLISECOND
@@ -89,6 +90,7 @@ def test_overload_makes_decisions_rarer_and_spares_the_rest(robots: int, per_sec
 
 
 @pytest.mark.slow
+@produces('agreed-overloaded')
 def test_finding_and_traffic_end_with_the_overload() -> None:
     swarm = start(8, wifi=True)
     for number in range(150):
