@@ -22,7 +22,7 @@ from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_checks import file_warning, mistaken_settings
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.inference.labels import abridged
-from swarm_consensus.operations.airtime_estimate import AirtimeEstimate, estimate_airtime
+from swarm_consensus.operations.airtime_estimate import estimate_airtime
 from swarm_consensus.operations.file_findings import check_findings, start_warnings, warning_line
 from swarm_consensus.operations.network_findings import machine_warnings
 from swarm_consensus.simulation.node.simulated import simulated
@@ -86,9 +86,11 @@ def run(arguments: argparse.Namespace) -> int:
         print('\n'.join(wrong), file=sys.stderr)
         print(_counted(len(wrong)), file=sys.stderr)
         return 2
-    airtime = estimate_airtime(swarm)
-    for line in (*_summary(swarm, specs, airtime), *(f'  {told}' for told in models.told)):
+    for line in (*_summary(swarm, specs), *(f'  {told}' for told in models.told)):
         print(line)
+    airtime = estimate_airtime(swarm)
+    if len(swarm.robots) > 1:
+        print(f'  {airtime.summary()}')
     findings = check_findings(swarm, {spec.robot for spec in specs})
     for warning in (
         *(file_warning(swarm, x) for x in machine_warnings(swarm.network, os.environ)),
@@ -118,7 +120,7 @@ def _counted(problems: int) -> str:
     return f'{problems} problem{"s" if problems != 1 else ""}'
 
 
-def _summary(swarm: Swarm, specs: list[NodeSpec], airtime: AirtimeEstimate) -> list[str]:
+def _summary(swarm: Swarm, specs: list[NodeSpec]) -> list[str]:
     lines = [f'{swarm.file.name} is valid: swarm {swarm.name}']
     for robot in swarm.robots:
         nodes = [spec.name for spec in specs if spec.robot == robot.name]
@@ -144,10 +146,7 @@ def _summary(swarm: Swarm, specs: list[NodeSpec], airtime: AirtimeEstimate) -> l
         if isinstance(labels, list) and labels:
             among = f'among {abridged([str(label) for label in labels])}'
         lines.append(f'  decides {subject} {among}')
-    lines += [f'  {line}' for schema in schemas() for line in schema.summary(swarm)]
-    if len(swarm.robots) > 1:
-        lines.append(f'  {airtime.summary()}')
-    return lines
+    return lines + [f'  {line}' for schema in schemas() for line in schema.summary(swarm)]
 
 
 def _node(spec: NodeSpec) -> str:

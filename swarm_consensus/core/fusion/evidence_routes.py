@@ -189,7 +189,9 @@ class EvidenceRoutes:
         is_costly = self._gathers or not overlay.audience or self._pace.repairs.scale < 1.0
         if not (is_paced and is_costly):
             (sender.gossip if has_changed else sender.gossip_later)(hello, key)
-        elif (sender.links.lossy or not self._gathers) and self._pace.repairs.is_open(now_ns):
+        elif (not self._gathers or sender.links.is_very_lossy) and self._pace.repairs.is_open(
+            now_ns
+        ):
             sender.gossip(hello, key)
             self._pace.repairs.spend(self._cost_ns(hello, overlay.audience), now_ns)
         else:
@@ -284,7 +286,9 @@ class EvidenceRoutes:
         self._pace.set_waiting(since_ns, now_ns)
 
     def _plan_repeats(self, topic: str) -> None:
-        if topic in self._routine and not self._sender.links.lossy:
+        links = self._sender.links
+        is_lossy = links.is_very_lossy if self._gathers else bool(links.lossy)
+        if topic in self._routine and not is_lossy:
             self._repeats.pop(topic, None)
             return
         # Wait an extra half period, so that a robot producing beliefs at that rate never resends.

@@ -115,7 +115,7 @@ class EvidencePace:
     def _end_period(self, period_ns: int, now_ns: int) -> None:
         sender = self._core.sender
         # Among many robots some item is always on its way, which neighbours mistake for a loss.
-        repairs_are_needless = bool(sender.overlay.audience) and not sender.links.lossy
+        repairs_are_needless = bool(sender.overlay.audience) and not sender.links.is_very_lossy
         self._busy = []
         for allowance in self._allowances:
             is_busy = allowance.take_usage(period_ns, now_ns) >= BUSY_USAGE

@@ -35,7 +35,7 @@ class Announcer:
         standing = self._agreed.standing_hash if self._agreed else 0
         pressure = self._sender.pressure(TrafficClass.BELIEF)
         # On lossy links, the probes after each lost heartbeat would cost more than is saved.
-        is_stretched = self._sender.overlay.is_crowded and not self._sender.links.lossy
+        is_stretched = self._sender.overlay.is_crowded and not self._sender.links.is_very_lossy
         presence = self._name_claim.take_due_presence(
             now_ns,
             standing,

@@ -16,6 +16,9 @@ SAMPLES_MIN = 5
 # Loss rates at which fast repair starts and ends. The hysteresis keeps it on between bursts.
 LOSSY = 0.02
 CLEAN = 0.005
+# A single lost frame makes a quiet link lossy for seconds. A large swarm cannot afford to react to
+# that with more periodic messages, so it waits for this rate.
+VERY_LOSSY = 0.08
 # Lower thresholds between two voters. Without repair, a lost frame of a write waits for the next
 # heartbeat round, and a write needs several frames.
 VOTERS_LOSSY = 0.005

@@ -23,6 +23,7 @@ from swarm_consensus.core.transport.framer import Framer
 from swarm_consensus.core.transport.link_meter import (
     CLEAN,
     LOSSY,
+    VERY_LOSSY,
     VOTERS_CLEAN,
     VOTERS_LOSSY,
     LinkMeter,
@@ -141,6 +142,11 @@ class Links:
     def meter(self, robot: str) -> LinkMeter:
         """Return the statistics of the link to a peer."""
         return self._link(robot).meter
+
+    @property
+    def is_very_lossy(self) -> bool:
+        """Return whether any link loses so much that more periodic messages are worth their cost."""
+        return any(self._links[robot].meter.loss >= VERY_LOSSY for robot in self.lossy)
 
     def has_pieces_in_flight(self, robot: str, traffic_class: TrafficClass) -> bool:
         """Return whether pieces of a class are in flight to a peer."""

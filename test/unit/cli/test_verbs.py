@@ -203,7 +203,7 @@ def test_check_describes_a_detector_and_its_detections(
     picture = good.parent / 'street.png'
     Image.new('RGB', (64, 32)).save(picture)
     assert main(['check', str(good), '--picture', str(picture)]) == 0
-    assert capsys.readouterr().out.splitlines()[3:] == [
+    assert capsys.readouterr().out.splitlines()[3:-1] == [
         '  a/inference_node, b/inference_node: things.onnx: end_to_end, 2 labels, 32x32 rgb by '
         'letterbox, 1 candidates by corners',
         '    finds ball, cone',

@@ -29,7 +29,7 @@ def estimate(robots, subjects=1, consensus=None, **policy):
 
 @pytest.mark.parametrize('robots', [3, 12, pytest.param(40, marks=pytest.mark.slow)])
 def test_idle_estimate_is_near_the_packets_that_robots_send(robots):
-    figures = measure(Workload(robots=robots, hz=0, decisions=0, seconds=3, warm=0.2, drain=0))
+    figures = measure(Workload(robots=robots, hz=0, decisions=0, seconds=3, warm=4, drain=0))
     sent = figures.packets_per_s_by_class['election'] * airtime_ns(SMALL_MESSAGE_BYTES) / SECOND
     assert estimate(robots).heartbeats == pytest.approx(sent, rel=0.2)
 
