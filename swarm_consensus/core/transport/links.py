@@ -145,7 +145,7 @@ class Links:
 
     @property
     def is_very_lossy(self) -> bool:
-        """Return whether any link loses so much that more periodic messages are worth their cost."""
+        """Return whether any link loses so much that more periodic messages pay off."""
         return any(self._links[robot].meter.loss >= VERY_LOSSY for robot in self.lossy)
 
     def has_pieces_in_flight(self, robot: str, traffic_class: TrafficClass) -> bool:

@@ -407,7 +407,7 @@ def test_characters_outside_the_terminal_encoding_are_escaped(good: Path) -> Non
         check=False,
         env=os.environ | {'PYTHONIOENCODING': 'ascii'},
     )
-    assert done.stdout.splitlines()[-2:] == [
+    assert done.stdout.splitlines()[-3:-1] == [
         r'  decides sign among stop, f\xe4hrt, go',
         '  decides mode by proposals',
     ]
