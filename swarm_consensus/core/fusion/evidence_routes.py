@@ -119,6 +119,8 @@ class EvidenceRoutes:
             and self._relay.for_voters is not None
             and overlay.channel_robots >= GATHER_ROBOTS_MIN
         )
+        # One lost packet of a gatherer holds most of a table, and such packets are few.
+        self._sender.links.repairs_beliefs = self._gathers and self._sender.links.is_very_lossy
         if self._gathers or self._gathering_robot:
             self._choose_gatherer(now_ns)
 
@@ -187,11 +189,10 @@ class EvidenceRoutes:
         self._digests = hello.digests
         # Among many robots some item is always new, and a hello of its own pays only under loss.
         is_costly = self._gathers or not overlay.audience or self._pace.repairs.scale < 1.0
+        is_worthwhile = not self._gathers or sender.links.is_very_lossy
         if not (is_paced and is_costly):
             (sender.gossip if has_changed else sender.gossip_later)(hello, key)
-        elif (not self._gathers or sender.links.is_very_lossy) and self._pace.repairs.is_open(
-            now_ns
-        ):
+        elif is_worthwhile and self._pace.repairs.is_open(now_ns):
             sender.gossip(hello, key)
             self._pace.repairs.spend(self._cost_ns(hello, overlay.audience), now_ns)
         else:

@@ -212,7 +212,7 @@ class Gatherer:
         if not items:
             return
         if core.raft.leader == self._robot or not core.formats.allows(GATHER_FORMAT):
-            core.sender.offer(Items(items))
+            core.sender.offer(Items(items), urgent=core.raft.leader == self._robot)
         else:
             core.sender.offer(Gathered(items))
             self.on_volunteer(self._robot, now_ns)

@@ -62,6 +62,7 @@ CREDIT_MIN = 4
 _ELECTION = TrafficClass.ELECTION
 _LOG = TrafficClass.LOG
 _AGREEMENT = TrafficClass.AGREEMENT
+_BELIEF = TrafficClass.BELIEF
 _VOTES = (VoteRequest, VoteReply, TimeoutNow)
 
 
@@ -345,6 +346,8 @@ class Sender:
         lossy = self.links.lossy
         if not lossy or lossy.isdisjoint(receivers or self._peers.alive(self.now_ns)):
             return False
+        if of_class is _BELIEF and self.links.repairs_beliefs:
+            return self.links.repair.is_allowed(self.now_ns)
         copies = len(receivers) if receivers and of_class <= _LOG else self._listener_count()
         return 0 < copies < REPAIR_ROBOTS_MAX and self.links.repair.is_allowed(self.now_ns)
 

@@ -94,6 +94,7 @@ class Links:
     :ivar early_repair: whether fast repair between voters starts at a lower loss rate.
     :ivar credit_max: maximum number of frames of fast repair that a link sends without a response.
     :ivar lossy: peers whose link loses datagrams.
+    :ivar repairs_beliefs: whether urgent beliefs get fast repair, however many robots there are.
     :ivar voters: peers for which, on a lossy link, small log batches are also acknowledged and
         resent, so recovery takes a few round trips instead of a heartbeat period.
     """
@@ -132,6 +133,7 @@ class Links:
         self.repair = repair
         self.credit_max = credit_max
         self.lossy: set[str] = set()
+        self.repairs_beliefs = False
         self.voters: Collection[str] = ()
         self._links: dict[str, _Link] = {}
         self._active: dict[tuple[str, TrafficClass], OutgoingLane] = {}

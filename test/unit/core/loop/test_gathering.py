@@ -109,6 +109,19 @@ def test_all_tables_converge_despite_loss(seed):
     assert answers(swarm) == {('cat', ROBOTS)}
 
 
+@pytest.mark.slow
+def test_lost_packets_of_the_gatherer_are_repaired_fast():
+    swarm = formed(faults=Faults(loss=0.2))
+    swarm.run(3)
+    complete = 0
+    for belief, label in [(CAT, 'cat'), (FOX, 'fox')] * 4:
+        show(swarm, belief)
+        swarm.run(0.1)
+        complete += sum(answers(swarm, [robot]) == {(label, ROBOTS)} for robot in swarm.robots)
+        swarm.run(0.4)
+    assert complete > 0.9 * 8 * ROBOTS
+
+
 def test_neighbours_exchange_what_the_gatherer_withholds(monkeypatch):
     swarm = formed()
     monkeypatch.setattr(Gatherer, 'add', lambda *_, **__: None)
