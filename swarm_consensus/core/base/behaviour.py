@@ -99,7 +99,7 @@ class Behaviour:
     paces_evidence: bool = True
     """Evidence waits for the robot's share of the airtime, and large swarms gather it."""
     spares_crowded_radio: bool = True
-    """A very large swarm sends fewer heartbeats and reports, and its learners answer in turns."""
+    """A very large swarm sends fewer heartbeats, reports and appends; learners answer in turns."""
     marks_new_stops: bool = True
     """A learner of a large swarm also sends its new stop in a traffic class that is marked."""
     announces_format_to_new_leader: bool = True

@@ -285,7 +285,7 @@ class CoreBuilder:
             continues=self.decoder.is_continuation,
             objection=self.limits.objection,
             skips_repeated_replies=self._behaviour.skips_repeated_replies,
-            learners_take_turns=self._behaviour.spares_crowded_radio,
+            spares_radio=self._behaviour.spares_crowded_radio,
         )
         return Raft(raft_config(self._config), self.restored, self._options.random, host)
 

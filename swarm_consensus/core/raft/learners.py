@@ -21,6 +21,10 @@ from swarm_consensus.core.raft.progress import Flow, FollowerProgress
 
 # Average number of appends to learners per tick.
 APPENDS_PER_TICK = 20
+# The same for many learners under a lasting load, after a burst of this many batches. Their appends
+# have priority on Wi-Fi, and would otherwise starve the heartbeats of the membership.
+CROWDED_APPENDS_PER_TICK = 7
+CROWDED_BURST_BATCHES = 4
 # A learner acknowledges after at most this many appends, to keep the leader's window open.
 ACK_APPENDS = 8
 # Timeout multiplier for learners, which respond less often than voters.
@@ -48,17 +52,28 @@ class Learners:
         self.waiting = False
         self._batch_at = 0
         self._batch_end = 0
+        # The tick by which the batches so far would have left at the rate for many learners.
+        self._paid_at = 0
         self._eager_until: dict[str, int] = {}
 
     def skip_batching(self, robot: str, now: int) -> None:
         """Temporarily skip batching for a learner that is waiting on a proposal or read."""
         self._eager_until[robot] = now + self._config.heartbeat_ticks
 
-    def release_batch(self, commit: int, now: int) -> None:
-        """Release the committed entries as a batch, if one is due."""
+    def release_batch(self, commit: int, now: int, *, spares_radio: bool) -> None:
+        """
+        Release the committed entries as a batch, if one is due.
+
+        :param spares_radio: False only in the replay of an earlier release.
+        """
         if commit > self._batch_end and now >= self._batch_at:
             self._batch_end = commit
             self._batch_at = now + max(1, len(self.names) // APPENDS_PER_TICK)
+            if spares_radio and answer_stretch(len(self.names)) > 1:
+                batch_ticks = len(self.names) // CROWDED_APPENDS_PER_TICK
+                self._paid_at = max(self._paid_at, now) + batch_ticks
+                burst_ticks = (CROWDED_BURST_BATCHES - 1) * batch_ticks
+                self._batch_at = max(self._batch_at, self._paid_at - burst_ticks)
         self.waiting = commit > self._batch_end
 
     def last_sendable_index(self, robot: str, commit: int, now: int) -> int:
@@ -72,18 +87,18 @@ class Learners:
         lossy: Container[str],
         now: int,
         *,
-        take_turns: bool,
+        spares_radio: bool,
     ) -> dict[tuple[int, bool], list[str]]:
         """
         Return the learners that are due a heartbeat, by (commit index, answer wanted).
 
-        :param take_turns: False only in the replay of an earlier release.
+        :param spares_radio: False only in the replay of an earlier release.
         """
         beat = self._config.heartbeat_ticks
         election = self._config.election_ticks
         quiet_period = QUIET_ROUNDS * beat
         groups: dict[tuple[int, bool], list[str]] = {}
-        stretch = answer_stretch(len(self.names)) if take_turns else 1
+        stretch = answer_stretch(len(self.names)) if spares_radio else 1
         answer_ticks = stretch * election // 2
         turns = max(1, answer_ticks // beat)
         for place, peer in enumerate(followers):

@@ -309,7 +309,7 @@ class LogReplicator:
         lossy = self._host.lossy
         now = self._state.now
         groups = self.learners.due_heartbeats(
-            self.followers, self._log.commit, lossy, now, take_turns=self._host.learners_take_turns
+            self.followers, self._log.commit, lossy, now, spares_radio=self._host.spares_radio
         )
         for (commit, ask), names in groups.items():
             self._send_heartbeat(tuple(names), commit, self.round + 1 if ask else 0)
@@ -352,7 +352,7 @@ class LogReplicator:
         learners = self.learners
         commit = self._log.commit
         if learners.names:
-            learners.release_batch(commit, self._state.now)
+            learners.release_batch(commit, self._state.now, spares_radio=self._host.spares_radio)
         # Followers grouped by the first and last entry that they may receive.
         groups: dict[tuple[int, int], list[FollowerProgress]] = {}
         for peer in self.followers:

@@ -35,7 +35,7 @@ class RaftHost:
     :ivar may_succeed: returns whether a voter with higher priority may take over now; if not, it is
         called again at the next heartbeat.
     :ivar skips_repeated_replies: False only in the replay of an earlier release.
-    :ivar learners_take_turns: likewise.
+    :ivar spares_radio: likewise.
     :ivar leaving: the voters that must be replaced at once, and the learners that cannot do that.
     :ivar usual_voters: the robots that get their votes back once they are stable.
     :ivar on_voters_chosen: is called on the leader when a request changes the voters.
@@ -49,7 +49,7 @@ class RaftHost:
     appends_paused: bool = False
     chunks_paused: bool = False
     skips_repeated_replies: bool = True
-    learners_take_turns: bool = True
+    spares_radio: bool = True
     direct: bool = False
     leaving: Container[str] = ()
     usual_voters: Collection[str] = ()
