@@ -16,7 +16,7 @@ from swarm_testing.virtual_swarm import VirtualSwarm, names
 from swarm_consensus.core.base.calls import ITEM_BYTES_MAX
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.subjects.messages import ProposeResponse
-from swarm_consensus.core.transport.budget import wire_bytes
+from swarm_consensus.core.transport.budget import least_wire_bytes
 from swarm_consensus.features.stations.messages import (
     AbandonCall,
     CallClosed,
@@ -183,7 +183,8 @@ def test_images_use_spare_bandwidth_and_delay_no_stop_or_commit(budget: str) -> 
             assert time_of(swarm, CallEnded, call=stop, status=OK) - now_ns < 5 * MILLISECOND
             assert time_of(swarm, ProposeResponse, key=key) - now_ns < 5 * MILLISECOND
     sent = [frame for _, place, frame in swarm.frames[first:] if place == leader]
-    assert 300_000 < sum(wire_bytes(2, 2, len(frame.batch), 0) for frame in sent) < 60_000 * 11.5
+    sent_bytes = sum(least_wire_bytes(2, 2, len(frame.batch), 0) for frame in sent)
+    assert 300_000 < sent_bytes < 60_000 * 11.5
     swarm.run(8)
     numbers = [item[0] for item in stations.items(call)]
     assert numbers == sorted(numbers) and numbers[-1] == 99 and len(numbers) < 12
