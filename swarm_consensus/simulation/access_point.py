@@ -279,12 +279,16 @@ class AccessPoint:
             return None
         if queue.must_request:
             return _Transmission(queue, flow, 0, _ACK_NS)
-        hop, rate, packets_max = flow[0], _BITS_PER_SECOND, _AGGREGATE_PACKETS
+        hop = flow[0]
+        rate = _BITS_PER_SECOND
+        packets_max = _AGGREGATE_PACKETS
         if hop == MULTICAST:
-            rate, packets_max = _MULTICAST_BITS_PER_SECOND, 1
+            rate = _MULTICAST_BITS_PER_SECOND
+            packets_max = 1
         elif hop in self._distant or queue.station in self._distant:
             rate = _DISTANT_BITS_PER_SECOND
-        packets, duration_ns = 0, _PREAMBLE_NS
+        packets = 0
+        duration_ns = _PREAMBLE_NS
         for _, packet in queue.flows[flow]:
             packet_ns = (packet.size + _MAC_BYTES) * 8 * SECOND // rate
             if packets == packets_max or duration_ns + packet_ns > limit_ns:

@@ -187,7 +187,7 @@ class EvidenceRoutes:
             return
         has_changed = hello.digests != self._digests
         self._digests = hello.digests
-        # Among many robots some item is always new, and a hello of its own pays only under loss.
+        # In a large swarm the digests always change, so a separate hello is sent only under loss.
         is_costly = self._gathers or not overlay.audience or self._pace.repairs.scale < 1.0
         is_worthwhile = not self._gathers or sender.links.is_very_lossy
         if not (is_paced and is_costly):
