@@ -355,12 +355,15 @@ topics:
   # Action. Follow a path; Nav2 offers it.
   #follow_path: follow_path
 
-# How the nodes of a robot are divided into processes.
+# How the nodes of a robot are divided into processes, and supervised.
 processes:
   # Run the inference nodes in the process of consensus_node. This saves memory, but a crash in the
   # native code of a model also ends consensus_node, and images do not use shared memory. All other
   # nodes keep their own processes.
   #shared: false
+  # `swarm up` restarts a node that makes no progress for this long; at least 3 s. Waiting for a
+  # CPU, a disk or a model extends it. 0: never, as a debugger needs. Between 0 and 86400 s.
+  #hang_timeout: 30.0
 
 # Parameters of consensus_node.
 consensus:

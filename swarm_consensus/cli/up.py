@@ -1,5 +1,5 @@
 """
-Start the robots of a swarm.yaml as processes, and restart nodes that die.
+Start the robots of a swarm.yaml as processes, and restart nodes that die or hang.
 
 This process stays small: a fork reads and validates the file, and another child checks readiness.
 """

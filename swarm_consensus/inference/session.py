@@ -16,6 +16,7 @@ from typing import Any
 import numpy as np
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.processes.progress import PROGRESS
 from swarm_consensus.inference.errors import ModelError, describe_error
 from swarm_consensus.inference.providers import (
     CPU,
@@ -156,6 +157,8 @@ class OpenedModel:
         fallback = f'running on {running[0]}: {failed} failed while running the model'
         return replace(info, providers=running, fallback=fallback)
 
+    # Before 1.31, onnxruntime holds the GIL while it loads a model.
+    @PROGRESS.slow_work()
     def _open(self, spec: Spec, content: bytes | None) -> onnxruntime.InferenceSession:
         """Start a session on the first provider that works; the CPU is the last resort."""
         options = parse_options(spec.provider_options, spec.providers)

@@ -14,6 +14,8 @@ import threading
 import time
 from typing import Generic, TypeVar
 
+from swarm_consensus.core.processes.progress import PROGRESS
+
 Frame = TypeVar('Frame')
 
 
@@ -102,16 +104,23 @@ class InferenceWorker(Generic[Frame]):
 
     def _run(self) -> None:
         try:
-            begun = -float('inf')
-            while (frame := self._wait_for_frame(begun)) is not None:
-                begun = time.monotonic()
-                self._busy_since = begun
-                self._process(frame)
-                self._busy_since = None
-                # Release the frame now rather than when the next arrives; it may be megabytes.
-                del frame
+            # An accelerator may compile the model during a run.
+            with PROGRESS.watching(
+                'inference', lambda: self._busy_since, is_slow_work=lambda: True
+            ):
+                self._process_frames()
         except Exception as error:  # noqa: BLE001 -- handed on, not swallowed
             self._failed(error)
+
+    def _process_frames(self) -> None:
+        begun = -float('inf')
+        while (frame := self._wait_for_frame(begun)) is not None:
+            begun = time.monotonic()
+            self._busy_since = begun
+            self._process(frame)
+            self._busy_since = None
+            # Release the frame now rather than when the next arrives; it may be megabytes.
+            del frame
 
     def _wait_for_frame(self, begun: float) -> Frame | None:
         """Wait for a frame and for the rate limit; return None when the worker stops."""

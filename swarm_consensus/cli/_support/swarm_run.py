@@ -33,6 +33,8 @@ from swarm_consensus.core.processes.supervisor import Supervisor
 READY_TIMEOUT_S = 30.0
 STOP_TIMEOUT_S = Patience().before_kill
 _LOOK = 1.0  # s
+# systemd advises two notifications in each watchdog interval; more leave room for a slow disk.
+_WATCHDOG_NOTIFICATIONS = 10
 _EVENT_LEVELS: dict[ProcessEventKind, Level] = {
     ProcessEventKind.RESTARTING: 'warn',
     ProcessEventKind.FAILED: 'error',
@@ -76,6 +78,7 @@ class SwarmRun:
         self._fail_fast = fail_fast
         self._manager = ServiceManager()
         self._notified_ready = False
+        self._watchdog_due_s = 0.0
         # Why each node is not running; '' if it is.
         self._down = dict.fromkeys(labels, 'is starting')
         # The nodes and programs that have exited and will not be restarted.
@@ -122,8 +125,17 @@ class SwarmRun:
         return EXIT_CONFIGURATION if misconfigured else int(self._failed)
 
     def _sleep(self) -> None:
+        self._notify_watchdog()
         with suppress(queue.Empty):
             self._wake.get(timeout=_LOOK)
+
+    def _notify_watchdog(self) -> None:
+        """Report to systemd that this thread and that of the supervisor still work."""
+        watchdog_s = self._manager.watchdog_s
+        if watchdog_s and time.monotonic() >= self._watchdog_due_s:
+            self._supervisor.ping()
+            self._notify('WATCHDOG')
+            self._watchdog_due_s = time.monotonic() + watchdog_s / _WATCHDOG_NOTIFICATIONS
 
     def _on_signal(self, number: int, frame: object) -> None:
         self._is_restart = number == signal.SIGHUP

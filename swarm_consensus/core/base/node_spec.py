@@ -26,6 +26,7 @@ class NodeSpec:
     :param host: label of the node in whose process it runs; '' if it has its own.
     :param udp_environment: replaces `environment` if the node loses its shared memory.
     :param udp_files: replaces `files` then; empty if the node cannot switch to UDP.
+    :param hang_timeout_s: time without progress after which `swarm up` restarts it; 0 means never.
     """
 
     robot: str
@@ -41,6 +42,7 @@ class NodeSpec:
     host: str = ''
     udp_environment: Mapping[str, str] = field(default_factory=dict)
     udp_files: Mapping[str, str] = field(default_factory=dict)
+    hang_timeout_s: float = 0.0
 
     @property
     def full_name(self) -> str:

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Sequence
-from contextlib import suppress
+from contextlib import ExitStack, closing, suppress
 import os
 import select
 import socket
@@ -32,6 +32,9 @@ from swarm_consensus.core.link.relay_protocol import (
     message_bytes_max,
 )
 from swarm_consensus.core.link.settings import LinkSettings
+from swarm_consensus.core.processes.hang_watch import STACKS_S, HangWatch
+from swarm_consensus.core.processes.progress import PROGRESS, STACKS_SIGNAL
+from swarm_consensus.core.processes.watchdog_timer import WatchdogTimer
 from swarm_consensus.core.ros.serialized import frame_to_serialized
 from swarm_consensus.core.runtime_types.events import Arrival
 from swarm_consensus.core.transport.frame import Frame, direct_receiver
@@ -176,15 +179,25 @@ class DdsLink:
     def _run_relay(self) -> tuple[int, str]:
         """Return the exit code of a relay, and why it has ended."""
         descriptors = [each.fileno() for each in self._relay_sockets]
-        with subprocess.Popen(  # noqa: S603 -- this package's own module
-            [sys.executable, '-P', '-m', _RELAY, *map(str, descriptors)],
-            stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
-            pass_fds=descriptors,
-            # Ctrl-C in a terminal must not end the link before the robot has left.
-            start_new_session=True,
-        ) as relay:
-            self._relay = relay
+        watchdog = None
+        with ExitStack() as stack:
+            # The relay has the timeout of its node.
+            watch = HangWatch(PROGRESS.timeout_s) if PROGRESS.timeout_s else None
+            if watch is not None:
+                stack.callback(watch.close)
+            relay = subprocess.Popen(  # noqa: S603 -- this package's own module
+                [sys.executable, '-P', '-m', _RELAY, *map(str, descriptors)],
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+                pass_fds=descriptors,
+                env=None if watch is None else os.environ | watch.variables,
+                # Ctrl-C in a terminal must not end the link before the robot has left.
+                start_new_session=True,
+            )
+            self._relay = stack.enter_context(relay)
+            if watch is not None:
+                watchdog = _RelayWatchdog(watch, relay)
+                stack.enter_context(closing(WatchdogTimer([watchdog])))
             assert relay.stdin is not None and relay.stdout is not None
             relay.stdin.write(msgspec.json.encode(self._settings))
             relay.stdin.close()
@@ -200,8 +213,29 @@ class DdsLink:
                     self._warning = reason.removeprefix(WARNING)
                     reason = ''
         code = relay.returncode
+        if watchdog is not None and watchdog.hang_reason:
+            return code, f'its process hung: {watchdog.hang_reason}'
         how = f'was terminated by signal {-code}' if code < 0 else f'has exited with code {code}'
         return code, reason if reason and code > 0 else f'its process {how}'
+
+
+class _RelayWatchdog:
+    """Kills a relay that hangs. It needs a timer of its own, since it waits for the stacks."""
+
+    def __init__(self, watch: HangWatch, relay: subprocess.Popen[bytes]) -> None:
+        self.period_s = watch.period_s
+        self.hang_reason = ''
+        self._watch = watch
+        self._relay = relay
+
+    def check(self) -> None:
+        if (hang := self._watch.check(self._relay.pid)) is None:
+            return
+        self.hang_reason = hang.reason
+        if hang.can_print_stacks:
+            self._relay.send_signal(STACKS_SIGNAL)
+            time.sleep(STACKS_S)
+        self._relay.kill()
 
 
 def _socket_pair(message_bytes: int) -> tuple[socket.socket, socket.socket]:

@@ -8,7 +8,7 @@ first socket.
 
 from __future__ import annotations
 
-from contextlib import suppress
+from contextlib import closing, suppress
 from dataclasses import replace
 import os
 from pathlib import Path
@@ -48,6 +48,8 @@ from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.processes.domains import link_domain
 from swarm_consensus.core.processes.named_peers import resolved_peers
 from swarm_consensus.core.processes.parameter_file import tool_environment
+from swarm_consensus.core.processes.progress import PROGRESS
+from swarm_consensus.core.processes.watchdog_timer import WatchdogTimer
 from swarm_consensus.core.ros.host_addresses import (
     LOOK_S,
     cyclone_with_loopback,
@@ -111,16 +113,20 @@ def _publish_frames(
     buffer = memoryview(bytearray(size))
     prune_at_s = 0.0
     reported = ''
+    busy_since_s: float | None = None
     try:
-        while count := outgoing.recv_into(buffer):
-            receiver, _, data = bytes(buffer[:count]).partition(SEPARATOR)
-            topics.send(receiver.decode(), data)
-            if (now_s := time.monotonic()) >= prune_at_s:
-                prune_at_s = now_s + LOOK_S
-                topics.prune()
-            if topics.marker.problem != reported:
-                reported = topics.marker.problem
-                print(WARNING + reported, flush=True)
+        with PROGRESS.watching('sending', lambda: busy_since_s):
+            while count := outgoing.recv_into(buffer):
+                busy_since_s = time.monotonic()
+                receiver, _, data = bytes(buffer[:count]).partition(SEPARATOR)
+                topics.send(receiver.decode(), data)
+                if busy_since_s >= prune_at_s:
+                    prune_at_s = busy_since_s + LOOK_S
+                    topics.prune()
+                if topics.marker.problem != reported:
+                    reported = topics.marker.problem
+                    print(WARNING + reported, flush=True)
+                busy_since_s = None
     except Exception:  # noqa: BLE001 -- a relay that only receives must not stay
         traceback.print_exc()
         os._exit(1)
@@ -144,26 +150,27 @@ def _forward_received_frames(
     follow_at_s = heard_at_s
     address_check_at_s = heard_at_s
     seen = known
-    while not closed.is_set():
-        for data in topics.receive(_FOLLOW_S):
-            heard_at_s = time.monotonic()
-            # A full queue, or a frame that is larger than any valid one, is a loss like any other.
-            with suppress(OSError):
-                queues[queue_of(data)].send(data, socket.MSG_DONTWAIT)
-        now_s = time.monotonic()
-        if now_s >= follow_at_s:
-            follow_at_s = now_s + _FOLLOW_S
-            topics.subscribe_new_topics()
-        if watches and now_s >= address_check_at_s:
-            address_check_at_s = now_s + LOOK_S
-            # A DHCP client may still change the address, so it must be seen twice.
-            before = seen
-            seen = host_addresses()
-            # A further address does not interrupt a link that works. Otherwise frames prove
-            # nothing, because they may come from this host.
-            works = bool(known) and known <= seen and now_s - heard_at_s < LOOK_S
-            if seen == before and seen - known and not works:
-                return seen - known
+    with PROGRESS.watching('receiving', lambda: follow_at_s):
+        while not closed.is_set():
+            for data in topics.receive(_FOLLOW_S):
+                heard_at_s = time.monotonic()
+                # A full queue, or a frame larger than any valid one, is a loss like any other.
+                with suppress(OSError):
+                    queues[queue_of(data)].send(data, socket.MSG_DONTWAIT)
+            now_s = time.monotonic()
+            if now_s >= follow_at_s:
+                follow_at_s = now_s + _FOLLOW_S
+                topics.subscribe_new_topics()
+            if watches and now_s >= address_check_at_s:
+                address_check_at_s = now_s + LOOK_S
+                # A DHCP client may still change the address, so it must be seen twice.
+                before = seen
+                seen = host_addresses()
+                # A further address does not interrupt a link that works. Otherwise frames prove
+                # nothing, because they may come from this host.
+                works = bool(known) and known <= seen and now_s - heard_at_s < LOOK_S
+                if seen == before and seen - known and not works:
+                    return seen - known
     return frozenset()
 
 
@@ -172,6 +179,7 @@ def main() -> int:
     # The parent still sends its last frames after a signal to all processes of a service.
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, signal.SIG_IGN)
+    PROGRESS.connect()
     settings = msgspec.json.decode(sys.stdin.buffer.read(), type=LinkSettings)
     outgoing, *queues = (socket.socket(fileno=int(each)) for each in sys.argv[1:])
     import_type_support_alone()
@@ -187,7 +195,9 @@ def main() -> int:
     closed = threading.Event()
     arguments = topics, outgoing, message_bytes_max(settings.frame_bytes_max), closed
     threading.Thread(target=_publish_frames, args=arguments, daemon=True).start()
-    if new := _forward_received_frames(topics, queues, known, closed):
+    with closing(WatchdogTimer([PROGRESS] if PROGRESS.timeout_s else [])):
+        new = _forward_received_frames(topics, queues, known, closed)
+    if new:
         print(f'this host has gained the address {", ".join(sorted(new))}', flush=True)
         # The sending thread still uses the participant, so it cannot be destroyed.
         os._exit(EXIT_NEW_ADDRESS)

@@ -16,6 +16,7 @@ import time
 from typing import Protocol
 
 from swarm_consensus.core.loop.disk_wait import WatchedStorage
+from swarm_consensus.core.processes.progress import PROGRESS
 from swarm_consensus.core.runtime.ports import Inbox
 from swarm_consensus.core.runtime_types.events import Input, Notice, Output
 
@@ -100,6 +101,7 @@ class Driver:
         # knows that the item will be seen.
         self._asleep = False
         self._stopping = False
+        self._turns = 0
         self._opened = threading.Event()
         self._open_error: Exception | None = None
         self._thread = threading.Thread(target=self._run, name='runtime', daemon=True)
@@ -164,7 +166,13 @@ class Driver:
         if disk is not None:
             standby.start()
         try:
-            self._loop(runtime)
+            with PROGRESS.watching(
+                'runtime',
+                lambda: self._turns,
+                wake=self._inbox.wake,
+                is_slow_work=lambda: disk is not None and disk.write_number != 0,
+            ):
+                self._loop(runtime)
             runtime.announce_shutdown()
         except Exception as error:  # noqa: BLE001 -- a broken invariant: stop at once and say so
             self._on_failure(error)
@@ -177,6 +185,7 @@ class Driver:
 
     def _loop(self, runtime: Steppable) -> None:
         while not self._stopping:
+            self._turns += 1
             if not self._inputs and not self._buffered_frames:
                 runtime.flush()
                 timeout_s = runtime.sleep_ns() * 1e-9

@@ -133,7 +133,7 @@ class NodeThread:
             self._set_stop_callback(partial(executor.create_task, ended.set))
             cleanup.callback(self._set_stop_callback, None)
             if not self._stopping.is_set():
-                spin(executor, ended)
+                spin(executor, ended, f'{node.get_name()} executor')
             spin_until_left(executor, node)
         return node.exit_code, node.failure
 

@@ -40,6 +40,8 @@ class ProcessCommand:
     :param respawn: whether it may be restarted after a crash.
     :param essential: whether the whole run ends if the process exits and is not restarted.
     :param hosted: further nodes that run in the process.
+    :param hang_timeout_s: time without progress after which the process is killed, once it has
+        begun to report (progress.py); 0 means never.
     """
 
     label: str
@@ -50,6 +52,7 @@ class ProcessCommand:
     respawn: bool = True
     essential: bool = False
     hosted: tuple[HostedNode, ...] = ()
+    hang_timeout_s: float = 0.0
 
     @property
     def labels(self) -> tuple[str, ...]:

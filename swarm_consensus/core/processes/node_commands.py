@@ -52,6 +52,7 @@ def node_commands(
                 signals_wait=True,
                 essential=spec.essential,
                 hosted=hosted,
+                hang_timeout_s=spec.hang_timeout_s,
             )
         )
     return commands

@@ -1,5 +1,5 @@
 """
-Supervises a swarm's processes: starts, restarts, stops and kills them.
+Supervises a swarm's processes: starts, restarts and stops them, and kills those that hang.
 
 One thread owns all processes and does all the work; the methods of `Supervisor` send it requests
 and can be called from any thread. It signals only the processes that it started, by process id.
@@ -14,12 +14,15 @@ import os
 import queue
 import selectors
 import signal
+import sys
 import threading
 import time
 
 from swarm_consensus.core.processes.child_process import ChildProcess, ProcessCommand
 from swarm_consensus.core.processes.fork_server import ForkServer, server_for
+from swarm_consensus.core.processes.hang_watch import STACKS_S, HangWatch
 from swarm_consensus.core.processes.hosted import HostedOutput, SharedOutput
+from swarm_consensus.core.processes.progress import STACKS_SIGNAL
 from swarm_consensus.core.processes.supervision import (
     EXIT_CONFIGURATION,
     FINAL_EVENTS,
@@ -47,12 +50,14 @@ class _Slot:
     starts: int = 0
     deaths: int = 0
     started_at: float = 0.0
-    due: float | None = None  # time of the restart or the next signal
+    due: float | None = None  # time of the restart, the next signal or the next hang check
     signals: deque[tuple[signal.Signals, float]] = field(default_factory=deque)
     exit_code: int | None = None
     last_lines: deque[str] = field(default_factory=lambda: deque(maxlen=_LAST_LINES))
     shared_output: SharedOutput | None = None
     ended_hosted: set[str] = field(default_factory=set)  # labels of hosted nodes that stay down
+    hang_watch: HangWatch | None = None
+    hang_reason: str = ''  # set while the process is killed because it hangs
 
     def state(self) -> ProcessState:
         pid = 0 if self.process is None else self.process.pid
@@ -65,6 +70,11 @@ class _Slot:
             starts=self.starts,
             exit_code=self.exit_code,
         )
+
+    def close_hang_watch(self) -> None:
+        if self.hang_watch is not None:
+            self.hang_watch.close()
+            self.hang_watch = None
 
 
 class Supervisor:
@@ -167,6 +177,10 @@ class Supervisor:
         with self._changed:
             self._raise_if_failed()
             return dict(self._states)
+
+    def ping(self) -> None:
+        """Return once the owner thread has responded, which proves that it does not hang."""
+        self._call_in_owner_thread(lambda: None)
 
     def wait(
         self, holds: Callable[[dict[str, ProcessState]], bool], timeout: float | None = None
@@ -337,9 +351,26 @@ class Supervisor:
         slot.due = None
         if slot.phase is Phase.WAITING:
             self._spawn(slot)
-        elif slot.phase is Phase.ENDING:
+        elif slot.phase is Phase.ENDING or slot.hang_reason:
             self._send_next_signal(slot)
+        else:
+            self._check_progress(slot)
+            return False
         return True
+
+    def _check_progress(self, slot: _Slot) -> None:
+        """Kill a process that hangs; it is then restarted as after a crash."""
+        assert slot.process is not None and slot.hang_watch is not None
+        hang = slot.hang_watch.check(slot.process.pid)
+        if hang is None:
+            slot.due = time.monotonic() + slot.hang_watch.period_s
+            return
+        slot.hang_reason = hang.reason
+        slot.signals = deque([(signal.SIGKILL, self._patience.kill)])
+        if hang.can_print_stacks:
+            self._on_line(slot.command.label, f'[ERROR] {hang.reason}; the stacks follow')
+            slot.signals.appendleft((STACKS_SIGNAL, STACKS_S))
+        self._send_next_signal(slot)
 
     def _begin_stop(self, slot: _Slot, signals: Iterable[tuple[signal.Signals, float]]) -> None:
         slot.due = None
@@ -366,20 +397,28 @@ class Supervisor:
         slot.due = None
         slot.last_lines.clear()
         slot.ended_hosted.clear()
+        slot.hang_reason = ''
         command = slot.command
+        variables = {}
         if command.hosted:
             slot.shared_output = SharedOutput(command.label, command.hosted)
             variables = slot.shared_output.variables({**os.environ, **command.environment})
-            command = replace(command, environment={**command.environment, **variables})
         try:
-            process = ChildProcess(command, server)
+            if command.hang_timeout_s and sys.platform == 'linux':
+                slot.hang_watch = HangWatch(command.hang_timeout_s)
+                variables |= slot.hang_watch.variables
+            environment = {**command.environment, **variables}
+            process = ChildProcess(replace(command, environment=environment), server)
         except OSError as error:
+            slot.close_hang_watch()
             slot.phase = Phase.FAILED
             self._report_event(ProcessEventKind.FAILED, slot, f'cannot be started: {error}')
             return
         slot.process = process
         slot.phase = Phase.RUNNING
         slot.started_at = time.monotonic()
+        if slot.hang_watch is not None:
+            slot.due = slot.started_at + slot.hang_watch.period_s
         self._selector.register(process.output, selectors.EVENT_READ, slot)
         if process.pidfd >= 0:
             self._selector.register(process.pidfd, selectors.EVENT_READ, slot)
@@ -420,13 +459,14 @@ class Supervisor:
         if process.pidfd >= 0:
             self._selector.unregister(process.pidfd)
         process.release()
+        slot.close_hang_watch()
         slot.process = None
         slot.exit_code = code
         slot.due = None
         self._apply_restart_policy(slot, code)
 
     def _apply_restart_policy(self, slot: _Slot, code: int) -> None:
-        words = _describe_exit(code)
+        words = f'hung: {slot.hang_reason}' if slot.hang_reason else _describe_exit(code)
         if slot.phase is Phase.ENDING:
             slot.phase = Phase.DOWN
             self._report_event(ProcessEventKind.ENDED, slot, f'ended ({words})')

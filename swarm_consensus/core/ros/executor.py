@@ -31,6 +31,7 @@ from swarm_consensus.core.base.parameter import Parameter
 from swarm_consensus.core.patches.catalog import UnknownPatchError
 from swarm_consensus.core.patches.interface_imports import import_type_support_alone
 from swarm_consensus.core.patches.participant import destroy_last_node
+from swarm_consensus.core.processes.progress import PROGRESS
 from swarm_consensus.core.processes.receive_watch import ReceiveWatch
 from swarm_consensus.core.processes.ros_home import NoLogFolderError
 from swarm_consensus.core.processes.shared_memory import SegmentWatch, resume_udp
@@ -68,17 +69,26 @@ def init_ros_for_node(**options: Any) -> None:
         raise StartError(why_unreadable(str(error))) from None
 
 
-def spin(executor: Executor, stop: threading.Event) -> None:
-    """Run callbacks until `stop` is set or the context is shut down."""
-    while not stop.is_set() and rclpy.ok():
-        executor.spin_once(timeout_sec=SPIN_PERIOD)
+def spin(executor: Executor, stop: threading.Event, name: str = 'executor') -> None:
+    """
+    Run callbacks until `stop` is set or the context is shut down.
+
+    :param name: names this thread in the log if it hangs.
+    """
+    turns = 0
+    with PROGRESS.watching(name, lambda: turns, wake=lambda: executor.create_task(lambda: None)):
+        while not stop.is_set() and rclpy.ok():
+            executor.spin_once(timeout_sec=SPIN_PERIOD)
+            turns += 1
 
 
 def spin_until_left(executor: Executor, node: ManagedNode) -> None:
     """Run callbacks until the node has finished its pending work, which it keeps brief."""
-    has_left = node.leave()
-    while not has_left() and rclpy.ok():
-        executor.spin_once(timeout_sec=LEAVE_PERIOD)
+    # The progress checks may have ended already.
+    with PROGRESS.slow_work():
+        has_left = node.leave()
+        while not has_left() and rclpy.ok():
+            executor.spin_once(timeout_sec=LEAVE_PERIOD)
 
 
 class StopOnSignal:
@@ -180,6 +190,7 @@ def run(build: Callable[[], ManagedNode], arguments: Sequence[str] | None = None
         re-executes itself and this function does not return.
     """
     stop = StopOnSignal()
+    PROGRESS.connect()
     deadline = ExitDeadline()
     code = 1
     try:
@@ -258,7 +269,7 @@ def _run_node(
 def _run_watchdogs(
     node: ManagedNode, executor: Executor, receiving: ReceiveWatch
 ) -> Iterator[None]:
-    """Run the watchdogs of DDS; the node reacts to their reports in its executor."""
+    """Run the progress check and the watchdogs of DDS, to which the node reacts in its executor."""
     watchdogs: list[Watchdog] = [
         StallWatch(partial(executor.create_task, node.on_stall)),
         receiving,
@@ -266,6 +277,8 @@ def _run_watchdogs(
     segments = SegmentWatch(partial(executor.create_task, node.restart_or_log_error))
     if segments.has_segments:
         watchdogs.append(segments)
+    if PROGRESS.timeout_s:
+        watchdogs.append(PROGRESS)
     with closing(segments), closing(WatchdogTimer(watchdogs)):
         yield
 
@@ -273,7 +286,9 @@ def _run_watchdogs(
 def _report_blocked(name: str, restart: Callable[[str], object], reason: str) -> None:
     """Save the stacks in the watchdog's thread, since the executor may hang too."""
     try:
-        saved = f'its stacks are in {save_stacks(f"{name}: {reason}")}'
+        # No progress is reported meanwhile.
+        with PROGRESS.slow_work():
+            saved = f'its stacks are in {save_stacks(f"{name}: {reason}")}'
     except OSError as error:
         saved = f'its stacks cannot be saved: {error}'
     restart(f'{reason} ({saved})')
@@ -303,4 +318,6 @@ def _reexecute_process() -> NoReturn:
     for descriptor in set(open_descriptors()) - {0, 1, 2}:
         with suppress(OSError):  # closed meanwhile
             os.set_inheritable(descriptor, False)
-    os.execv(sys.executable, [sys.executable, *sys.orig_argv[1:]])  # noqa: S606
+    # This report stays in force while the new program imports its modules.
+    with PROGRESS.slow_work():
+        os.execv(sys.executable, [sys.executable, *sys.orig_argv[1:]])  # noqa: S606

@@ -23,6 +23,7 @@ from swarm_consensus.core.base.garbage import release_free_memory
 from swarm_consensus.core.patches.dds_writes import retry_writes
 from swarm_consensus.core.patches.node_internals import filter_clock
 from swarm_consensus.core.patches.parking import park_service
+from swarm_consensus.core.processes.progress import PROGRESS
 from swarm_consensus.core.ros.host_addresses import (
     AddressWatch,
     host_addresses,
@@ -289,7 +290,9 @@ class ManagedNode(LifecycleNode):
 
     def _run_transition(self, step: Callable[[], None]) -> TransitionCallbackReturn:
         try:
-            step()
+            # A transition may load a model or replay a log.
+            with PROGRESS.slow_work():
+                step()
         except StartError as error:
             self.failure = str(error)
             self._is_failure_permanent = error.lasting

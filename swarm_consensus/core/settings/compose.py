@@ -18,6 +18,7 @@ from swarm_consensus.core.graph.renaming import (
 from swarm_consensus.core.manifest import executables
 from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.settings.network_parameters import link_parameters
+from swarm_consensus.core.settings.process_parameters import ProcessSettings
 from swarm_consensus.core.settings.schema import (
     NamedSection,
     NodeList,
@@ -132,6 +133,7 @@ def _node_spec(
         files=middleware.files(network, hears_itself, robots),
         udp_environment=middleware.environment(udp, robots) if may_switch else {},
         udp_files=middleware.files(udp, hears_itself, robots) if may_switch else {},
+        hang_timeout_s=ProcessSettings.from_values(robot.processes).hang_timeout,
     )
 
 

@@ -59,6 +59,11 @@ class ConsensusSettings(SettingsGroup):
     """Time between two heartbeats of the leader."""
     election_ticks: Annotated[int, Option(2, 10_000, 'ticks')] = 30
     """Time without a leader before an election. Each robot waits 1 to 2 times as long."""
+    failover: Literal['auto', 'adaptive', 'fixed'] = 'auto'
+    """`adaptive`: a leader that answers no probes is replaced before `election_ticks`. `fixed`: it
+    is not. `auto`: `adaptive`, unless `tick`, `heartbeat_ticks` or `election_ticks` is set."""
+    move_slow_leader: bool = True
+    """As the leader, hand over to a voter that reaches a majority at least twice as fast."""
     priority: Annotated[int, Option(0, 1000)] = 0
     """The reachable robot with the highest priority becomes the leader. Raise it for a robot with
     mains power or a good radio."""

@@ -194,7 +194,10 @@ SUBJECT = NamedSection(
     rank=60,
 )
 PROCESSES = RobotSection(
-    'processes', 'How the nodes of a robot are divided into processes.', PROCESS_PARAMETERS, rank=4
+    'processes',
+    'How the nodes of a robot are divided into processes, and supervised.',
+    PROCESS_PARAMETERS,
+    rank=4,
 )
 _CONSENSUS = RobotSection(
     'consensus',

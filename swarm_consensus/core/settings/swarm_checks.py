@@ -26,6 +26,7 @@ from swarm_consensus.core.settings.draft import (
 from swarm_consensus.core.settings.network_mistakes import network_mistakes
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.settings.problems import Problem, did_you_mean
+from swarm_consensus.core.settings.process_parameters import HANG_TIMEOUT_S_MIN
 from swarm_consensus.core.settings.schema import (
     SUBJECT,
     NodeList,
@@ -135,6 +136,17 @@ def _check_robots_unique(draft: SwarmDraft) -> Iterator[Problem]:
             yield Problem(space.line, f'{space.path}: {message}')
         names.setdefault(text(name), name)
         spaces.setdefault(text(space), space)
+
+
+def _check_hang_timeouts(draft: SwarmDraft) -> Iterator[Problem]:
+    given = (robot.sections['processes'].get('hang_timeout') for robot in draft.robots)
+    for setting in dict.fromkeys(filter(None, given)):
+        if isinstance(setting.value, float) and 0.0 < setting.value < HANG_TIMEOUT_S_MIN:
+            yield Problem(
+                setting.line,
+                f'{setting.path} is {setting.value:g} s, which would restart healthy nodes: give '
+                f'at least {HANG_TIMEOUT_S_MIN:g} s, or 0 for never',
+            )
 
 
 def _check_common_parameters(draft: SwarmDraft) -> Iterator[Problem]:
@@ -382,6 +394,7 @@ def _why_peers_unreachable(network: Settings) -> str:
 _CHECKS = (
     _check_robots_unique,
     _check_common_parameters,
+    _check_hang_timeouts,
     _check_nodes_unique,
     _check_required,
     _check_timers,

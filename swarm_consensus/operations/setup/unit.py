@@ -131,6 +131,8 @@ def unit_text(unit: ServiceUnit) -> str:
         'Restart=on-failure',
         f'RestartPreventExitStatus={EXIT_CONFIGURATION}',
         'RestartSec=5',
+        '# `swarm up` restarts a node that hangs, and systemd restarts a `swarm up` that hangs.',
+        'WatchdogSec=5min',
         '# `swarm up` stops its nodes, and restarts one that the kernel killed for its memory.',
         'KillMode=mixed',
         'OOMPolicy=continue',

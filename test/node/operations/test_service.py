@@ -42,6 +42,8 @@ def start(processes: ProcessGroup, folder: Path, manager: socket.socket, robot: 
     assert words('RestartPreventExitStatus') == ['2']
     environment = dict(each.split('=', 1) for each in words('Environment'))
     environment['NOTIFY_SOCKET'] = '@' + manager.getsockname()[1:].decode()
+    assert words('WatchdogSec') == ['5min']
+    environment['WATCHDOG_USEC'] = '300000000'
     program, *arguments = words('ExecStart')
     there = ['env', '-C', *words('WorkingDirectory'), program.removeprefix(':'), *arguments]
     return processes.start(there, 'service', environment)
@@ -60,7 +62,9 @@ def test_service_notifies_readiness_without_peers_but_not_if_misconfigured(
     processes: ProcessGroup, tmp_path: Path, manager: socket.socket
 ) -> None:
     service = start(processes, tmp_path, manager, 'a')
-    assert receive_until(manager, 'READY=1')[-2] == 'STATUS=2 of 2 nodes run'
+    received = receive_until(manager, 'READY=1')
+    assert 'WATCHDOG=1' in received
+    assert [x for x in received if x.startswith('STATUS')][-1] == 'STATUS=2 of 2 nodes run'
     os.kill(service.pid, signal.SIGTERM)
     receive_until(manager, 'STOPPING=1')
     assert service.wait() == 0
@@ -73,5 +77,5 @@ def test_service_notifies_readiness_without_peers_but_not_if_misconfigured(
     service = start(processes, tmp_path, manager, 'b')
     received = receive_until(manager, 'STOPPING=1')
     assert 'READY=1' not in received
-    assert '1 of 2 nodes run; b/consensus_node not restarted' in received[-2]
+    assert '1 of 2 nodes run; b/consensus_node not restarted' in ' '.join(received)
     assert service.wait() == 2

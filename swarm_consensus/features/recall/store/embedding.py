@@ -14,6 +14,7 @@ from typing import Any
 import numpy as np
 import onnxruntime
 
+from swarm_consensus.core.processes.progress import PROGRESS
 from swarm_consensus.features.recall.store.errors import LanguageModelError
 
 Vectors = np.ndarray[tuple[int, int], np.dtype[np.float32]]
@@ -62,6 +63,8 @@ class Embedder:
     :raises LanguageModelError: the files are missing or are not a sentence transformer.
     """
 
+    # Both libraries may hold the GIL while they load.
+    @PROGRESS.slow_work()
     def __init__(self, folder: Path) -> None:
         try:
             from tokenizers import Tokenizer

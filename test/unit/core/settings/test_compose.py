@@ -56,6 +56,7 @@ def test_small_swarm_composes_to_exact_node_specs() -> None:
             'CYCLONEDDS_URI': first.environment['CYCLONEDDS_URI'],
         },
         files=first.files,
+        hang_timeout_s=30.0,
     )
     assert (second.robot, second.full_name) == ('b', '/b/consensus_node')
     assert second.parameters['robots'] == ['a', 'b']
