@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import argparse
-import asyncio
 from collections.abc import Awaitable, Callable
 import os
 import sys
@@ -159,8 +158,10 @@ def ask(
     """
     # Restrict discovery to localhost unless the environment overrides it.
     os.environ.setdefault('ROS_AUTOMATIC_DISCOVERY_RANGE', 'LOCALHOST')
-    # Imported late, so that `swarm --help` does not wait for ROS.
+    # Imported late, so that `swarm --help` and `swarm stop` do not wait for them.
     with paused_garbage_collector():
+        import asyncio
+
         from swarm_consensus.core.client.asyncio_base_client import AsyncioBaseClient
         from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
         from swarm_consensus.core.client.errors import RobotNotFoundError, SwarmClientError

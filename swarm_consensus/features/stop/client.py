@@ -59,14 +59,15 @@ class ReleasedStops(Outcome):
 class Fleet(ClientMethods):
     """`SwarmClient` methods that stop and release all robots (docs/stop.md)."""
 
-    def stop(self, *, timeout: float = 5.0) -> PollingFuture[FleetMotion]:
+    def stop(self, *, timeout: float = 5.0, request_id: str = '') -> PollingFuture[FleetMotion]:
         """
         Stop all robots and wait until they are at rest. The stop lasts until released.
 
         :param timeout: seconds to wait; the result then lists the robots that are not at rest.
+        :param request_id: a robot that has recently received this id does not stop again.
         :returns: the `FleetMotion`.
         """
-        return self._call_stop_service(True, self._connection.request_id(), timeout)
+        return self._call_stop_service(True, self._connection.request_id(request_id), timeout)
 
     def motion(self, *, timeout: float = 1.0) -> PollingFuture[FleetMotion]:
         """

@@ -1,22 +1,29 @@
-"""Stop all robots and report which are at rest, or release the stop."""
+"""
+Stop all robots and report which are at rest, or release the stop.
+
+The robots of this host get the stop first, on their stop sockets. Everything that is not needed for
+that is imported afterwards.
+"""
 
 from __future__ import annotations
 
 import argparse
-import asyncio
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 import os
 import sys
 import time
 from typing import TYPE_CHECKING
 
+from swarm_consensus.core.base.garbage import paused_garbage_collector
 from swarm_consensus.core.cli.arguments import seconds
 from swarm_consensus.core.cli.asking import add_file_arguments
 from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.core.cli.silence import silence_hint
+from swarm_consensus.features.stop.stop_socket import send_local_stops
 
 if TYPE_CHECKING:
-    from swarm_consensus.features.stop.client import FleetMotion
+    from swarm_consensus.core.patches.polling_future import PollingFuture
+    from swarm_consensus.features.stop.client import Fleet, FleetMotion
 
 GROUP = 'operate'
 MANUAL = 'stop.md'
@@ -84,20 +91,26 @@ def _named_namespaces(arguments: argparse.Namespace) -> list[str]:
 
 
 def _send_to_all(
-    arguments: argparse.Namespace, domains: Sequence[int | None], stop: bool, timeout: float
+    arguments: argparse.Namespace,
+    domains: Sequence[int | None],
+    question: Callable[[Fleet], PollingFuture[FleetMotion]],
 ) -> dict[str, FleetMotion]:
     """
     Send the request to each robot directly, since the swarm may be partitioned.
 
-    :param stop: False only queries the robots' motion.
     :returns: the answers by namespace; none if no robot is found.
     """
-    # Imported late, so that `swarm --help` does not wait for ROS.
-    from swarm_consensus.features.stop.cli.all_robots import ask_all_robots
-    from swarm_consensus.features.stop.client import FleetMotion
+    # Imported late, and with only the message types in use: a remote robot still awaits the stop.
+    with paused_garbage_collector():
+        from swarm_consensus.core.patches import interface_imports
+
+        interface_imports.import_types_on_use()
+        interface_imports.import_type_support_alone()
+        from swarm_consensus.features.stop.cli.all_robots import ask_all_robots
+        from swarm_consensus.features.stop.client import FleetMotion
 
     domain, results = ask_all_robots(
-        lambda fleet: (fleet.stop if stop else fleet.motion)(timeout=timeout),
+        question,
         lambda answer: bool(answer.robots),
         domains=domains,
         named=_named_namespaces(arguments),
@@ -114,9 +127,38 @@ def _send_to_all(
     }
 
 
+def _send_stop(arguments: argparse.Namespace) -> dict[str, FleetMotion]:
+    """Stop the robots of this host at once, then all by their service; return the answers."""
+    # With one id on all paths, a robot stops once. The mark is that of the client's own ids.
+    request_id = f'~{os.urandom(16).hex()}'
+    local = send_local_stops(arguments.domains[-1], _named_namespaces(arguments), request_id)
+    answers: dict[str, FleetMotion] = {}
+    try:
+        # A robot on this host is also asked on its own graph, in case the station fails.
+        answers = _send_to_all(
+            arguments,
+            arguments.domains,
+            lambda fleet: fleet.stop(timeout=arguments.timeout, request_id=request_id),
+        )
+    finally:
+        # Also after an error or Ctrl-C, the user must learn that a stop may be active.
+        if local and not any(answer.robots for answer in answers.values()):
+            names = ', '.join(local)
+            print(f'the stop was sent to {names} on this host, but not confirmed', file=sys.stderr)
+    return answers
+
+
+def _query_motion(
+    arguments: argparse.Namespace, domains: Sequence[int | None], timeout_s: float
+) -> dict[str, FleetMotion]:
+    return _send_to_all(arguments, domains, lambda fleet: fleet.motion(timeout=timeout_s))
+
+
 def _stop(arguments: argparse.Namespace) -> int:
-    # A robot on this host is also asked on its own graph, in case the station fails.
-    found = _send_to_all(arguments, arguments.domains, not arguments.look, arguments.timeout)
+    if arguments.look:
+        found = _query_motion(arguments, arguments.domains, arguments.timeout)
+    else:
+        found = _send_stop(arguments)
     answers = list(found.values())
     if not answers and arguments.described is None:
         return 1
@@ -165,15 +207,15 @@ def _query_stops(arguments: argparse.Namespace) -> dict[str, FleetMotion]:
     end = time.monotonic() + arguments.timeout
     look = LOOK_S
     while True:
-        answers = _send_to_all(
-            arguments, arguments.domains[:1], False, min(look, arguments.timeout)
-        )
+        answers = _query_motion(arguments, arguments.domains[:1], min(look, arguments.timeout))
         if any(not each.reason for each in answers.values()) or time.monotonic() >= end:
             return answers
         look *= 2
 
 
 def _release(arguments: argparse.Namespace) -> int:
+    import asyncio
+
     if arguments.release_alone:
         return asyncio.run(_release_at(_named_namespaces(arguments), [], [], arguments))
     # Release stops by name, so that a stop issued in the meantime stays active.

@@ -2,7 +2,7 @@
 Swarm-wide stops in consensus_node: services `stop` and `release_stop`, topic `stop_button`.
 
 `stop_state` tells a velocity gate whether the robot may move. The gate responds on `gate_state` and
-reports its own holds on `gate_hold`.
+reports its own holds on `gate_hold`. The stop socket is a faster way to request a stop.
 """
 
 from __future__ import annotations
@@ -11,12 +11,15 @@ from functools import partial
 from typing import ClassVar
 
 from rclpy.clock import Clock, ClockType
+from rclpy.utilities import get_rmw_implementation_identifier
 from std_msgs.msg import Bool, String
 
 from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.loop.driver import Driver
+from swarm_consensus.core.node.local_channel import is_offered
 from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.processes.middleware import ROS_DEFAULT
 from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
 from swarm_consensus.core.ros.state_subscriptions import StateSubscriptions
 from swarm_consensus.features.stop.messages import (
@@ -29,6 +32,7 @@ from swarm_consensus.features.stop.messages import (
 )
 from swarm_consensus.features.stop.protocol.button import PRESSED, StopButton
 from swarm_consensus.features.stop.protocol.messages import Motion, parse_stop
+from swarm_consensus.features.stop.stop_socket import StopSocket, has_plain_discovery
 from swarm_consensus.msg import GateState, RobotMotion, StopState
 from swarm_consensus.srv import ReleaseStop, Stop
 
@@ -52,6 +56,8 @@ class StopServices(NodePart):
         self._gate_fault: str | None = None
         self._stopped = False
         self._refused = ''
+        self._context = context
+        self._socket: StopSocket | None = None
         self._serve(Stop, 'stop', self._on_stop)
         self._serve(ReleaseStop, 'release_stop', self._on_release)
         self._states = self._advertise(StopState, 'stop_state', latched_qos(1))
@@ -85,7 +91,7 @@ class StopServices(NodePart):
             self._destroyers.append(lambda: self._node.destroy_timer(timer))
 
     def begin(self, driver: Driver) -> None:
-        """Apply the button state received while the node was inactive."""
+        """Apply the button state received while the node was inactive, and open the socket."""
         super().begin(driver)
         self._stopped = False
         if self._button.awaited:
@@ -93,9 +99,14 @@ class StopServices(NodePart):
         if self._button.pressed:
             self._request_stop(PRESSED)
         self._enforce_button()
+        if self._offers_socket():
+            self._open_socket()
 
     def end(self) -> None:
-        """Clear a handled press, so that the next activation does not repeat its stop."""
+        """Close the socket, and clear a handled press so that no activation repeats its stop."""
+        if self._socket is not None:
+            self._socket.close()
+            self._socket = None
         super().end()
         self._button.pressed = False
 
@@ -114,6 +125,37 @@ class StopServices(NodePart):
                 hold=output.order.hold,
             )
         )
+
+    def _offers_socket(self) -> bool:
+        """Return whether `swarm stop` on this host could also call the service."""
+        service = f'{self._node.get_namespace().rstrip("/")}/stop'
+        return (
+            is_offered(self._context.values)
+            and get_rmw_implementation_identifier() == ROS_DEFAULT
+            and has_plain_discovery()
+            and self._node.resolve_service_name('stop') == service
+        )
+
+    def _open_socket(self) -> None:
+        try:
+            self._socket = StopSocket(
+                self._node.context.get_domain_id(),
+                self._node.get_namespace(),
+                on_stop=self._on_socket_stop,
+                warn=self._warn,
+                failed=self._context.failed,
+            )
+        except OSError as error:
+            self._warn(f'there is no stop socket, so `swarm stop` uses only the service: {error}')
+
+    def _warn(self, text: str) -> None:
+        self._node.get_logger().warning(text, throttle_duration_sec=10.0)
+
+    def _on_socket_stop(self, request_id: str) -> None:
+        """Stop, unless another robot may have our names; the call of the service then decides."""
+        driver = self._driver
+        if driver is not None and self._context.name_conflicts.can_skip_check():
+            driver.put(StopRequest(NO_KEY, stop=True, timeout_ns=0, request_id=request_id))
 
     def _on_button(self, message: Bool) -> None:
         """Stop when the button is pressed, and again if it is still pressed after a release."""

@@ -7,6 +7,8 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 import math
+import re
+import subprocess
 import sys
 import time
 
@@ -24,6 +26,14 @@ from swarm_consensus.client import FleetMotion, Motion, Status, SwarmClient
 from swarm_consensus.core.client.calls import RESEND_S
 from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 from swarm_consensus.features.stop.node.velocity_gate import STAMPED
+
+# `swarm stop` in a process that cannot import ROS, so only the stop socket works.
+STOP_WITHOUT_ROS = """
+import sys
+sys.modules['rclpy'] = None
+from swarm_consensus.cli.main import main
+main(['stop', '--robot', 'robot_2', 'robot_3'])
+"""
 
 
 @pytest.fixture
@@ -114,6 +124,30 @@ def test_stop_and_release_work_by_service_button_and_cli(swarm, monkeypatch):
         assert code == 1
     code, out, error = swarm_stop('--release', '--timeout', str(WAIT_S))
     assert (code, error) == (0, '') and out.startswith('released: robot_2:')
+
+
+def test_cli_stops_local_robots_without_ros_and_only_once(processes):
+    robots = RobotProcesses(processes, 3)
+    robots.start_all(['robot_1', 'robot_2'])
+    # Like a robot of an earlier release, this one has no stop socket.
+    robots.start('robot_3', {'local_channel': False})
+    for robot in robots.names:
+        robots[robot].wait_for_output(f'all robots support format {NEWEST_FORMAT}')
+
+    def look() -> str:
+        return swarm_stop('--look', '--robot', 'robot_2')[1]
+
+    wait_until(look, lambda out: 'stops in force: none' in out)
+    done = subprocess.run(
+        [sys.executable, '-c', STOP_WITHOUT_ROS], capture_output=True, text=True, timeout=WAIT_S
+    )
+    assert 'the stop was sent to /robot_2 on this host, but not confirmed' in done.stderr
+    robots['robot_1'].wait_for_output('this robot stops: robot_2:')
+
+    # Without gates, the verb waits for its whole timeout.
+    swarm_stop('--timeout', '2', '--robot', *robots.names)
+    stops = r'force: robot_1:\d+#1, robot_2:\d+#2, robot_3:\d+#1\n'
+    wait_until(look, lambda out: re.search(stops, out))
 
 
 class Base:
