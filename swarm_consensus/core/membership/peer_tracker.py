@@ -26,6 +26,8 @@ LEGACY_TIMEOUTS = 5
 class _Heard:
     at_ns: int
     incarnation: int
+    # The boot in which the robot itself has announced that it leaves.
+    left_incarnation: int | None = None
 
 
 class PeerTracker:
@@ -153,6 +155,16 @@ class PeerTracker:
         return was_gone and not (
             self.direct and robot in self._alive and robot in self.confirmed_alive
         )
+
+    def record_farewell(self, robot: str, incarnation: int) -> None:
+        """Record a peer's own announcement that it leaves."""
+        if robot in self._heard:
+            self._heard[robot].left_incarnation = incarnation
+
+    def has_certainly_left(self, robot: str) -> bool:
+        """Return whether a peer's newest boot has said so itself; `left` may rest on gossip."""
+        heard = self._heard.get(robot)
+        return heard is not None and heard.left_incarnation == heard.incarnation
 
     def alive(self, now_ns: int) -> tuple[str, ...]:
         """

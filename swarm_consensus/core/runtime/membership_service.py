@@ -35,6 +35,9 @@ SWIM_TYPES = frozenset(MESSAGE_TYPES)
 FAREWELLS = 3
 # Factor by which the timers slow down on an overloaded channel.
 OVERLOAD_STRETCH = 4
+# In a crowded swarm, a burst of evidence delays frames for longer than a probe waits, and each
+# false suspicion is broadcast. So a robot is suspected only after this part of `peer_timeout`.
+CROWDED_SILENCE_PERCENT = 90
 # Maximum number of silent robots probed by one message.
 TARGETS = 8
 GOSSIP_NS = SECOND // 10
@@ -123,6 +126,8 @@ class MembershipService:
         self._stretch = 1
         self._remainder = 0
         self._stall_ticks = max(1, config.probe_timeout_ns // config.tick_ns)
+        timeout_ticks = config.peer_timeout_ns // config.tick_ns
+        self._crowded_silence_ticks = timeout_ticks * CROWDED_SILENCE_PERCENT // 100
         self._members = members
         self._elapsed = 0
         self._due = 1
@@ -181,6 +186,10 @@ class MembershipService:
 
     def receive(self, sender: str, incarnation: int, message: Message, now_ns: int) -> None:
         """Process a membership message."""
+        if isinstance(message, MemberGossip):
+            for claim in message.claims:
+                if claim.state is MemberState.LEFT and claim.robot == sender:
+                    self._members.record_farewell(sender, claim.incarnation)
         if sender not in self._members.deaf:
             self._apply_elapsed_ticks(now_ns)
             self._swim.receive(sender, incarnation, message)
@@ -191,7 +200,8 @@ class MembershipService:
         watched = overlay.ring if overlay.audience else ()
         direct = self._members.direct
         voters = sender.links.voters
-        self._swim.set_neighbours(direct, watched, overlay.audience, voters)
+        silence_ticks = self._crowded_silence_ticks if overlay.is_crowded else 0
+        self._swim.set_neighbours(direct, watched, overlay.audience, voters, silence_ticks)
         self._swim.throttled = overlay.is_throttled(now_ns)
         if self._elapsed >= self._due:
             self._apply_elapsed_ticks(now_ns)

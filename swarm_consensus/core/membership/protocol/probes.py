@@ -70,6 +70,7 @@ class Probes:
     :ivar accused: probed suspects and dead robots that have yet to be notified.
     :ivar hubs: preferred helpers.
     :ivar doubted: robots to probe once even though they are not neighbours.
+    :ivar silence_ticks_min: a robot that was heard more recently is probed again, not suspected.
     :ivar dropped: number of unsolicited responses and excess requests.
     """
 
@@ -93,6 +94,7 @@ class Probes:
         self._reconnect_at = table.now + 1 + random.randrange(config.reconnect_ticks)
         self.hubs: Collection[str] = ()
         self.doubted: set[str] = set()
+        self.silence_ticks_min = 0
         self.send: list[SwimSend] = []
         self.accused: list[MemberRecord] = []
         self.dropped: Counter[str] = Counter()
@@ -209,13 +211,20 @@ class Probes:
             return
         silent = sum(not spoke for spoke in current.helpers.values())
         self._awareness.apply_delta(silent if current.helpers else 1)
-        for robot in current.missing:
+        accused = [robot for robot in current.missing if not self._may_be_late(robot)]
+        for robot in accused:
             self._table.suspect(robot)
-        failed = current.missing.keys() & self._table.watched
+        failed = set(accused).intersection(self._table.watched)
         if len(failed) > 1 and not failed <= self._failed:
             self.doubted.update(member.robot for member in self._table)
             self._round_at = self._table.now
         self._failed = failed
+
+    def _may_be_late(self, robot: str) -> bool:
+        member = self._table.get(robot)
+        if member is None or not self.silence_ticks_min:
+            return False
+        return self._table.now - member.heard_at < self.silence_ticks_min
 
     def _reconnect(self) -> None:
         """

@@ -245,6 +245,7 @@ class Swim:
         watched: tuple[str, ...],
         audience: tuple[str, ...],
         hubs: Collection[str],
+        silence_ticks_min: int = 0,
     ) -> None:
         """
         Limit probes and gossip to a few robots.
@@ -255,7 +256,9 @@ class Swim:
         :param watched: robots to probe when they are silent; (): all.
         :param audience: receivers of gossip; (): all.
         :param hubs: robots with cheap links to all, which are preferred for indirect probes.
+        :param silence_ticks_min: the shortest silence for which a failed probe raises a suspicion.
         """
+        self._probes.silence_ticks_min = silence_ticks_min
         self._probes.hubs = hubs
         self._direct = direct
         self._table.watched = watched

@@ -51,6 +51,16 @@ def test_a_ping_is_answered():
     assert me.taken() == [SwimSend(('a',), Ack(9, 'me'))]
 
 
+def test_robot_is_not_suspected_before_the_least_silence():
+    me = Lone('a')
+    me.swim.set_neighbours(True, (), (), (), silence_ticks_min=4 * PROBE)
+    me.hear('a', Ping(1))
+    me.pass_time(4 * PROBE - 1)
+    assert len(me.sent(Ping)) > 1 and not me.told(News.SUSPECTED)
+    me.pass_time(4 * PROBE)
+    assert me.told(News.SUSPECTED) == ['a']
+
+
 def test_unresponsive_robot_is_probed_indirectly_then_suspected():
     me = Lone('a', 'b', 'c', 'd')
     ping = me.wait_for(Ping)
