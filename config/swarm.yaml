@@ -391,6 +391,12 @@ consensus:
   # Time without a leader before an election. Each robot waits 1 to 2 times as long. Between 2 and
   # 10000 ticks.
   #election_ticks: 30
+  # `adaptive`: a leader that answers no probes is replaced before `election_ticks`. `fixed`: it is
+  # not. `auto`: `adaptive`, unless `tick`, `heartbeat_ticks` or `election_ticks` is set. With
+  # `clock_drift`, it is always `fixed`. One of auto, adaptive, fixed.
+  #failover: auto
+  # As the leader, hand over to a voter that reaches a majority at least twice as fast.
+  #move_slow_leader: true
   # The reachable robot with the highest priority becomes the leader. Raise it for a robot with
   # mains power or a good radio. Between 0 and 1000.
   #priority: 0

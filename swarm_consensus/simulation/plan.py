@@ -107,7 +107,7 @@ def draw(seed: int, wifi: bool = False) -> Plan:
     copied = damaged and Random(f'{seed}/copies').random() < 0.3
     if copied:
         common = replace(common, name_probe_ns=SECOND)
-    common = _draw_budget(seed, common)
+    common = _draw_budget(seed, _draw_failover(seed, common))
     sharers, common = _draw_shared(seed, common)
     agreed = _draw_agreed(seed, common)
     configs = tuple(
@@ -140,6 +140,19 @@ def draw(seed: int, wifi: bool = False) -> Plan:
         absent=frozenset(absent),
         vehemence=random.choice([1, 3, 6, 12]),
         wifi=wifi,
+    )
+
+
+def _draw_failover(seed: int, common: RuntimeConfig) -> RuntimeConfig:
+    """In a quarter of the seeds, elect early, with a timeout that leaves time for the probes."""
+    if seed % 20 not in (3, 6, 15, 16, 19):
+        return common
+    election_ticks = max(common.election_ticks, 15)
+    return replace(
+        common,
+        failover='adaptive',
+        election_ticks=election_ticks,
+        replace_ns=common.replace_ns * election_ticks // common.election_ticks,
     )
 
 

@@ -51,8 +51,8 @@ STUBS = '_released'
 # A directory of the core imports only those before it. `manifest.py` belongs to `graph`.
 CORE_ORDER = """
     base raft decisions graph storage health transport settings runtime_types state subjects
-    geometry channel patches processes membership runtime fusion comparison recovery loop recording
-    ros link node client cli
+    geometry channel patches processes membership runtime fusion comparison leadership recovery
+    loop recording ros link node client cli
 """.split()
 UPWARD_IMPORTS = {
     # These define, sign or carry the messages of the protocols.

@@ -104,6 +104,14 @@ class Behaviour:
     """A learner of a large swarm also sends its new stop in a traffic class that is marked."""
     announces_format_to_new_leader: bool = True
     """A robot announces its format as soon as it has a new leader, unless the format is in use."""
+    elects_early: bool = True
+    """A leader that has left or answers no probes is replaced before the election timeout."""
+    moves_idle_votes: bool = True
+    """The vote of a robot that is out of service goes to a learner, or its order warns."""
+    sends_commit_before_apply: bool = True
+    """A leader tells the followers of their commit before it applies the entries."""
+    skips_steps_for_replies: bool = True
+    """A reply to the leader that changes nothing does not step the protocols."""
 
     def limited_to(self, format_max: int) -> Behaviour:
         """Return the behaviour of a robot that uses no format above `format_max`."""
@@ -139,6 +147,10 @@ RELEASE_0_5 = replace(
     marks_new_stops=False,
     spares_crowded_radio=False,
     announces_format_to_new_leader=False,
+    elects_early=False,
+    moves_idle_votes=False,
+    sends_commit_before_apply=False,
+    skips_steps_for_replies=False,
 )
 RELEASE_0_4 = replace(
     RELEASE_0_5,

@@ -21,7 +21,7 @@ from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.core.health.finding_kinds import SETTINGS_NOT_COMPARED
 from swarm_consensus.core.raft.quorum import majority
 from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.features import Feature, ticks_until
+from swarm_consensus.core.runtime.features import NEVER, Feature, ticks_until
 from swarm_consensus.core.runtime.membership_service import MembershipService
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.runtime_types.profile import (
@@ -43,6 +43,7 @@ RETRY_NS = 100 * MILLISECOND
 RETRY_NS_MAX = 5 * SECOND
 # A robot in range that has not answered for this long may run a release that cannot answer.
 ANSWER_NS = SECOND
+LEASE_KEY = 'clock_drift'
 
 
 @dataclass(slots=True)
@@ -98,6 +99,8 @@ class ProfileExchange(Feature):
         self._fetching: dict[str, _Peer] = {}
         self._due_ns: int | None = None
         self._now_ns = core.boot.time_ns
+        # The voters and the state of the membership for which no digest is missing.
+        self._complete_for: tuple[tuple[str, ...], int] | None = None
         self.dormant = core.formats.known < PROFILE_FORMAT
         if not self.dormant:
             core.coordinator.electorate = self.electorate
@@ -212,11 +215,16 @@ class ProfileExchange(Feature):
     def on_tick(self, now_ns: int, outputs: list[Output]) -> None:
         """Ask for the missing digests and profiles."""
         self._now_ns = now_ns
+        voters = self._raft.membership.voters
+        # Each new boot of a peer changes the membership.
+        basis = (voters, self._swim.change_count)
+        if basis == self._complete_for and self._due_ns is None and not self._fetching:
+            return
+        self._complete_for = basis
         alive = self._members.alive(now_ns)
         waiting = []
         ask = []
         # At the level agreed, every robot votes.
-        voters = self._raft.membership.voters
         for robot in (
             dict.fromkeys((*voters, *self._config.robots)) if self._has_agreed_level else voters
         ):
@@ -225,6 +233,7 @@ class ProfileExchange(Feature):
             peer = self._peer_state(robot, now_ns)
             if peer.digest is not None:
                 continue
+            self._complete_for = None
             if robot not in alive or self._is_older_release(robot, peer):
                 peer.since_ns = now_ns
                 peer.ask_ns = now_ns
@@ -251,7 +260,8 @@ class ProfileExchange(Feature):
 
     def ticks_until_due(self, now_ns: int) -> int:
         """Return the number of ticks, at least 1, until a question is due."""
-        return ticks_until(self._due_ns, now_ns, self._config.tick_ns)
+        due_ns = self._due_ns
+        return NEVER if due_ns is None else ticks_until(due_ns, now_ns, self._config.tick_ns)
 
     # -- results -----------------------------------------------------------------------------------
 
@@ -291,6 +301,13 @@ class ProfileExchange(Feature):
             unknown=unknown,
             pending=bool(pending),
         )
+
+    def may_differ_in_leases(self, robot: str) -> bool:
+        """Return whether a voter has another `clock_drift` than this robot, or an unknown one."""
+        peer = self._peers.get(robot)
+        if peer is None or peer.profile is None:
+            return True
+        return peer.profile.settings.get(LEASE_KEY) != self._profile.settings.get(LEASE_KEY)
 
     def _is_in_range(self, robot: str, now_ns: int) -> bool:
         return 0 <= self._members.silence(robot, now_ns)[0] <= self._config.peer_timeout_ns

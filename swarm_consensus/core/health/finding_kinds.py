@@ -42,12 +42,20 @@ NO_SPARE_VOTER = FindingKind(
     meaning='losing one more voter ends the quorum; not reported in swarms of one or two robots',
     fix='bring voters back, or [replace them](committed.md#who-votes)',
 )
+SLOW_LEADER = FindingKind(
+    'slow-leader',
+    FindingGroup.SWARM,
+    meaning='another voter reaches a majority much faster than the leader, which [keeps the '
+    'lead](committed.md#who-leads)',
+    fix='improve its radio, or move the lead with `swarm transfer`',
+)
 RADIO_CONGESTED = FindingKind(
     'radio-congested',
     FindingGroup.SWARM,
     meaning='links lose or queue packets, and [fast repair](traffic.md#lost-packets) has been '
     'suspended for 20 s',
-    fix='lower the rate of beliefs and other traffic; check the CPU load',
+    fix='on one robot, check its signal, power saving and CPU load; on many, lower the rate of '
+    'beliefs and other traffic',
 )
 EVIDENCE_PACED = FindingKind(
     'evidence-paced',

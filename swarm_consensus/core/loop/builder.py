@@ -10,6 +10,8 @@ from typing import Any
 from swarm_consensus.core.comparison.exchange import ProfileExchange
 from swarm_consensus.core.decisions.belief_flow import BeliefFlow
 from swarm_consensus.core.fusion.evidence_exchange import EvidenceExchange
+from swarm_consensus.core.leadership.failure_detector import LeaderFailureDetector
+from swarm_consensus.core.leadership.placement import LeaderPlacement
 from swarm_consensus.core.loop.announcer import Announcer
 from swarm_consensus.core.loop.core_builder import BootOptions, CoreBuilder
 from swarm_consensus.core.loop.departures import Departures
@@ -105,11 +107,15 @@ def build_robot(config: RuntimeConfig, options: BootOptions) -> tuple[Core, Loop
 
     profiles = ProfileExchange(core, swim)
     voter_changes = VoterChanges(core)
-    transfers = LeadershipTransfers(core)
+    placement = LeaderPlacement(core)
+    transfers = LeadershipTransfers(core, placement.on_chosen)
     roaming = Roaming(core, evidence, agreed)
     usual_voters = UsualVoters(core, features.with_hook('put_reserved'))
     features.add(MEMBERSHIP_ORDER, profiles, voter_changes, transfers, roaming)
-    features.add(MEMBERSHIP_ORDER, Departures(core), QuorumAdvice(core), usual_voters)
+    departures = Departures(core, features.with_hook('robots_out_of_service'))
+    features.add(MEMBERSHIP_ORDER, departures, QuorumAdvice(core), usual_voters)
+    detector = LeaderFailureDetector(core, may_hold_lease=profiles.may_differ_in_leases)
+    features.add(MEMBERSHIP_ORDER, detector, placement)
 
     reach = LeaderReachability(config, core.raft, core.members, base.nonce, core.sender.offer)
     history = BootHistory(

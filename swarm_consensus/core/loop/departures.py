@@ -1,5 +1,5 @@
 """
-Hands over the vote of a robot that shuts down.
+Hands over the vote of a robot that shuts down or is out of service.
 
 The robot announces that it leaves, and stays until the leader has swapped it with a learner. A
 robot that only restarts announces nothing. The leader also replaces voters that have left without
@@ -7,6 +7,8 @@ that, if there are several: a rolling restart takes one at a time.
 """
 
 from __future__ import annotations
+
+from collections.abc import Sequence
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.membership.messages import (
@@ -29,13 +31,18 @@ GATHER_NS = SECOND // 2
 
 
 class Departures(Feature):
-    """Announces this robot's departure, and tells Raft which robots leave."""
+    """
+    Announces this robot's departure, and tells Raft which robots leave.
+
+    :param controls: the features that implement `robots_out_of_service`.
+    """
 
     requests_at_boot = (DepartureRequest,)
     messages = (Leaving,)
 
-    def __init__(self, core: Core) -> None:
+    def __init__(self, core: Core, controls: Sequence[Feature]) -> None:
         self._core = core
+        self._controls = controls if core.behaviour.moves_idle_votes else ()
         self._formats = core.formats
         # When each robot has last announced that it leaves.
         self._announced_ns: dict[str, int] = {}
@@ -85,6 +92,9 @@ class Departures(Feature):
             robot for robot, since_ns in self._leaving_ns.items() if now_ns - since_ns >= GATHER_NS
         }
         core.raft.host.leaving = due | (departing - voters)
+        core.raft.host.out_of_service = {
+            robot for feature in self._controls for robot in feature.robots_out_of_service()
+        }
 
     @property
     def _has_spare_members(self) -> bool:

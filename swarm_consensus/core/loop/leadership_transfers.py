@@ -5,16 +5,21 @@ Only the leader can transfer leadership, and the leader may change meanwhile. Th
 therefore resends the request to the current leader until it gets a reply or the deadline passes.
 Duplicates are harmless: a leader that is already transferring, or is already the target, replies
 accordingly.
+
+A leader that was asked for by name is then told so, and keeps the lead even if it is slow.
 """
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.membership.messages import (
+    PLACEMENT_FORMAT,
     HandoverReply,
     HandoverRequest,
+    LeaderChosen,
     TransferRequest,
     TransferResponse,
 )
@@ -26,6 +31,8 @@ from swarm_consensus.core.transport.guard import Receipt
 
 # Maximum number of pending transfer requests, both local and from peers.
 WISHES_MAX = 64
+# `LeaderChosen` has no response, so it is sent on this many ticks.
+CHOICE_REPEATS = 10
 
 _REASONS = {
     TransferEnd.NO_TARGET: "'{target}' is not a reachable voter",
@@ -44,12 +51,18 @@ class _PendingTransfer:
 
 
 class LeadershipTransfers(Feature):
-    """Runtime feature that handles leadership transfer requests."""
+    """
+    Runtime feature that handles leadership transfer requests.
+
+    :param on_chosen: called when a local request has asked for this robot as the leader.
+    """
 
     requests = (TransferRequest,)
     messages = (HandoverRequest, HandoverReply)
 
-    def __init__(self, core: Core) -> None:
+    def __init__(self, core: Core, on_chosen: Callable[[], None]) -> None:
+        self._on_chosen = on_chosen
+        self._formats = core.formats
         self._robot = core.config.robot
         self._retry_ns = core.config.election_ticks * core.config.tick_ns
         self._raft = core.raft
@@ -59,10 +72,27 @@ class LeadershipTransfers(Feature):
         self._pending: dict[str, _PendingTransfer] = {}
         # On the leader: the target of each pending request, by (origin, request id).
         self._served: dict[tuple[str, str], str] = {}
+        # The leader that a local request has named, and how often it has yet to be told.
+        self._chosen = ''
+        self._choice_repeats = 0
 
     def ticks_until_due(self, now_ns: int) -> int:
         """Return 1 while a request is pending."""
-        return 1 if self._pending else NEVER
+        return 1 if self._pending or self._choice_repeats else NEVER
+
+    def on_tick(self, now_ns: int, outputs: list[Output]) -> None:
+        """Tell a leader that it was chosen."""
+        if self._choice_repeats:
+            self._choice_repeats -= 1
+            if self._chosen == self._robot:
+                self._on_chosen()
+            else:
+                self._send(LeaderChosen(), (self._chosen,))
+
+    def _record_choice(self, request: TransferRequest) -> None:
+        if request.target and self._formats.allows(PLACEMENT_FORMAT):
+            self._chosen = request.target
+            self._choice_repeats = CHOICE_REPEATS
 
     def handle(self, request: TransferRequest, now_ns: int, outputs: list[Output]) -> None:
         """Accept a local transfer request."""
@@ -110,6 +140,7 @@ class LeadershipTransfers(Feature):
             elif leader and self._is_fulfilled(pending, leader):
                 # The new leader is known before the old leader's reply has arrived.
                 del self._pending[request_id]
+                self._record_choice(pending.request)
                 outputs.append(TransferResponse(pending.request.key, Status.DECIDED, '', leader))
             elif leader and (
                 leader != pending.sent_to or now_ns - pending.sent_ns >= self._retry_ns
@@ -171,6 +202,7 @@ class LeadershipTransfers(Feature):
             leader = pending.request.target or leader
             if not pending.request.target and leader in ('', pending.sent_to):
                 return  # forward() completes the request once the leader is known
+            self._record_choice(pending.request)
         del self._pending[reply.request_id]
         status = Status.DECIDED if reply.done else Status.REFUSED
         outputs.append(TransferResponse(pending.request.key, status, reply.reason, leader))

@@ -73,7 +73,8 @@ class LinkHealth:
         if min(self._impairment.duration_ns, suspended_ns) >= CONGESTION_REPORT_NS:
             yield RADIO_CONGESTED.finding(
                 'the radio is too slow or too full for the fast repair of lost packets',
-                'lower the rate of beliefs and other traffic, and check the CPU load',
+                'if only this robot reports it, check its signal, Wi-Fi power saving and CPU load; '
+                'otherwise lower the rate of beliefs and other traffic',
             )
 
     def _link_statistics(self, robot: str, now_ns: int) -> PeerLink:

@@ -91,9 +91,18 @@ class RaftDriver:
             if effects.send_after:
                 # Send replies before applying entries, so that peers do not wait for that.
                 sender.send()
+            if effects.committed and self._is_awaited_elsewhere(effects):
+                sender.send_commit_notice()
             self._apply_and_notify(effects, now_ns, outputs)
             if self.decoder.outdated_reason:
                 return
+
+    def _is_awaited_elsewhere(self, effects: Effects) -> bool:
+        """Return whether only followers wait for a commit, and no append will carry it soon."""
+        if self._sender.commit_notice is None or effects.proposals:
+            return False
+        is_last = effects.committed[-1].index == self._raft.last_index
+        return is_last and self._core.behaviour.sends_commit_before_apply
 
     def _apply_and_notify(self, effects: Effects, now_ns: int, outputs: list[Output]) -> None:
         """Apply the committed entries, and report the requests that have ended."""
@@ -132,13 +141,16 @@ class RaftDriver:
         """
         As a leader that shuts down, ask a voter to campaign now; nothing else may follow.
 
-        The leader does not wait. If no voter has its whole log, an election timeout passes first.
+        The leader does not wait. If that voter fails, the others elect when they see it leave.
         """
         if not self._core.behaviour.hands_over_leadership:
             return
         if self._raft.role is not _LEADER or self._unwritten is not None:
             return
-        self._raft.transfer_leadership()
+        if self._core.behaviour.elects_early:
+            self._raft.resign()
+        else:
+            self._raft.transfer_leadership()
         effects = self._raft.take_effects()
         for send in effects.send_now if effects else ():
             self._sender.offer_raft(send)

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.fusion.evidence_exchange import EvidenceExchange
-from swarm_consensus.core.membership.messages import RESYNC_FORMAT, Resync
+from swarm_consensus.core.membership.messages import PROBE_KEY, RESYNC_FORMAT, Resync
 from swarm_consensus.core.raft.learners import heartbeat_due_ns
 from swarm_consensus.core.runtime.agreed_level import AgreedLevel
 from swarm_consensus.core.runtime.core import Core
@@ -76,7 +76,7 @@ class Roaming(Feature):
             if self._leader == self._config.robot:
                 self._core.raft.resync(self._leader)
             else:
-                self._core.sender.offer(Resync(0), (self._leader,))
+                self._core.sender.offer(Resync(0), (self._leader,), PROBE_KEY)
 
     def ticks_until_due(self, now_ns: int) -> int:
         """Return the number of ticks until the silence is a gap."""

@@ -3,8 +3,8 @@ Distinguishes an orderly change of the leader from a loss of the quorum.
 
 In both cases a robot has no leader for a moment. A handover is recognized in two ways:
 
-- The term rises while the robot is in contact with a quorum. Only a transfer skips the pre-vote,
-  which a robot answers only after it has lost its leader (core/raft/election.py).
+- The term rises while the robot is in contact with a quorum. That takes a transfer, or an early
+  election after a majority has found the leader gone (core/raft/election.py).
 - The leader has announced that it leaves.
 
 It becomes a loss if no leader follows in time.

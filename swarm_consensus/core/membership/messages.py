@@ -14,6 +14,10 @@ from swarm_consensus.core.runtime_types.feature_values import FeatureInput, Feat
 RESYNC_FORMAT = 24
 # First format with `Leaving` and `KnownVoters`, and in which votes return to the usual voters.
 VOTES_FORMAT = 25
+# First format with `VoterPing`, `VoterPong` and `LeaderChosen`.
+PLACEMENT_FORMAT = 32
+# The coalescing key of `Resync(0)`, which two parts may send in one step.
+PROBE_KEY = 'probe the leader'
 
 _Voters = Annotated[tuple[str, ...], Bounds(length_max=ROBOTS_MAX)]
 
@@ -65,6 +69,30 @@ class HandoverReply:
     def sender(self) -> str:
         """Robot that sent this message."""
         return self.leader
+
+
+@value
+class LeaderChosen:
+    """Notification that a person has asked for the receiver as the leader."""
+
+
+@value
+class VoterPing:
+    """Request for a `VoterPong`. One from the leader also asks the voter to ping the others."""
+
+    number: int
+
+
+@value
+class VoterPong:
+    """
+    Response to a VoterPing.
+
+    :param majority_us: the sender's round trip to a majority of the voters; None if unknown.
+    """
+
+    number: int
+    majority_us: int | None
 
 
 @value

@@ -8,6 +8,12 @@ ignores both requests (6.2), so a partitioned robot cannot disrupt the others.
 Between candidates with equal logs, the one with higher priority wins by denying the other its vote.
 Liveness follows NuRaft and SOFAJRaft: the priority that a voter requires decays with each failed
 round and is restored once a leader is known.
+
+The caller may *suspect* the leader before the timeout. The robot then holds an early pre-vote, in
+which it keeps its role and its leader, and it answers other candidates. Only a majority of
+suspecting voters can thus start an election. They all ask at once, so each yields to the candidate
+with the best log, priority and name. Like a timeout, a wrong suspicion cannot harm the log. It
+would break the promise behind a lease (reads.py), so with leases the leader must have left.
 """
 
 from __future__ import annotations
@@ -25,6 +31,8 @@ from swarm_consensus.core.raft.status import Drop, Role
 # Two partitions that continue from the same log pick the same term with a probability of 1 in this
 # number.
 TERMS_APART = 1000
+# A suspicion, and the pause for a better candidate, last this long; both are renewed on every tick.
+SUSPICION_TICKS = 2
 
 
 class Elector:
@@ -32,12 +40,16 @@ class Elector:
     This robot's campaigns and votes.
 
     :ivar timeout: ticks without leader contact until the next campaign.
+    :ivar last_leader: the newest leader known in this boot, even of an earlier term; or ''.
     :ivar _votes: responses to this robot's campaign, including its own vote.
     :ivar _randomizes_term: whether the next campaign uses a random term that others are unlikely to
         reach.
     :ivar _promised_at: for leases, the tick of the last contact with an earlier term's leader, or
         of the boot, since there may have been contact just before it.
     :ivar _leaderless_since: tick since which no leader is known; valid only while there is none.
+    :ivar _suspected_until: tick at which the suspicion of the leader ends.
+    :ivar _early_votes: the votes of the early pre-vote; empty if there is none.
+    :ivar _yield_until: tick before which this robot holds no early pre-vote.
     """
 
     def __init__(self, state: RaftState, outsiders: Outsiders, random: Random) -> None:
@@ -52,6 +64,10 @@ class Elector:
         # A robot still in term 0 has never had contact with a leader.
         self._promised_at = 0 if state.term else -state.config.election_ticks
         self._leaderless_since = 0
+        self.last_leader = ''
+        self._suspected_until = 0
+        self._early_votes: dict[str, bool] = {}
+        self._yield_until = 0
 
     def on_role_ending(self) -> None:
         """Record the last contact with the leader, and draw a new timeout."""
@@ -59,10 +75,13 @@ class Elector:
             self._leaderless_since = self._state.now
             self._promised_at = self._state.timer_reset_at
         self.timeout = self._draw_timeout()
+        self._early_votes = {}
 
     def on_leader_known(self) -> None:
-        """Return to consecutive terms."""
+        """Return to consecutive terms, and end a suspicion of the previous leader."""
         self._randomizes_term = False
+        self.last_leader = self._state.leader
+        self._suspected_until = 0
 
     def randomize_next_term(self) -> None:
         """Use a random term for the next campaign, if there is a log that could diverge."""
@@ -111,6 +130,30 @@ class Elector:
         else:
             self._state.count_drop(Drop.UNASKED)
 
+    def suspect_leader(self, has_left: bool) -> None:
+        """Begin or renew a suspicion, and ask the voters whether they share it."""
+        state = self._state
+        may_hold_lease = self._config.clock_drift_percent >= 0 and not has_left
+        if self.last_leader in ('', state.robot) or may_hold_lease:
+            return
+        if not self._suspects_leader:
+            self._early_votes = {}
+        self._suspected_until = state.now + SUSPICION_TICKS
+        # A candidate without a log must first wait for the robots that may hold one (outsiders.py).
+        may_ask = self._may_campaign and self._log.last_index and state.now >= self._yield_until
+        if may_ask and state.role is not Role.PRE_CANDIDATE:
+            self._early_votes[state.robot] = True
+            self._request_votes(pre=True)
+
+    @property
+    def _suspects_leader(self) -> bool:
+        return self._state.now < self._suspected_until
+
+    def _yield_for(self, ticks: int) -> None:
+        """Leave the early pre-vote to an election that is under way."""
+        self._early_votes = {}
+        self._yield_until = max(self._yield_until, self._state.now + ticks)
+
     def _campaign(self, pre: bool, transfer: bool = False) -> None:
         """Request pre-votes or, without `pre`, start a new term and request votes."""
         state = self._state
@@ -120,10 +163,15 @@ class Elector:
             ahead = 1 + self._random.randrange(TERMS_APART) if self._randomizes_term else 1
             state.enter_role(state.term + ahead, Role.CANDIDATE)
             state.vote_for(state.robot)
+            self._yield_for(self._config.heartbeat_ticks)
         self._votes = {state.robot: True}
         if tally(state.membership, self._votes) is Tally.WON:
             self._on_campaign_won()
-            return
+        else:
+            self._request_votes(pre, transfer)
+
+    def _request_votes(self, pre: bool, transfer: bool = False) -> None:
+        state = self._state
         voters = dict.fromkeys(voter for half in voter_groups(state.membership) for voter in half)
         request = VoteRequest(
             term=state.term + 1 if pre else state.term,
@@ -134,10 +182,11 @@ class Elector:
             transfer=transfer,
             priority=self._config.priority,
         )
-        send = Send(tuple(voter for voter in voters if voter != state.robot), request)
         # Persist the self-vote first, or this robot could vote twice in a term after a crash.
         queue = state.effects.send_now if pre else state.effects.send_after
-        queue.append(send)
+        if others := tuple(voter for voter in voters if voter != state.robot):
+            queue.append(Send(others, request))
+        state.dirty = True
 
     def _on_campaign_won(self) -> None:
         state = self._state
@@ -155,6 +204,9 @@ class Elector:
         if not state.is_peer(message.voter) or not (first or state.is_valid_term(term)):
             return
         if message.pre and message.granted:
+            if self._early_votes and self._suspects_leader and term == state.term + 1:
+                self._count_early_vote(message.voter)
+                return
             asked = state.role is Role.PRE_CANDIDATE and term == state.term + 1
         elif term > state.term and not message.granted:
             state.become_follower(term)
@@ -171,6 +223,11 @@ class Elector:
             self._on_campaign_won()
         elif result is Tally.LOST:
             state.become_follower(state.term)
+
+    def _count_early_vote(self, voter: str) -> None:
+        self._early_votes[voter] = True
+        if tally(self._state.membership, self._early_votes) is Tally.WON:
+            self._campaign(pre=False)
 
     # -- voting -------------------------------------------------------------------------------
 
@@ -189,7 +246,8 @@ class Elector:
             state.count_drop(Drop.OUT_OF_RANGE)
             return
         promised = term >= state.term and self._is_bound_by_lease
-        if (promised or (term > state.term and state.has_leader_contact)) and not message.transfer:
+        trusts_leader = state.has_leader_contact and not self._suspects_leader
+        if (promised or (term > state.term and trusts_leader)) and not message.transfer:
             state.count_drop(Drop.LEADER_HEARD)
             return
         if term > state.term and not message.pre:
@@ -198,6 +256,7 @@ class Elector:
             if not message.pre:
                 state.vote_for(candidate)
                 state.timer_reset_at = state.now
+            self._yield_for(SUSPICION_TICKS if message.pre else self._config.heartbeat_ticks)
             # Reply with the request's term: ours may be lower and would look stale.
             reply = VoteReply(term, state.robot, granted=True, pre=message.pre)
         else:
@@ -228,7 +287,12 @@ class Elector:
             # The leader chose this candidate, so priority does not apply.
             return True
         longer = (message.last_term, message.last_index) > (log.last_term, log.last_index)
-        return longer or message.priority >= self._required_priority
+        if longer:
+            return True
+        if message.pre and self._suspects_leader and self._may_campaign:
+            # Among equal logs, the higher priority wins, and then the earlier name.
+            return (message.priority, state.robot) > (self._config.priority, message.candidate)
+        return message.priority >= self._required_priority
 
     @property
     def _required_priority(self) -> int:
@@ -251,4 +315,4 @@ class Elector:
         seeing a higher term, which does not end the lease.
         """
         recent = self._state.now - self._promised_at < self._config.election_ticks
-        return recent and self._config.clock_drift_percent >= 0
+        return recent and self._config.clock_drift_percent >= 0 and not self._suspects_leader

@@ -259,6 +259,14 @@ class Raft:
         """
         self._reads.start(request_id, self._request_deadline_tick(deadline_ticks))
 
+    def resign(self) -> None:
+        """
+        Ask the best voter to campaign now, because this leader stops after the next batch.
+
+        Unlike a transfer, this does not wait until the voter has acknowledged the whole log.
+        """
+        self._transfer.resign()
+
     def transfer_leadership(self, target: str = '') -> None:
         """
         Transfer leadership (leader only); a TransferResult follows.
@@ -326,6 +334,14 @@ class Raft:
         if self._state.role is _LEADER:
             self._replicator.resync(robot)
 
+    def suspect_leader(self, *, has_left: bool) -> None:
+        """
+        Report that `last_leader` seems gone, and repeat that on every tick (election.py).
+
+        :param has_left: whether it has certainly stopped, and so serves no reads from its lease.
+        """
+        self._elector.suspect_leader(has_left)
+
     def set_unicast(self, direct: bool) -> None:
         """Set whether each recipient of a message costs a packet; see learners.py."""
         if direct != self.host.direct:
@@ -387,6 +403,11 @@ class Raft:
         self._snapshot_sender.compact(index, data, digest)
 
     # -- effects ------------------------------------------------------------------------------
+
+    @property
+    def has_effects(self) -> bool:
+        """Whether `take_effects` may return work."""
+        return self._state.dirty
 
     def take_effects(self) -> Effects | None:
         """Return the next batch of work, or None when there is nothing to do."""
@@ -487,6 +508,11 @@ class Raft:
         return self._state.leader
 
     @property
+    def last_leader(self) -> str:
+        """Like `leader`, but during an election it is still the previous one."""
+        return self._elector.last_leader
+
+    @property
     def term(self) -> int:
         """Latest term seen."""
         return self._state.term
@@ -531,9 +557,10 @@ class Raft:
         """At the leader, the robots that lost their logs and are not yet readmitted."""
         return tuple(peer.robot for peer in self._replicator.followers if peer.lost)
 
-    def transfer_candidates(self) -> tuple[str, ...]:
+    def transfer_candidates(self, priority_min: int = 0) -> tuple[str, ...]:
         """Return the voters that could take over immediately; () if this is not the leader."""
-        return tuple(peer.robot for peer in self._transfer.candidates())
+        candidates = self._transfer.candidates()
+        return tuple(peer.robot for peer in candidates if peer.priority >= priority_min)
 
     def silent_followers(self, ticks: int) -> tuple[str, ...]:
         """

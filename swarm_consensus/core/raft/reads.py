@@ -10,7 +10,8 @@ With leases (6.4.1), a read needs no round if a quorum answered one that started
 duration ago. By answering, each robot promised not to vote for one election timeout after receiving
 the heartbeat. The promise survives a higher term or a reboot. A candidate chosen by the leader is
 exempt, so the first TimeoutNow ends leases for the term, even if the transfer is aborted, because
-the message may arrive late. Leases assume bounded clock drift; rounds do not.
+the message may arrive late. The promise also ends when the leader has left (election.py). Leases
+assume bounded clock drift; rounds do not.
 """
 
 from __future__ import annotations

@@ -25,7 +25,7 @@ from swarm_consensus.core.raft.messages import (
     Message,
 )
 from swarm_consensus.core.raft.progress import Flow, FollowerProgress
-from swarm_consensus.core.raft.quorum import Tally, has_quorum, majority_value, tally, voter_groups
+from swarm_consensus.core.raft.quorum import Tally, majority_value, tally, voter_groups
 from swarm_consensus.core.raft.state import RaftHost, RaftState
 from swarm_consensus.core.raft.status import Drop, Role
 
@@ -224,9 +224,15 @@ class LogReplicator:
         """Return whether a quorum, including this robot, responded within the election timeout."""
         state = self._state
         since = state.now - self._config.election_ticks - grace_ticks
-        heard = {peer.robot for peer in self.followers if peer.heard_at > since and not peer.lost}
-        heard.add(state.robot)
-        return has_quorum(state.membership, heard)
+        for group in self._voter_groups:
+            # Voters that were heard, less those that were not. The status asks this on every tick.
+            surplus = 0
+            for peer in group:
+                is_heard = peer is None or (peer.heard_at > since and peer is not _LOST_VOTER)
+                surplus += 1 if is_heard else -1
+            if surplus <= 0:
+                return False
+        return True
 
     def confirmed_round(self) -> int:
         """Return the latest heartbeat round that a majority of each half has answered."""

@@ -37,6 +37,7 @@ class RaftHost:
     :ivar skips_repeated_replies: False only in the replay of an earlier release.
     :ivar spares_radio: likewise.
     :ivar leaving: the voters that must be replaced at once, and the learners that cannot do that.
+    :ivar out_of_service: the robots that vote only if no other robot can.
     :ivar usual_voters: the robots that get their votes back once they are stable.
     :ivar on_voters_chosen: is called on the leader when a request changes the voters.
     :ivar objection: returns why the data of a local proposal is refused, or ''.
@@ -52,6 +53,7 @@ class RaftHost:
     spares_radio: bool = True
     direct: bool = False
     leaving: Container[str] = ()
+    out_of_service: Container[str] = ()
     usual_voters: Collection[str] = ()
     on_voters_chosen: Callable[[tuple[str, ...]], None] = lambda voters: None
     objection: Callable[[bytes], str] = lambda data: ''

@@ -38,6 +38,7 @@ class LeaderTransfer:
         an abort, because the message may arrive late and still trigger an election.
     :ivar _timeout_now_at: tick at which TimeoutNow was last sent.
     :ivar _requested: whether the transfer was requested, rather than triggered by priority.
+    :ivar _is_resigning: whether TimeoutNow must not wait for the target's log.
     :ivar _handover_at: at the leader, the earliest tick for a priority handover;
         `_handover_timeouts` is the number of election timeouts between attempts.
     """
@@ -52,6 +53,7 @@ class LeaderTransfer:
         self.active = False
         self.timeout_now_sent = False
         self._requested = False
+        self._is_resigning = False
         self.due = 0
         self._timeout_now_at = 0
         self._handover_at = 0
@@ -69,6 +71,12 @@ class LeaderTransfer:
         if self.target:
             reached = self._state.leader == self.target
             self._finish(TransferEnd.DONE if reached else TransferEnd.OTHER_LEADER)
+
+    def resign(self) -> None:
+        """Send TimeoutNow with the next flush. The entries in flight usually arrive before it."""
+        self.request('')
+        self._is_resigning = self.active
+        self._timeout_now_at = self._state.now - self._config.heartbeat_ticks
 
     def request(self, target: str) -> None:
         """Start a transfer, or report why it is not possible."""
@@ -106,6 +114,7 @@ class LeaderTransfer:
         self.target = target
         self._replicator.flush_on_progress_of(target)
         self._requested = asked
+        self._is_resigning = False
         self.active = True
         self.due = self._state.now + self._config.election_ticks
         self._timeout_now_at = self._state.now - self._config.heartbeat_ticks
@@ -174,7 +183,7 @@ class LeaderTransfer:
         """Send TimeoutNow to the target once its log has caught up."""
         state = self._state
         peer = self._replicator.progress.get(self.target)
-        if peer is None or peer.match < self._log.last_index:
+        if peer is None or (peer.match < self._log.last_index and not self._is_resigning):
             return
         if state.now - self._timeout_now_at >= self._config.heartbeat_ticks:
             self._timeout_now_at = state.now

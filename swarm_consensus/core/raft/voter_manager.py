@@ -5,12 +5,14 @@ The leader makes one change at a time, most urgent first:
 
 1. A robot that lost its log is demoted to learner so that it can recover. An eligible learner
    replaces it, if there is one.
-2. Voters that shut down are swapped with learners that are up to date.
+2. Voters that shut down or are out of service are swapped with learners that are up to date.
 3. Voters beyond voters_max are demoted, silent and low-priority ones first.
 4. A voter that is silent for replace_ticks is swapped with the best learner.
 5. With fewer than voters_max voters, learners are promoted, but only to an odd total: a second or
    fourth voter adds no fault tolerance and makes each commit wait for one more robot.
 6. Usual voters that have been stable for two replacement timeouts get their votes back.
+
+A learner that is out of service only replaces a voter that is lost, and only if no other one can.
 
 A change that would leave no live majority is skipped. A silent voter stays a voter if no learner
 can replace it, because removing it would not improve fault tolerance.
@@ -49,6 +51,7 @@ class Health:
     :param current: whether it is live and caught up, however briefly.
     :param stable: whether it is fit, and has been reachable for twice as long.
     :param leaving: whether it shuts down.
+    :param out_of_service: whether a person may switch it off soon.
     """
 
     robot: str
@@ -61,6 +64,7 @@ class Health:
     current: bool = False
     stable: bool = False
     leaving: bool = False
+    out_of_service: bool = False
 
 
 def plan_voter_change(
@@ -76,13 +80,15 @@ def plan_voter_change(
 
     :param membership: the current membership, which must not be joint.
     :param healths: health of each member.
-    :param urgent_only: whether to consider only lost logs and voters that shut down.
+    :param urgent_only: whether to consider only the first two cases.
     :param usual: the robots that should vote while they are stable.
     """
     voters = membership.voters
     learners = membership.learners
     fit = [healths[name] for name in learners if healths[name].fit]
-    fit.sort(key=lambda health: (-health.match, -health.priority, health.robot))
+    fit.sort(
+        key=lambda health: (health.out_of_service, -health.match, -health.priority, health.robot)
+    )
     lost = [name for name in voters + learners if healths[name].lost]
     wanted: list[str] = list(voters)
     if lost:
@@ -99,7 +105,8 @@ def plan_voter_change(
             wanted = _replace_voter(voters, silent[0], fit)
         elif len(voters) < voters_max:
             more = 1 if len(voters) % 2 == 0 else 2
-            wanted += [health.robot for health in fit[:more]] if len(fit) >= more else []
+            in_service = [health.robot for health in fit if not health.out_of_service]
+            wanted += in_service[:more] if len(in_service) >= more else []
         if wanted == list(voters):
             wanted = _after_returns(membership, healths, usual, leader)
     live = [name for name in wanted if healths[name].live]
@@ -112,11 +119,12 @@ def plan_voter_change(
 def _after_departures(
     membership: Membership, healths: Mapping[str, Health], usual: Collection[str]
 ) -> list[str]:
-    """Return the voters, with a learner for each one that shuts down."""
+    """Return the voters, with a learner for each one that shuts down or is out of service."""
     leaving = [name for name in membership.voters if healths[name].leaving]
     successors = [healths[name] for name in membership.learners if healths[name].current]
     successors.sort(
         key=lambda health: (
+            health.out_of_service,
             not health.fit,
             health.robot not in usual,
             -health.priority,
@@ -124,7 +132,10 @@ def _after_departures(
             health.robot,
         )
     )
-    return _swap_voters(membership.voters, leaving, [health.robot for health in successors])
+    voters = _swap_voters(membership.voters, leaving, [health.robot for health in successors])
+    idle = [name for name in voters if healths[name].out_of_service]
+    spare = [health.robot for health in successors[len(leaving) :] if not health.out_of_service]
+    return _swap_voters(tuple(voters), idle, spare)
 
 
 def _after_returns(
@@ -134,7 +145,8 @@ def _after_returns(
     worst_first = reversed(_rank_voters(membership.voters, healths, leader))
     substitutes = [name for name in worst_first if name not in usual]
     returned = [name for name in membership.learners if name in usual and healths[name].stable]
-    return _swap_voters(membership.voters, substitutes, returned)
+    in_service = [name for name in returned if not healths[name].out_of_service]
+    return _swap_voters(membership.voters, substitutes, in_service)
 
 
 def _swap_voters(voters: tuple[str, ...], old: list[str], new: list[str]) -> list[str]:
@@ -152,7 +164,8 @@ def _replace_voter(voters: tuple[str, ...], gone: str, fit: list[Health]) -> lis
 def _rank_voters(voters: tuple[str, ...], healths: Mapping[str, Health], leader: str) -> list[str]:
     def order(name: str) -> tuple[bool, bool, int, int, str]:
         health = healths[name]
-        return name != leader, not health.live, -health.priority, -health.match, name
+        is_unreliable = not health.live or health.out_of_service
+        return name != leader, is_unreliable, -health.priority, -health.match, name
 
     return sorted(voters, key=order)
 
@@ -206,9 +219,14 @@ class VoterManager:
             self._sample_at = state.now + ticks
         if self._changes.pending_index or state.membership.joint or self._transfer.active:
             return
+        if not self._may_need_change():
+            return
         healths = {peer.robot: self._member_health(peer) for peer in self._replicator.followers}
         healths[state.robot] = Health(
-            state.robot, priority=self._config.priority, leaving=state.robot in self._host.leaving
+            state.robot,
+            priority=self._config.priority,
+            leaving=state.robot in self._host.leaving,
+            out_of_service=state.robot in self._host.out_of_service,
         )
         urgent_only = state.now < self._change_at
         planned = plan_voter_change(
@@ -222,6 +240,13 @@ class VoterManager:
         if planned is not None:
             self._change_at = state.now + self._config.replace_after_ticks
             self._changes.append_change(*planned)
+
+    def _may_need_change(self) -> bool:
+        """Return False for the usual small swarm, in which all robots vote and have their logs."""
+        membership = self._state.membership
+        if membership.learners or len(membership.voters) > self._config.voters_max:
+            return True
+        return any(peer.lost for peer in self._replicator.followers)
 
     def _member_health(self, peer: FollowerProgress) -> Health:
         state = self._state
@@ -242,4 +267,5 @@ class VoterManager:
             current=current,
             stable=current and steady_ticks >= 2 * config.replace_after_ticks,
             leaving=leaving,
+            out_of_service=peer.robot in self._host.out_of_service,
         )

@@ -86,6 +86,10 @@ class Feature:
     def put_reserved(self, key: str, value: bytes) -> None:
         """Propose a reserved key for the core, if this feature stores keys; it may be lost."""
 
+    def robots_out_of_service(self) -> Iterable[str]:
+        """Return the robots that a person may switch off soon, so that they should not vote."""
+        return ()
+
     def needs_time(self) -> bool:
         """Return whether committed time must advance because replicated state can expire."""
         return False

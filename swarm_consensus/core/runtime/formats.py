@@ -20,7 +20,7 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import GATHER_FORMAT, LIVE_FORMAT
 from swarm_consensus.core.manifest import Manifest, manifests
-from swarm_consensus.core.membership.messages import RESYNC_FORMAT, VOTES_FORMAT
+from swarm_consensus.core.membership.messages import PLACEMENT_FORMAT, RESYNC_FORMAT, VOTES_FORMAT
 from swarm_consensus.core.membership.peer_tracker import PeerTracker
 from swarm_consensus.core.raft.entry import Membership
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
@@ -48,6 +48,7 @@ _SHARED = {
     VOTES_FORMAT: ('core',),
     LIVE_FORMAT: ('core', 'agreed'),
     GATHER_FORMAT: ('core',),
+    PLACEMENT_FORMAT: ('core',),
 }
 
 

@@ -394,13 +394,14 @@ class Sender:
     def send_commit_notice(self) -> bool:
         """Send the notice and the deferred appends; return whether there were any."""
         notice = self.commit_notice
+        if notice is None and not self._deferred:
+            return False
         self.commit_notice = None
         if notice is not None:
             self._offer_commit_notice(notice)
-        waited = self._offer_deferred() or notice is not None
-        if waited:
-            self.send()
-        return waited
+        self._offer_deferred()
+        self.send()
+        return True
 
     def _offer_deferred(self) -> bool:
         if not self._deferred:

@@ -22,13 +22,17 @@ from swarm_consensus.core.fusion.protocol import messages as fusion
 from swarm_consensus.core.manifest import Manifest, MessageKind, check_unique, manifests
 from swarm_consensus.core.membership.admission import NotNamed
 from swarm_consensus.core.membership.messages import (
+    PLACEMENT_FORMAT,
     RESYNC_FORMAT,
     VOTES_FORMAT,
     HandoverReply,
     HandoverRequest,
     KnownVoters,
+    LeaderChosen,
     Leaving,
     Resync,
+    VoterPing,
+    VoterPong,
 )
 from swarm_consensus.core.membership.name_claim import NameInUse, Presence
 from swarm_consensus.core.membership.overlay import Reachability
@@ -89,6 +93,7 @@ _RAFT_COALESCING: dict[type, Coalescing] = {
 _ELECTION = TrafficClass.ELECTION
 _BELIEF = TrafficClass.BELIEF
 _BULK = TrafficClass.BULK
+_PLACEMENT = MessageRules(_ELECTION, format=PLACEMENT_FORMAT, named_only=True, log_guests=True)
 
 
 def _raft_rules(cls: type) -> MessageRules:
@@ -101,6 +106,9 @@ def _raft_rules(cls: type) -> MessageRules:
 # they have their own negotiation (peer_tracker.py, comparison/exchange.py).
 _CORE: tuple[tuple[int, type, MessageRules], ...] = (
     *[(number, cls, _raft_rules(cls)) for number, cls in enumerate(raft.MESSAGE_TYPES, 1)],
+    (29, VoterPing, _PLACEMENT),
+    (30, VoterPong, _PLACEMENT),
+    (31, LeaderChosen, _PLACEMENT),
     (32, RobotEvidence, MessageRules(_BELIEF)),
     (33, fusion.Hello, MessageRules(_BELIEF)),
     (34, fusion.Items, MessageRules(_BELIEF)),

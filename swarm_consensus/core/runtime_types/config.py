@@ -115,6 +115,17 @@ class RuntimeConfig(ConsensusSettings):
         return self.robot not in self.robots
 
     @property
+    def has_adaptive_failover(self) -> bool:
+        """Return whether a leader may be replaced before the election timeout."""
+        if self.clock_drift_percent >= 0:
+            return False
+        if self.failover != 'auto':
+            return self.failover == 'adaptive'
+        defaults = ConsensusSettings()
+        timers = (self.tick_ns, self.heartbeat_ticks, self.election_ticks)
+        return timers == (defaults.tick_ns, defaults.heartbeat_ticks, defaults.election_ticks)
+
+    @property
     def objects(self) -> bool:
         """Return whether the robots share an object map."""
         return any(feature.shares_objects for feature in self.features.values())

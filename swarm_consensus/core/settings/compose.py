@@ -32,6 +32,7 @@ from swarm_consensus.core.settings.swarm import Robot, Swarm, Values
 
 PACKAGE = 'swarm_consensus'
 MEMBERS = 'swarm members --robot'
+TIMERS = frozenset({'tick', 'heartbeat_ticks', 'election_ticks'})
 
 
 def compose(
@@ -150,6 +151,9 @@ def _consensus_parameters(swarm: Swarm, robot: Robot) -> dict[str, Value]:
         **robot.consensus,
         **link_parameters(swarm.network),
     }
+    if robot.consensus.get('failover', 'auto') == 'auto' and TIMERS & robot.consensus.keys():
+        # The node cannot tell a timer that is set to its default from one that is not set.
+        parameters['failover'] = 'fixed'
     parameters |= _member_parameters(swarm)
     parameters |= _storage_parameters(swarm)
     parameters |= {name: value for name, value in derived.items() if name in owned}

@@ -61,7 +61,8 @@ class ConsensusSettings(SettingsGroup):
     """Time without a leader before an election. Each robot waits 1 to 2 times as long."""
     failover: Literal['auto', 'adaptive', 'fixed'] = 'auto'
     """`adaptive`: a leader that answers no probes is replaced before `election_ticks`. `fixed`: it
-    is not. `auto`: `adaptive`, unless `tick`, `heartbeat_ticks` or `election_ticks` is set."""
+    is not. `auto`: `adaptive`, unless `tick`, `heartbeat_ticks` or `election_ticks` is set.
+    With `clock_drift`, it is always `fixed`."""
     move_slow_leader: bool = True
     """As the leader, hand over to a voter that reaches a majority at least twice as fast."""
     priority: Annotated[int, Option(0, 1000)] = 0

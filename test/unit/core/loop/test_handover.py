@@ -83,11 +83,20 @@ def test_a_leader_that_leaves_without_a_transfer_causes_no_warning(monkeypatch):
 
 
 @seeds(3)
-def test_a_crash_of_the_leader_is_reported(seed):
-    swarm, leader, others = settled(3, seed)
+def test_a_crash_of_the_leader_is_reported_if_the_timeout_passes(seed):
+    swarm, leader, others = settled(3, seed, failover='fixed')
     swarm.world.crash(leader)
     swarm.run(5.0)
     assert all(lost_quorum(swarm, robot) for robot in others)
+
+
+def test_a_crash_with_an_early_election_is_reported_as_a_death_only():
+    swarm, leader, others = settled(3)
+    swarm.world.crash(leader)
+    swarm.run(8.0)
+    for robot in others:
+        assert f'{leader} is presumed dead' in complaints(swarm, robot)
+        assert 'no-quorum' not in complaints(swarm, robot)
 
 
 def test_quorum_loss_after_leader_leaves_is_reported_after_election_timeout():

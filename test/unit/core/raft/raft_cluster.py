@@ -280,6 +280,18 @@ class Cluster:
         self[name].transfer_leadership(target)
         self.carry_out(name)
 
+    def resign(self, name: str) -> None:
+        """Let a leader name its successor, as before a shutdown."""
+        self.invariants.transfer_begun(name)
+        self[name].resign()
+        self.carry_out(name)
+
+    def suspect(self, name: str) -> None:
+        """Let a robot suspect its leader."""
+        leader = self.robots.get(self[name].last_leader)
+        self[name].suspect_leader(has_left=leader is not None and not leader.alive)
+        self.carry_out(name)
+
     def change(
         self,
         name: str,

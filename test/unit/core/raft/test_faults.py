@@ -52,6 +52,9 @@ def storm(seed: int) -> Cluster:
     radio = Random(f'{seed}/radio')
     pauses = radio.choice([0.1, 0.5]) if seed % 5 == 3 else 0
     settings['append_target_bytes'] = radio.choice([1, 60]) if pauses else 0
+    # In every other seed, robots suspect their leader at random, and so mostly wrongly.
+    doubt = Random(f'{seed}/suspicion')
+    suspicions = doubt.choice([0.05, 0.3, 0.9]) if seed % 2 == 0 else 0
     # One robot is disconnected long enough to fall behind the log.
     away = bulk.choice(names)
     away_from = bulk.randrange(10, 80)
@@ -86,6 +89,8 @@ def storm(seed: int) -> Cluster:
             if leads and random.random() < coup:
                 fate = random.choice(['crash', 'alone', 'asleep'])
                 if fate == 'crash':
+                    if doubt.random() < suspicions:
+                        cluster.resign(name)
                     cluster.crash(name)
                 elif fate == 'asleep':
                     robot.stalled_until = cluster.now + random.randint(15, 40)
@@ -110,6 +115,8 @@ def storm(seed: int) -> Cluster:
                 cluster.read(name)
             if robot.alive and more.random() < handovers:
                 cluster.transfer(name, more.choice(['', 'stranger', *names]))
+            if robot.alive and doubt.random() < suspicions:
+                cluster.suspect(name)
             if robot.alive and radio.random() < pauses:
                 cluster[name].set_sending_paused(radio.random() < 0.5, radio.random() < 0.5)
             if robot.alive and bulk.random() < snapshots:

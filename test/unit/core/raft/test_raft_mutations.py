@@ -181,6 +181,11 @@ def a_membership_counts_once_it_is_committed(monkeypatch: pytest.MonkeyPatch) ->
     monkeypatch.setattr(Raft, '__init__', init)
 
 
+def a_suspicion_breaks_the_promise_of_a_lease(monkeypatch: pytest.MonkeyPatch) -> None:
+    suspect = Elector.suspect_leader
+    monkeypatch.setattr(Elector, 'suspect_leader', lambda self, has_left: suspect(self, True))
+
+
 def a_rebooted_robot_votes_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
     original = Elector.__init__
 
@@ -193,6 +198,7 @@ def a_rebooted_robot_votes_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
 
 # Mutations that random faults catch within SEEDS_MAX seeds.
 BY_STORM: list[Mutation] = [
+    a_suspicion_breaks_the_promise_of_a_lease,
     raft_bugs.two_votes_in_a_term,
     raft_bugs.truncation_without_conflict,
     raft_bugs.no_log_check_on_vote,

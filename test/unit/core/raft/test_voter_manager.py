@@ -17,12 +17,14 @@ def planned(
     """
     Plan a change for robots with one-letter names; a is the leader, and learners are fit.
 
-    :param marks: which robots are silent, lost, or behind.
+    :param marks: which robots are silent, lost, behind, or idle (out of service).
     """
     silent, lost, behind = (marks.get(name, '') for name in ('silent', 'lost', 'behind'))
     healths = {
         name: Health(
             name,
+            out_of_service=name in marks.get('idle', ''),
+            current=name in learners and name not in silent + lost + behind,
             live=name not in silent + lost,
             silent=name in silent,
             lost=name in lost,
@@ -45,6 +47,12 @@ def planned(
         ({'voters': 'ab', 'learners': 'de'}, ('abd', 'e')),
         ({'voters': 'abc', 'learners': 'defg'}, ('abcde', 'fg')),
         ({'voters': 'abc', 'learners': 'de', 'behind': 'd'}, None),
+        ({'voters': 'abc', 'learners': 'd', 'idle': 'b', 'lost_only': True}, ('acd', 'b')),
+        ({'voters': 'abc', 'learners': 'd', 'idle': 'bc'}, ('acd', 'b')),
+        ({'voters': 'abc', 'learners': 'd', 'idle': 'bd'}, None),
+        ({'voters': 'abc', 'learners': 'de', 'idle': 'd'}, None),
+        ({'voters': 'abc', 'learners': 'de', 'idle': 'd', 'silent': 'c'}, ('abe', 'cd')),
+        ({'voters': 'abc', 'learners': 'd', 'idle': 'd', 'silent': 'c'}, ('abd', 'c')),
         ({'voters': 'abc', 'silent': 'c'}, None),
         ({'voters': 'abc', 'learners': 'd', 'silent': 'c'}, ('abd', 'c')),
         ({'voters': 'abc', 'learners': 'd', 'silent': 'c', 'lost_only': True}, None),
