@@ -62,6 +62,8 @@ class ControlMethods(ClientMethods):
         """
         Let a robot finish its work and park. It takes no tasks until `in_service`.
 
+        Its vote goes to a robot in service. If there is none, `reason` has a warning.
+
         :param hand_back: it gives up its task or mission at once, but still delivers a load.
         """
         return self._change(

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 import zlib
 
@@ -25,13 +25,16 @@ from swarm_consensus.features.controls.listing import (
     TaskOutlook,
 )
 from swarm_consensus.features.controls.refusals import change_refusal, format_refusal
+from swarm_consensus.features.controls.votes import kept_votes_warning
 from swarm_consensus.features.missions.protocol.state import with_missions
 from swarm_consensus.features.routes.protocol.table import RouteTable
 from swarm_consensus.features.site.locations import Location
 from swarm_consensus.features.tasks.protocol.control_values import (
     ConfirmStep,
     ControlResult,
+    OrderRobot,
     ParkAll,
+    RobotAction,
 )
 from swarm_consensus.features.tasks.protocol.directive import ParkingState
 from swarm_consensus.features.tasks.protocol.explanations import UNKNOWN
@@ -64,6 +67,7 @@ class ControlFeature(Feature):
         self._estimates = TaskEstimates(core)
         self._findings = ControlFindings(core)
         self._parking = core.shared(ParkingState)
+        self._out_of_service_order = replace(CHANGE, response=self._respond_about_votes)
         # What the node has last received.
         self._locations: tuple[Location, ...] | None = None
         self._activity: messages.OwnActivity | None = None
@@ -79,7 +83,8 @@ class ControlFeature(Feature):
         """Take a request, or the message of a topic."""
         if isinstance(request, messages.ControlRequest):
             refusal = change_refusal(self._core, request)
-            self._core.proposals.request(CHANGE, request, now_ns, outputs, refusal)
+            kind = self._out_of_service_order if _ends_service(request.operation) else CHANGE
+            self._core.proposals.request(kind, request, now_ns, outputs, refusal)
         elif isinstance(request, messages.FleetListRequest):
             outputs.append(
                 messages.FleetListResponse(request.key, self.listing(now_ns), self._parking.pose)
@@ -91,6 +96,18 @@ class ControlFeature(Feature):
         ):
             self._has_alarm = True
             self._check_due_ns = now_ns
+
+    def _respond_about_votes(
+        self, key: int, status: Status, reason: str, outcome: ControlResult | None
+    ) -> Output:
+        if status is Status.DECIDED and self._core.behaviour.moves_idle_votes:
+            reason = kept_votes_warning(self._core, set(self.robots_out_of_service()))
+        return CHANGE.response(key, status, reason, outcome)
+
+    def robots_out_of_service(self) -> Iterable[str]:
+        """Return the robots whose order keeps them out of service."""
+        controls = self._state.controls
+        return filter(controls.is_out_of_service, controls.orders)
 
     def on_applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
         """Time the deliveries."""
@@ -219,6 +236,11 @@ class ControlFeature(Feature):
                 self._ended.append(Notice(text, warning=True))
 
         self._core.proposals.propose(CONTROLS, ConfirmStep(task, book.step_of(task)), ended)
+
+
+def _ends_service(operation: object) -> bool:
+    ending = (RobotAction.OUT_OF_SERVICE, RobotAction.GO_TO)
+    return isinstance(operation, OrderRobot) and operation.action in ending
 
 
 def _is_done(outcome: object) -> bool:

@@ -86,5 +86,9 @@ async def _order(controls: Any, arguments: argparse.Namespace) -> int:
     if arguments.action == 'charge':
         return exit_code(await controls.charge(robot, **options))
     if arguments.action == 'go':
-        return exit_code(await controls.go_to(robot, arguments.place, why=arguments.why, **options))
-    return exit_code(await controls.out_of_service(robot, why=arguments.why, **options))
+        outcome = await controls.go_to(robot, arguments.place, why=arguments.why, **options)
+    else:
+        outcome = await controls.out_of_service(robot, why=arguments.why, **options)
+    if outcome.status.answered and outcome.reason:
+        print(escaped(f'warning: {outcome.reason}'), file=sys.stderr)
+    return exit_code(outcome)

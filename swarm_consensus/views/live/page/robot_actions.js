@@ -10,6 +10,7 @@ function orderButton(robot, text, order, fields) {
     path: `/api/robot/${order}`,
     fields: [fields(), checkbox('Hand back its task at once; a load is still delivered', 'hand_back')],
     submit: [text, 'primary'],
+    showsWarning: true,
     body: (values) => ({ ...values, robot, hand_back: Boolean(values.hand_back) }),
   }));
 }

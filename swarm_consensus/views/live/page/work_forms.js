@@ -82,7 +82,7 @@ export function actionForm({ path, title, fields, submit: [text, className], mor
     if (answer.status !== 'DECIDED') return;
     // A second click must not send a signal twice.
     form.reset();
-    onDone?.(request);
+    onDone?.(request, answer);
   };
   const close = watchAccess(() => {
     send.disabled = !mayChange();
@@ -92,14 +92,20 @@ export function actionForm({ path, title, fields, submit: [text, className], mor
   return { element: form, offer: (shown) => { controls.hidden = !shown; }, close };
 }
 
-/** Show an `actionForm` in a dialog, which closes once the swarm has applied the request. */
-export function formDialog(title, { onDone, ...settings }) {
+/** Show an `actionForm` in a dialog, which closes once the swarm has applied the request.
+ * With `showsWarning`, it stays open if the response has a warning. */
+export function formDialog(title, { onDone, showsWarning, ...settings }) {
   const form = actionForm({
     done: 'Done.',
     ...settings,
     more: button(settings.dismiss ?? 'Cancel', () => dialog.close()),
-    onDone(request) {
-      dialog.close();
+    onDone(request, answer) {
+      if (showsWarning && answer.reason) {
+        form.offer(false);
+        dialog.append(button('Close', () => dialog.close()));
+      } else {
+        dialog.close();
+      }
       onDone?.(request);
     },
   });

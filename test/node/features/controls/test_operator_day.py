@@ -56,13 +56,16 @@ def sees(page, text, within):
     page.locator(within).get_by_text(text).first.wait_for()
 
 
-def submit(page, **fields):
+def submit(page, warning='', **fields):
     """Send the open dialog until it closes, as an operator does after an unknown outcome."""
     for name, text in fields.items():
         page.fill(f'dialog [name={name}]', text)
     for _ in range(5):
         page.evaluate("document.querySelector('dialog form')?.requestSubmit()")
         page.wait_for_selector('dialog .busy', state='detached')
+        if warning and warning in page.inner_text('dialog'):
+            press(page, 'Close', 'dialog')
+            page.wait_for_selector('dialog', state='detached')
         if not page.locator('dialog').count():
             return
         page.wait_for_timeout(2000)
@@ -134,7 +137,7 @@ def test_operator_runs_the_fleet_without_a_terminal(processes, tmp_path, reposit
 
         page.click('#robots a:text("robot_2")')
         press(page, 'Take out of service', '#sheet')
-        submit(page, why='worn wheel')
+        submit(page, warning='no robot can take the vote of robot_2', why='worn wheel')
         sees(page, 'worn wheel; it is at a parking spot', '#sheet')
         page.wait_for_selector('#findings', state='hidden')
         look(page, 'robot')

@@ -13,7 +13,8 @@ from swarm_consensus.features.missions.messages import MissionRequest
 from swarm_consensus.features.missions.protocol.operations import BeginMission
 from swarm_consensus.features.site.graph.waypoints import CORRIDOR
 from swarm_consensus.features.stop.messages import ReleaseRequest, StopRequest
-from swarm_consensus.features.tasks.protocol.control_values import ParkAll
+from swarm_consensus.features.tasks.protocol.control_values import OrderRobot, ParkAll, RobotAction
+from swarm_consensus.simulation.probe import Probe
 
 CHARGER = 'dock: {at: [0.7, 7.0], charger: true}'
 
@@ -47,6 +48,26 @@ def test_robot_out_of_service_delivers_parks_and_raises_no_finding_when_it_is_of
     assert not depot.run(25, lambda: depot.status('next') != 'OPEN')
     assert 'out of service' in depot.why('next')
     assert depot.order('robot_5', 'IN_SERVICE') and depot.finishes('next')
+
+
+def test_robots_out_of_service_give_their_votes_away_or_the_order_warns():
+    depot = Depot(4, consensus='voters_max: 3, replace_after: 10')
+
+    def warning(robot):
+        order = OrderRobot(robot, RobotAction.OUT_OF_SERVICE)
+        return depot.ask(ControlRequest, order, '', 5 * 10**9).reason
+
+    def voters():
+        return set(Probe(depot.world.runtime('robot_4')).membership.voters)
+
+    assert not warning('robot_1')
+    assert depot.run(5, lambda: voters() == {'robot_2', 'robot_3', 'robot_4'})
+    assert warning('robot_2').endswith('2 voters remain, of which the quorum needs 2')
+    assert warning('robot_3').endswith('if they are switched off, the swarm loses its quorum')
+    assert not depot.run(25, lambda: 'robot_1' in voters())
+    for robot in ('robot_1', 'robot_2', 'robot_3'):
+        assert depot.order(robot, 'IN_SERVICE')
+    assert depot.run(25, lambda: voters() == {'robot_1', 'robot_2', 'robot_3'})
 
 
 @pytest.mark.parametrize('right_of_way', [True, False])
