@@ -129,6 +129,8 @@ class Subjects:
         )
         self._open: dict[str, _OpenSubject] = {}
         self._pending: dict[str, _Pending] = {}
+        # A live view of the names of the pending subjects.
+        self.pending: Collection[str] = self._pending.keys()
         # The subjects without new evidence since their verdict, in the order of these verdicts.
         self._judged: dict[str, None] = {}
         # The next expiry of a belief on each idle subject.
@@ -286,11 +288,6 @@ class Subjects:
         return self._open.keys()
 
     @property
-    def pending(self) -> Collection[str]:
-        """Return the names of the pending subjects."""
-        return self._pending.keys()
-
-    @property
     def due_ns(self) -> int | None:
         """Return when a belief on an idle subject expires next."""
         return self._expiries.due_ns
@@ -384,6 +381,8 @@ class Subjects:
 
     def take_closed(self) -> list[str]:
         """Return the subjects that were closed since the last call, and are not open again."""
+        if not self._closed:
+            return []
         closed = [subject for subject in self._closed if subject not in self._open]
         self._closed.clear()
         return closed

@@ -383,7 +383,8 @@ class EvidenceExchange(Feature):
         for fusion in self._fusions:
             ticks = min(ticks, fusion.ticks_until_due())
         for due_ns in (self._own_beliefs.due_ns, self._reports.due_ns):
-            ticks = min(ticks, ticks_until(due_ns, now_ns, self._config.tick_ns))
+            if due_ns is not None:
+                ticks = min(ticks, ticks_until(due_ns, now_ns, self._config.tick_ns))
         return ticks
 
     def findings(self, now_ns: int) -> Iterable[Finding]:

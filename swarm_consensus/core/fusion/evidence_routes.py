@@ -246,7 +246,9 @@ class EvidenceRoutes:
         """Return the number of ticks, at least 1, until an item is due."""
         if self._unsent or self._unsent_hello is not None:
             return 1
-        due = min((tick for tick, _ in self._repeats.values()), default=NEVER)
+        if not self._repeats:
+            return NEVER
+        due = min(tick for tick, _ in self._repeats.values())
         return max(1, due - self._relay.now)
 
     def step(self, now_ns: int, *, may_send: bool) -> None:

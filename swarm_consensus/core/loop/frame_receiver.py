@@ -18,6 +18,7 @@ from swarm_consensus.core.membership.admission import Admission, NotNamed
 from swarm_consensus.core.membership.name_claim import NameInUse, Presence
 from swarm_consensus.core.membership.past import BootHistory, history_report
 from swarm_consensus.core.membership.reach import LeaderReachability
+from swarm_consensus.core.raft.messages import AppendReply, HeartbeatReply
 from swarm_consensus.core.runtime.agreed_level import AgreedLevel
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.membership_service import MembershipService
@@ -45,6 +46,7 @@ from swarm_consensus.core.transport.guard import (
     Receipt,
 )
 from swarm_consensus.core.transport.hashes import recovery_hash
+from swarm_consensus.core.transport.link_meter import LinkReport
 
 if TYPE_CHECKING:
     from swarm_consensus.core.recovery.fence import Fence
@@ -55,6 +57,9 @@ _NOT_FOR_US = FrameVerdict.NOT_FOR_US
 _REBOOTED = Contact.REBOOTED
 _SAME = Contact.SAME
 _UNPROVEN = (FrameVerdict.STRANGER, FrameVerdict.FORGED)
+# Messages that usually need no further work in their step.
+_ROUTINE_BROADCAST = (Items,)
+_ROUTINE_DIRECT = (HeartbeatReply, AppendReply, LinkReport)
 # The fence takes no part in a step; it is a feature only to report its findings.
 _FENCE_ORDER = 0
 
@@ -93,6 +98,9 @@ class FrameReceiver:
         self._boot_history = boot_history
         self._swim = swim
         self._roaming = roaming
+        self._routine_direct_types = (
+            _ROUTINE_DIRECT if core.behaviour.skips_steps_for_replies else ()
+        )
         self._admission = admission
         self._recovery_hash = recovery_hash(core.config.swarm)
         self._dispatcher = MessageDispatcher(
@@ -148,10 +156,17 @@ class FrameReceiver:
             for batch in self._reassemble_batches(frame.header, receipt, now_ns):
                 for message in batch.messages:
                     self._dispatcher.dispatch(batch, message, now_ns, outputs)
+        routine_types = self._routine_direct_types if receipt.direct else _ROUTINE_BROADCAST
         for message in receipt.messages:
-            is_routine = is_routine and type(message) is Items
+            is_routine = is_routine and type(message) in routine_types
             self._dispatcher.dispatch(receipt, message, now_ns, outputs)
-        return receipt.direct or not (is_routine and self._core.behaviour.skips_idle_work)
+        if not is_routine:
+            return True
+        if not receipt.direct:
+            return not self._core.behaviour.skips_idle_work
+        # On a lossy link, any frame may make a retransmission due.
+        is_lossy = receipt.sender in self._sender.links.lossy
+        return not self._routine_direct_types or is_lossy or self._core.raft.has_effects
 
     def _on_peer_boot(self, header: FrameHeader, receipt: Receipt[object], now_ns: int) -> None:
         if receipt.contact is _REBOOTED:

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 
-from swarm_consensus.core.decisions.types import Decision
+from swarm_consensus.core.decisions.types import Command, Decision
 from swarm_consensus.core.loop.feature_loader import FeatureSet
 from swarm_consensus.core.loop.forgetting import Forgetting
 from swarm_consensus.core.loop.log_results import LogResults
@@ -109,8 +109,11 @@ class LogApplier:
                 changed += applied.events
                 self._results.on_entry_applied(entry, applied, now_ns, outputs)
                 if type(command) is not KeyValueCommand or applied.records:
+                    # A decision is no reason to load or wake a feature.
+                    is_decision = type(command) is Command and not applied.records
                     for feature in self._observers:
-                        feature.on_applied(applied, now_ns, outputs)
+                        if not (is_decision and feature.dormant):
+                            feature.on_applied(applied, now_ns, outputs)
             if state.format != in_force:
                 self._decoder.check_format()
             if self._decoder.outdated_reason:

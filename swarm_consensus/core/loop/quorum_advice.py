@@ -62,21 +62,21 @@ class QuorumAdvice(Feature):
     def on_tick(self, now_ns: int, outputs: list[Output]) -> None:
         """Send this robot's voters, and look for missing links, while it has no quorum."""
         raft = self._core.raft
-        if raft.has_quorum or now_ns - self._heard_ns > VALID_NS:
+        has_quorum = raft.has_quorum
+        if has_quorum or now_ns - self._heard_ns > VALID_NS:
             self._heard = None
-        if raft.has_quorum:
+        if has_quorum:
             self._due_ns = now_ns + PERIOD_NS
         elif self._sends and raft.last_index and now_ns >= self._due_ns:
             self._due_ns = now_ns + PERIOD_NS
             self._core.sender.offer(self._own_voters(), ())
         if self._core.behaviour.names_missing_links:
-            self._watch_links(now_ns, outputs)
+            self._watch_links(has_quorum, now_ns, outputs)
 
-    def _watch_links(self, now_ns: int, outputs: list[Output]) -> None:
+    def _watch_links(self, has_quorum: bool, now_ns: int, outputs: list[Output]) -> None:
         """Update the unheard voters, and warn once for each loss of the quorum."""
-        raft = self._core.raft
-        self._last_leader = raft.leader or self._last_leader
-        if raft.has_quorum:
+        self._last_leader = self._core.raft.leader or self._last_leader
+        if has_quorum:
             self._quorum_ns = now_ns
             self._has_warned = False
         has_lasted = now_ns - self._quorum_ns > self._patience_ns

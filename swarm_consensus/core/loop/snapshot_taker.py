@@ -19,7 +19,7 @@ from swarm_consensus.core.raft.chunks import new_digest
 from swarm_consensus.core.raft.effects import Persist
 from swarm_consensus.core.raft.entry import SnapshotPart
 from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.features import Feature, ticks_until
+from swarm_consensus.core.runtime.features import NEVER, Feature, ticks_until
 from swarm_consensus.core.runtime.raft_settings import snapshot_bytes_max
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.state.snapshots import STEP_WORK, encode_state_in_steps
@@ -74,8 +74,9 @@ class SnapshotTaker(Feature):
         """Return the number of ticks, at least 1, until there is work."""
         if self._steps is not None:
             return 1
-        due_ns = self._measure_from_ns if self._limits.needs_measurement else None
-        return ticks_until(due_ns, now_ns, self._core.config.tick_ns)
+        if not self._limits.needs_measurement:
+            return NEVER
+        return ticks_until(self._measure_from_ns, now_ns, self._core.config.tick_ns)
 
     def findings(self, now_ns: int) -> Iterable[Finding]:
         """Report that the last snapshot has failed."""

@@ -21,7 +21,7 @@ from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.membership.admission import Admission
 from swarm_consensus.core.runtime.agreed_level import AgreedLevel, AgreedRequestHandler
 from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.features import Feature, ticks_until
+from swarm_consensus.core.runtime.features import NEVER, Feature, ticks_until
 from swarm_consensus.core.runtime.log_writer import DISK_FULL
 from swarm_consensus.core.runtime.proposals import ID_USED
 from swarm_consensus.core.runtime.requests import REQUESTS_MAX
@@ -448,10 +448,16 @@ class SubjectRequests(Feature):
         if self._requests.has_pending:
             return 1
         coordinator = self._coordinator
-        ticks = ticks_until(coordinator.support.due_ns, now_ns, self._config.tick_ns)
+        ticks = NEVER
+        expiry_ns = None
         if coordinator.subjects.pending:
-            return min(ticks, max(1, self._first_tick - self._pending_ticks))
-        return min(ticks, ticks_until(coordinator.subjects.due_ns, now_ns, self._config.tick_ns))
+            ticks = max(1, self._first_tick - self._pending_ticks)
+        else:
+            expiry_ns = coordinator.subjects.due_ns
+        for due_ns in (coordinator.support.due_ns, expiry_ns):
+            if due_ns is not None:
+                ticks = min(ticks, ticks_until(due_ns, now_ns, self._config.tick_ns))
+        return ticks
 
     def on_read_confirmed(self, request_id: str, index: int) -> None:
         """Record that a read may be answered once `index` is applied."""

@@ -228,6 +228,8 @@ class Links:
         :param acks: whether to also return acknowledgements that could not be piggybacked.
         """
         frames: list[Frame] = []
+        if not self._active and not self._acks_due:
+            return frames
         for (robot, traffic_class), lane in tuple(self._active.items()):
             if lane and now_ns >= lane.due_ns and traffic_class not in held:
                 for batch in self._due_batches(robot, traffic_class, lane, now_ns):
