@@ -53,6 +53,7 @@ MODULES = {
     'lossy_write': 'bench.lossy_write.comparison',
     'congestion': 'bench.congestion',
     'wifi': 'bench.wifi.table',
+    'wifi_leader': 'bench.wifi.leader',
     'wifi_model': 'bench.wifi.calibration',
     'link': 'bench.link',
     'stations': 'bench.features.stations.stations',

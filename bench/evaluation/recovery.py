@@ -2,13 +2,17 @@
 Recovery of five robot processes with default settings from kills and hangs, under load.
 
 The time runs from the event until a proposal that was made after it is committed. One robot gets a
-new proposal every 50 ms. At the end, every log must have all acknowledged proposals of the load.
+new proposal every 50 ms. A leader that shuts down still commits for a while, so that row is the
+longest pause between two commits until its process has ended, with a proposal every 10 ms. At the
+end, every log must have all acknowledged proposals of the load.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from itertools import pairwise
 import os
 import time
 from typing import Any
@@ -22,6 +26,8 @@ from swarm_testing.swarm_probe import DECIDED, SwarmProbe
 from bench.as_tested import process_group
 from bench.evaluation.recovery_simulated import RETRY_S, ROBOTS
 from bench.rows import sampled
+
+PAUSE_PROBE_S = 0.01
 
 
 def rows(rounds: int = 3) -> list[dict[str, Any]]:
@@ -62,7 +68,7 @@ class _Faults:
         yield 'the leader hangs', self._time(asked, swarm[leader].suspend)
         swarm[leader].resume()
         leader, asked, _ = self._restore()
-        yield 'the leader shuts down cleanly', self._time(asked, swarm[leader].interrupt)
+        yield 'the leader shuts down cleanly', self._longest_pause(asked, swarm[leader].interrupt)
         leader, asked, _ = self._restore()
         swarm.kill(swarm.names)
         yield 'all are killed, and started again', self._time(asked, swarm.start_all)
@@ -91,3 +97,29 @@ class _Faults:
 
         self.load.run_until(committed)
         return time.monotonic() - began
+
+    def _longest_pause(self, robot: str, event: Callable[[], object]) -> float:
+        """Write during the event and once after it; return the longest time without a commit."""
+        committed_s = [time.monotonic()]
+        due_s = committed_s[0]
+        pending = []
+
+        def has_committed_since(since_s: float) -> bool:
+            nonlocal due_s
+            now_s = time.monotonic()
+            if now_s >= due_s:
+                due_s = now_s + PAUSE_PROBE_S
+                pending.append(self._probe.propose(robot, 'probe', str(now_s), timeout=REQUEST_S))
+            for call in [call for call in pending if call.done()]:
+                pending.remove(call)
+                if call.result().decision.status == DECIDED:
+                    committed_s.append(now_s)
+            return committed_s[-1] > since_s
+
+        with ThreadPoolExecutor(1) as pool:
+            ending = pool.submit(event)
+            self.load.run_until(lambda: has_committed_since(0.0) and ending.done())
+            ending.result()
+        ended_s = time.monotonic()
+        self.load.run_until(lambda: has_committed_since(ended_s))
+        return max(later_s - earlier_s for earlier_s, later_s in pairwise(committed_s))

@@ -92,15 +92,18 @@ void channel_default(const char* attribute, const char* value) {
   Config::SetDefault(attribute, StringValue(value));
 }
 
-void channel_open(int stations, int seed) {
+// With fading, the rate control must guess as a real one does; the ideal one knows each signal.
+void channel_open(int stations, int seed, int fading) {
   RngSeedManager::SetRun(seed);
   nodes.Create(stations + 1);
   YansWifiPhyHelper phy;
-  phy.SetChannel(YansWifiChannelHelper::Default().Create());
+  auto channel = YansWifiChannelHelper::Default();
+  if (fading) channel.AddPropagationLoss("ns3::JakesPropagationLossModel");
+  phy.SetChannel(channel.Create());
   phy.Set("ChannelSettings", StringValue("{36, 20, BAND_5GHZ, 0}"));
   WifiHelper wifi;
   wifi.SetStandard(WIFI_STANDARD_80211n);
-  wifi.SetRemoteStationManager("ns3::IdealWifiManager");
+  wifi.SetRemoteStationManager(fading ? "ns3::MinstrelHtWifiManager" : "ns3::IdealWifiManager");
   for (int i = 0; i <= stations; ++i) {
     nodes.Get(i)->AggregateObject(CreateObject<ConstantPositionMobilityModel>());
     WifiMacHelper mac;

@@ -1,8 +1,9 @@
 """
 One 802.11n access point of ns-3 as a `SharedChannel`: 20 MHz, one stream, at most 65 Mbit/s.
 
-The conditions are good: stations within 12 m, no fading, ideal rate control, no other networks and
-no power saving. The access point has no fair queues. ns-3 is global, so a process has one channel.
+By default the conditions are good: stations within 12 m, no fading, ideal rate control, no other
+networks and no power saving. The access point has no fair queues. ns-3 is global, so a process has
+one channel.
 """
 
 from __future__ import annotations
@@ -26,6 +27,7 @@ from swarm_consensus.simulation.network import MTU
 
 RADIUS_M = 12
 DISTANT_M = 60
+GOLDEN_ANGLE = 2.4
 DEFAULTS = {
     'ns3::WifiMacQueue::MaxSize': f'{QUEUE_PACKETS}p',
     'ns3::WifiMacQueue::MaxDelay': f'{LIFETIME_NS}ns',
@@ -33,6 +35,8 @@ DEFAULTS = {
     'ns3::WifiPhy::TxPowerEnd': '20',
     # Stations keep their association on a full channel.
     'ns3::StaWifiMac::MaxMissedBeacons': '100000',
+    # The fading of a robot that drives at half a metre per second.
+    'ns3::JakesProcess::DopplerFrequencyHz': '9',
 }
 JOIN_ROUNDS = 10
 JOIN_TURN_NS = 10 * MILLISECOND
@@ -46,6 +50,7 @@ class Ns3Channel:
 
     :param priorities: the 802.1D priorities that will be used.
     :param distant: stations at the edge of the range.
+    :param fading: whether signals fade (Jakes), and Minstrel chooses the rates.
     :raises Ns3Unavailable: see `built_library`.
     :raises RuntimeError: a station could not join.
     """
@@ -58,6 +63,7 @@ class Ns3Channel:
         now_ns: int,
         priorities: Collection[int],
         distant: Collection[int] = (),
+        fading: bool = False,
     ) -> None:
         self._library = _load()
         self._stations = stations
@@ -65,17 +71,22 @@ class Ns3Channel:
         self._flying: dict[int, OnArrival] = {}
         for name, setting in DEFAULTS.items():
             self._library.channel_default(name.encode(), setting.encode())
-        self._library.channel_open(stations, seed)
+        self._library.channel_open(stations, seed, fading)
         atexit.register(self._library.channel_close)
         for station in range(stations):
             # A sunflower pattern fills the disc evenly.
-            angle = 2.4 * station
             near_m = RADIUS_M * math.sqrt((station + 1) / stations)
-            far_m = DISTANT_M if station in distant else near_m
-            self._library.channel_place(station, far_m * math.cos(angle), far_m * math.sin(angle))
+            self.place(station, DISTANT_M if station in distant else near_m)
         # The time of ns-3 minus that of the caller.
         self._offset_ns = 0
         self._offset_ns = self._join(priorities) - now_ns
+
+    def place(self, station: int, distance_m: float) -> None:
+        """Move a station to a distance from the access point, in its own direction."""
+        angle = GOLDEN_ANGLE * station
+        x_m = distance_m * math.cos(angle)
+        y_m = distance_m * math.sin(angle)
+        self._library.channel_place(station, x_m, y_m)
 
     @property
     def busy_ns(self) -> int:

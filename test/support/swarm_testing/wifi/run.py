@@ -46,7 +46,7 @@ class Run:
     def __init__(self, workload: Workload, open_channel: OpenChannel = fast_channel) -> None:
         self._workload = workload
         self._random = Random(workload.seed)
-        self._asked_ns: dict[str, int] = {}
+        self.asked_ns: dict[str, int] = {}
         self.witness = Witness()
         self.world = self._boot()
         self._wait_until_formed()
@@ -75,7 +75,7 @@ class Run:
         if workload.stop:
             world.put(world.robots[-1], StopRequest(0, True, 0))
         self._spend(workload.drain)
-        waits_ms = [witness.waits_ms(*asked) for asked in self._asked_ns.items()]
+        waits_ms = [witness.waits_ms(*asked) for asked in self.asked_ns.items()]
         decisions_ms = [round(max(waits), 1) for waits in waits_ms]
         unanswered = sum(waits.count(math.inf) for waits in waits_ms)
         scenes_ms = self._scene_waits_ms(began_ns, ended_ns)
@@ -168,7 +168,7 @@ class Run:
         self._after(random.uniform(0.95, 1.05) / hz, partial(self._capture, robot, subject))
 
     def _ask(self, subject: str) -> None:
-        self._asked_ns[subject] = self.world.now_ns
+        self.asked_ns[subject] = self.world.now_ns
         for robot in self.world.robots:
             believe = partial(self._believe, robot, subject, 0, self._random.uniform(0.85, 0.95))
             self._after(self._random.uniform(0, SPREAD_S), believe)

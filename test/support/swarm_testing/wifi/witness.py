@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
+from collections.abc import Collection
 import math
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
@@ -70,11 +71,11 @@ class Witness:
         elif isinstance(output, MemberChanged) and self.counts_health:
             self.news[output.news.name] += 1
 
-    def waits_ms(self, question: str, asked_ns: int) -> list[float]:
-        """Return each robot's time until its first answer; infinite if it has none."""
+    def waits_ms(self, question: str, asked_ns: int, robots: Collection[str] = ()) -> list[float]:
+        """Return the time of each robot, or of all, until its first answer; infinite if none."""
         return [
             (self._answered_ns.get((question, robot), math.inf) - asked_ns) / MILLISECOND
-            for robot in self.statuses
+            for robot in robots or self.statuses
         ]
 
     def _on_status(self, robot: str, status: RobotStatus) -> None:
