@@ -121,9 +121,11 @@ class LeaderFailureDetector(Feature):
         """Learn from a leader that is back, even if it has been replaced meanwhile."""
         silence_ns, incarnation = self._members.silence(outage.leader, now_ns)
         gap_ns = now_ns - silence_ns - outage.heard_ns
-        if gap_ns or silence_ns >= self._election_ns:
+        # After a longer outage, the timeout would have replaced the leader too.
+        gap_ns_max = self._election_ns + self._heartbeat_ns
+        if gap_ns or silence_ns >= gap_ns_max:
             self._outage = None
-        if 0 < gap_ns < self._election_ns and incarnation == outage.incarnation:
+        if 0 < gap_ns < gap_ns_max and incarnation == outage.incarnation:
             period = now_ns // MEMORY_NS
             self._delays_ns = {
                 period - 1: self._delays_ns.get(period - 1, 0),

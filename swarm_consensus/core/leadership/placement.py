@@ -33,10 +33,10 @@ from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.transport.guard import Receipt
 
 CHECK_NS = SECOND
-# A shorter round trip to a majority is no reason for a survey, and a smaller gain none for a move.
-SLOW_NS = 20 * MILLISECOND
+# A survey starts if the round trip to a majority is this long at so many checks in a row.
+SLOW_NS = 30 * MILLISECOND
 SLOW_CHECKS = 3
-GAIN_NS_MIN = 15 * MILLISECOND
+# A successor must be faster by this factor.
 GAIN_FACTOR = 2
 # The pause after a survey doubles while the leader stays as slow as it was.
 PAUSE_NS_MIN = 5 * SECOND
@@ -250,15 +250,16 @@ class LeaderPlacement(Feature):
         tenure.slow_ns = now_ns
         tenure.finding = None
         entries = self._raft.commit_index - survey.commit_index
+        is_busy = entries * SECOND > BUSY_ENTRIES_PER_S * SURVEY_NS
         own_ns = self._round_trips.result_ns(now_ns)
-        if own_ns is not None and entries * SECOND <= BUSY_ENTRIES_PER_S * SURVEY_NS:
+        if own_ns is not None and own_ns >= SLOW_NS and not is_busy:
             self._evaluate(tenure, survey, own_ns, now_ns)
 
     def _evaluate(self, tenure: _Tenure, survey: _Survey, own_ns: int, now_ns: int) -> None:
         """Choose a successor, or say why the fastest voter cannot be one."""
         if self._surveyed_ns is not None and survey.began_ns - self._surveyed_ns < TRIAL_NS:
             tenure.loaded_round_trip_ns = own_ns
-        limit_ns = min(own_ns // GAIN_FACTOR, own_ns - GAIN_NS_MIN)
+        limit_ns = own_ns // GAIN_FACTOR
         candidates = self._raft.transfer_candidates()
         faster = [
             _FasterVoter(voter, time_ns, leader_round_trip_ns=own_ns, found_ns=now_ns)

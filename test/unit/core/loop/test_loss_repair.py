@@ -184,7 +184,8 @@ def test_a_learners_proposal_is_repaired_in_a_large_swarm():
 @pytest.mark.parametrize('leads', [False, True])
 def test_a_roaming_robot_catches_up_within_100_ms_without_an_election(level, leads):
     random = Random(f'{level.name}{leads}')
-    swarm = started(level)
+    # With adaptive timers, the first roam of a leader may replace it.
+    swarm = started(level, failover='fixed' if leads else 'auto')
     leader, known = swarm.leader, len(swarm.told)
     robot = next(each for each in swarm.robots if (each == leader) == leads)
     for gap_ms in (500, 100, random.randint(100, 500), 500):
@@ -200,13 +201,16 @@ def test_a_roaming_robot_catches_up_within_100_ms_without_an_election(level, lea
 
 @pytest.mark.slow
 @pytest.mark.every_third_run
-def test_a_leader_keeps_its_term_through_500_ms_at_every_phase_of_its_heartbeat():
-    swarm = started(robots=3)
-    leader, world = swarm.leader, swarm.world
-    term = swarm.status(leader).status.term
+@pytest.mark.parametrize(('failover', 'elections'), [('fixed', 0), ('adaptive', 1)])
+def test_a_leader_keeps_its_term_through_500_ms_at_every_phase_of_its_heartbeat(
+    failover, elections
+):
+    swarm = started(robots=3, failover=failover)
+    world = swarm.world
+    term = swarm.status(swarm.leader).status.term + elections
     swarm.run(0.0005)
     for _ in range(100):
-        world.network.roam(leader, world.now_ns, world.now_ns + 500 * MILLISECOND)
+        world.network.roam(swarm.leader, world.now_ns, world.now_ns + 500 * MILLISECOND)
         swarm.run(0.701)
     assert {swarm.status(robot).status.term for robot in swarm.robots} == {term}
 
