@@ -117,8 +117,8 @@ class Client:
         self.call.advance(self.now_s)
         return self.call.future
 
-    def request_id(self):
-        return 'id'
+    def request_id(self, given=''):
+        return given or 'id'
 
     def ask(self, kind, _name, message, **options):
         """Start a call as `RobotConnection.ask` does."""

@@ -105,7 +105,7 @@ def test_stop_reaches_only_the_named_robots_of_the_domain(start_robot):
         ('ROS_AUTOMATIC_DISCOVERY_RANGE', 'OFF'),
         ('ROS_SECURITY_ENABLE', 'true'),
         ('ROS_DISCOVERY_SERVER', '127.0.0.1:11811'),
-        ('ROS_DOMAIN_ID', f'0{DOMAIN}'),
+        pytest.param('ROS_DOMAIN_ID', f'0{DOMAIN}', id='octal-domain'),
         ('FASTDDS_DEFAULT_PROFILES_FILE', 'users.xml'),
         ('FASTRTPS_DEFAULT_PROFILES_FILE', 'missing.xml'),
     ],
