@@ -44,7 +44,7 @@ SPEED_MAX = 32.0
 SPEED_EXPIRY_NS = 5 * SECOND
 
 
-def airtime_ns(size: int, batch_bytes: int) -> int:
+def batch_airtime_ns(size: int, batch_bytes: int) -> int:
     """Estimate the airtime of a batch for one receiver; `batch_bytes` fit into one packet."""
     if size <= batch_bytes:
         return PACKET_NS + size * BYTE_NS

@@ -27,7 +27,7 @@ from swarm_consensus.features.agreed.protocol.messages import (
 )
 from swarm_consensus.features.agreed.runtime.admission import EpochAdmission
 from swarm_consensus.features.agreed.runtime.linger import EPOCHS_TOGETHER, LINGER_NS
-from swarm_consensus.features.agreed.runtime.pace import AirtimePace, airtime_ns
+from swarm_consensus.features.agreed.runtime.pace import AirtimePace, batch_airtime_ns
 from swarm_consensus.features.agreed.runtime.send_queue import Address, SendQueue
 
 # Up to this many robots are paced only while many epochs overload the channel.
@@ -157,7 +157,7 @@ class Pacer:
         is_broadcast_due = self._is_broadcast_due(now_ns) and self._queue.broadcast_bytes > 0
         if self._pace.free_ns <= now_ns and not self._waits_for_budget:
             # Responses get the airtime of one broadcast, so that requests cannot halt the epochs.
-            room_ns = (self._robots - 1) * airtime_ns(self._frame_bytes, self._frame_bytes)
+            room_ns = (self._robots - 1) * batch_airtime_ns(self._frame_bytes, self._frame_bytes)
             while room_ns > 0 and (to := self._queue.next_receiver):
                 room_ns -= self._send_frame(to, now_ns)
         if is_broadcast_due:
@@ -179,7 +179,7 @@ class Pacer:
         for message in messages:
             self._sender.offer(message, to)
         copies = -(-self._robots // ROBOTS_PER_DETOUR_COPY) if to else self._robots - 1
-        frame_ns = airtime_ns(size, self._frame_bytes) * copies
+        frame_ns = batch_airtime_ns(size, self._frame_bytes) * copies
         senders = self._robots
         if size > self._frame_bytes and isinstance(messages[0], Piece):
             # Often a single robot has a large input. Half of the share is left for the votes.
