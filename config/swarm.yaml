@@ -395,7 +395,7 @@ consensus:
   # not. `auto`: `adaptive`, unless `tick`, `heartbeat_ticks` or `election_ticks` is set. With
   # `clock_drift`, it is always `fixed`. One of auto, adaptive, fixed.
   #failover: auto
-  # As the leader, hand over to a voter that reaches a majority at least twice as fast.
+  # As the leader, hand over to a voter that reaches a majority three times as fast.
   #move_slow_leader: true
   # The reachable robot with the highest priority becomes the leader. Raise it for a robot with
   # mains power or a good radio. Between 0 and 1000.

@@ -5,7 +5,7 @@ The links measure their round trips anyway. If those of the leader are long, it 
 for ten seconds, each voter pings the others, and reports its time to a majority. All measure at
 the same time and in the same way, so a channel that is slow for all moves nothing.
 
-Three rules keep the lead from swinging. A successor must be twice as fast. It must have the
+Three rules keep the lead from swinging. A successor must be much faster. It must have the
 leader's priority and reach as many robots, or the other rules for a transfer would undo this one.
 And a robot that is slow as soon as it has won a survey keeps the lead, since the load is the cause.
 """
@@ -36,8 +36,8 @@ CHECK_NS = SECOND
 # A survey starts if the round trip to a majority is this long at so many checks in a row.
 SLOW_NS = 30 * MILLISECOND
 SLOW_CHECKS = 3
-# A successor must be faster by this factor.
-GAIN_FACTOR = 2
+# A successor must be faster by this factor. On a busy channel, equal radios differ by up to 2.5.
+GAIN_FACTOR = 3
 # The pause after a survey doubles while the leader stays as slow as it was.
 PAUSE_NS_MIN = 5 * SECOND
 PAUSE_NS_MAX = 160 * SECOND

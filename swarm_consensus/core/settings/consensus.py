@@ -64,7 +64,7 @@ class ConsensusSettings(SettingsGroup):
     is not. `auto`: `adaptive`, unless `tick`, `heartbeat_ticks` or `election_ticks` is set.
     With `clock_drift`, it is always `fixed`."""
     move_slow_leader: bool = True
-    """As the leader, hand over to a voter that reaches a majority at least twice as fast."""
+    """As the leader, hand over to a voter that reaches a majority three times as fast."""
     priority: Annotated[int, Option(0, 1000)] = 0
     """The reachable robot with the highest priority becomes the leader. Raise it for a robot with
     mains power or a good radio."""
