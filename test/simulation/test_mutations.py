@@ -6,7 +6,8 @@ bug of the same kind therefore fails the second run. The robots keep the storm's
 focus changes only the faults and the clients, to make a rare bug frequent.
 
 A change of the protocols' timing can make a seed miss its bug.
-`.venv/bin/python test/simulation/test_mutations.py BUG` then finds a new one for `RECORDED`.
+`PYTHONPATH=test/support .venv/bin/python test/simulation/test_mutations.py BUG` then finds a new
+one for `RECORDED`.
 """
 
 from __future__ import annotations
@@ -92,12 +93,12 @@ RECORDED = {
     'no_match_check_on_append': Recorded(640, ('Cuts', 'Crashes')),
     'two_votes_in_a_term': Recorded(1, ('Cuts',)),
     'heartbeat_commits_what_may_not_match': Recorded(105, ('Cuts',), focus=6),
-    'two_members_at_once': Recorded(852, ('Changes',)),
+    'two_members_at_once': Recorded(1066, ('Changes',)),
     'session_table_left_out_of_the_snapshot': Recorded(634, ('Rollbacks',)),
     'requests_applied_again': Recorded(105, ('Cuts',), focus=6),
     'a_lost_robot_votes': Recorded(184, ('Rots', 'Cuts')),
     'agreed_words_not_durable': Recorded(371, ('Crashes',), agreed=True),
-    'agreed_proposal_put_in_again': Recorded(907, ('Cuts',), agreed=True),
+    'agreed_proposal_put_in_again': Recorded(555, ('Cuts',), agreed=True),
     'agreed_before_what_was_caught_up': Recorded(28, agreed=True),
     'first_answer_of_any_attempt': Recorded(822, ('FullDisks', 'SlowDisks'), focus=6),
     'attempt_lost_in_a_crash_has_no_effect': Recorded(49, ('Crashes',)),
@@ -127,7 +128,7 @@ def test_recorded_seed_breaks_an_invariant_with_the_bug(bug: str) -> None:
     error = error_of(RECORDED[bug], bug)
     assert breaks_invariant(error), (
         f'seed {RECORDED[bug].seed} no longer catches {bug} (error: {error!r}). Find another with\n'
-        f'    .venv/bin/python test/simulation/test_mutations.py {bug}'
+        f'    PYTHONPATH=test/support .venv/bin/python test/simulation/test_mutations.py {bug}'
     )
 
 

@@ -301,8 +301,9 @@ class LeaderPlacement(Feature):
             tenure.finding = self._finding(successor, f'{successor.robot} reaches fewer robots')
 
     def _finding(self, voter: _FasterVoter, reason: str) -> Finding:
+        robot = voter.robot
         return SLOW_LEADER.finding(
             f'the leader {self._robot} {voter}; it keeps the lead because {reason}',
-            f'improve the radio of {self._robot}, or run `swarm transfer {voter.robot}`',
+            f'improve the radio of {self._robot}, or run `swarm transfer {robot}`',
             about=self._robot,
         )
