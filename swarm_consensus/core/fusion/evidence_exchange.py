@@ -1,6 +1,6 @@
 """
 Exchanges evidence with the other robots, so that their tables of a subject converge. In a large
-swarm, only the voters may get all evidence on a committed subject (evidence_routes.py).
+swarm, only the voters may get all evidence on a committed subject (evidence_receivers.py).
 
 Outgoing: the loop calls `on_own_belief`. If the belief matters (own_beliefs.py), it becomes a
 signed item (evidence_items.py) of the relay (protocol/relay.py). `send_pending` sends it as soon as
@@ -28,6 +28,7 @@ from swarm_consensus.core.decisions.subjects import EvidenceResult
 from swarm_consensus.core.decisions.summary import summary_bounds
 from swarm_consensus.core.decisions.types import Gossip, Level, RobotEvidence
 from swarm_consensus.core.fusion.evidence_items import BODIES, Evidence, ItemSigner, item_of
+from swarm_consensus.core.fusion.evidence_receivers import EvidenceReceivers
 from swarm_consensus.core.fusion.evidence_routes import EvidenceRoutes
 from swarm_consensus.core.fusion.fused_subjects import (
     HEARS_TOPIC,
@@ -37,6 +38,7 @@ from swarm_consensus.core.fusion.fused_subjects import (
 )
 from swarm_consensus.core.fusion.gathering import Gatherer
 from swarm_consensus.core.fusion.own_beliefs import OutgoingBelief, OwnBeliefs
+from swarm_consensus.core.fusion.own_items import OwnItems
 from swarm_consensus.core.fusion.pace import EvidencePace
 from swarm_consensus.core.fusion.present_robots import PresentRobots
 from swarm_consensus.core.fusion.protocol.messages import (
@@ -149,8 +151,14 @@ class EvidenceExchange(Feature):
             self._fusions.append(self._robust_fusion)
         self.pace = EvidencePace(core)
         self._gatherer = Gatherer(core, self._relay, self.pace)
+        self._receivers = EvidenceReceivers(
+            core, self._relay, self._gatherer, needs_range=bool(self._fusions)
+        )
+        self._own_items = OwnItems(
+            core, self._relay, pace=self.pace, gatherer=self._gatherer, receivers=self._receivers
+        )
         self._routes = EvidenceRoutes(
-            core, self._relay, self.pace, self._gatherer, needs_range=bool(self._fusions)
+            core, self._relay, pace=self.pace, receivers=self._receivers, own_items=self._own_items
         )
         self._reports = SupportReports(core, self.pace)
         self._own_beliefs = OwnBeliefs(
@@ -181,7 +189,7 @@ class EvidenceExchange(Feature):
             self._coordinator.dropped['TOO_LARGE'] += 1
             return
         self._relay.publish(self._signer.sign(item), self._lifetime_ticks(evidence))
-        self._routes.mark_routine_renewal(item.topic, is_routine=belief.is_routine)
+        self._own_items.mark_routine_renewal(item.topic, is_routine=belief.is_routine)
 
     def _lifetime_ticks(self, evidence: RobotEvidence) -> int:
         policy = self._coordinator.policy(evidence.subject)
@@ -310,12 +318,13 @@ class EvidenceExchange(Feature):
         if not self.used or not (has_work or self._carried.has_queued):
             return
         self.pace.step(now_ns)
-        self._routes.update(now_ns)
+        if self._receivers.update(now_ns):
+            self._own_items.resend_to_new_gatherer(now_ns)
         for subject in closed:
             self._relay.forget(subject)
             self._own_beliefs.close(subject)
             self._reports.close(subject)
-            self._routes.close(subject)
+            self._own_items.close(subject)
         self._own_beliefs.step(self._touched, now_ns)
         self._has_work = False
         self.needs_step = False
@@ -346,7 +355,7 @@ class EvidenceExchange(Feature):
             for send in effects.send if effects is not None else ():
                 self._routes.send(send, now_ns)
         self._routes.step(now_ns, may_send=may_send)
-        self.due_ns = self._routes.turn_ns
+        self.due_ns = self._own_items.turn_ns
         if self._gatherer.due_ns is not None:
             self._gatherer.step(now_ns)
             self.due_ns = min(filter(None, (self.due_ns, self._gatherer.due_ns)), default=None)

@@ -1,5 +1,5 @@
 """
-The leader's reports to the learners of a large swarm, which hold no tables (evidence_routes.py).
+The leader's reports to the learners of a large swarm, which hold no tables (evidence_receivers.py).
 
 A learner needs the support of each committed decision, to tell its age and let it expire. It also
 needs the reduced pool, to tell whether its own beliefs matter.

@@ -89,7 +89,7 @@ class DecisionCoordinator:
     :ivar on_seen: called with the subject and the time of each belief at the level COMMITTED.
     :ivar in_use: returns whether a feature still needs an instance, which `keep` then spares.
     :ivar has_partial_evidence: whether this robot receives only part of the evidence on committed
-        subjects (evidence_routes.py) and therefore lets the voters propose.
+        subjects (evidence_receivers.py) and therefore lets the voters propose.
     :ivar peers_keep_tables: returns whether all peers have LIVE_FORMAT. Older releases discard
         evidence at each verdict, and read neither summaries nor evidence at the level AGREED.
     :ivar electorate: returns the policies of the voters, given a level and the time.
