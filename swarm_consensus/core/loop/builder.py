@@ -117,7 +117,14 @@ def build_robot(config: RuntimeConfig, options: BootOptions) -> tuple[Core, Loop
     detector = LeaderFailureDetector(core, may_hold_lease=profiles.may_differ_in_leases)
     features.add(MEMBERSHIP_ORDER, detector, placement)
 
-    reach = LeaderReachability(config, core.raft, core.members, base.nonce, core.sender.offer)
+    reach = LeaderReachability(
+        config,
+        core.raft,
+        core.members,
+        base.nonce,
+        core.sender.offer,
+        is_crowded=lambda: core.sender.overlay.is_crowded,
+    )
     history = BootHistory(
         config.robot, base.nonce, options.incarnation, options.before, base.restored
     )

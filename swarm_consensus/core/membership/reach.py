@@ -16,8 +16,9 @@ leadership would oscillate.
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from swarm_consensus.core.membership.peer_tracker import PeerTracker
 from swarm_consensus.core.membership.protocol.messages import (
@@ -38,6 +39,9 @@ from swarm_consensus.core.runtime_types.events import Notice, Output
 SILENT_TIMEOUTS = 3
 # Maximum number of survey rounds; on lossy links, few replies arrive per round.
 ROUNDS_MAX = 10
+# A crowded swarm pings so many robots in each `probe_timeout`. Each ping costs three packets, and a
+# channel that is full silences followers, so a whole round at once would keep it full.
+CROWDED_PINGS = 16
 # Election timeouts before an unsuccessful survey is repeated; doubles each time.
 PAUSE_TIMEOUTS = 8
 PAUSE_TIMEOUTS_MAX = 128
@@ -53,6 +57,7 @@ class _Survey:
     :ivar missed: robots that the leader cannot reach; empty if the survey checks a higher-priority
         successor.
     :ivar reached: for each surveyed voter, the robots that replied to it.
+    :ivar unsent: the rest of the present round, as voters and the robots that they are to ping.
     """
 
     number: int
@@ -60,6 +65,7 @@ class _Survey:
     reached: dict[str, dict[str, None]]
     ends_ns: int = 0
     rounds: int = 0
+    unsent: deque[tuple[str, tuple[str, ...]]] = field(default_factory=deque)
 
 
 class _SurveyBackoffs:
@@ -98,6 +104,7 @@ class LeaderReachability:
 
     :param number: first probe number, so that replies to an earlier boot are ignored.
     :param send: sends a message to robots.
+    :param is_crowded: returns whether heartbeats take much of the channel (overlay.py).
     """
 
     def __init__(
@@ -107,6 +114,7 @@ class LeaderReachability:
         members: PeerTracker,
         number: int,
         send: Callable[[object, tuple[str, ...]], object],
+        is_crowded: Callable[[], bool] = lambda: False,
     ) -> None:
         self._robot = config.robot
         self._timeout_ns = config.election_ticks * config.tick_ns
@@ -116,6 +124,7 @@ class LeaderReachability:
         self._members = members
         self._number = NUMBER_BASE + number % NUMBER_BASE
         self._send = send
+        self._is_crowded = is_crowded
         self._leads = False
         self._now_ns = 0
         self._survey: _Survey | None = None
@@ -188,15 +197,25 @@ class LeaderReachability:
         self._send_ping_requests(self._survey)
 
     def _send_ping_requests(self, survey: _Survey) -> None:
-        """Ask each voter to ping the robots it has not reached, starting with the missed ones."""
-        survey.rounds += 1
+        """Send the requests of a round; a crowded swarm gets only the next of them."""
         survey.ends_ns = self._now_ns + self._round_ns
+        is_crowded = self._is_crowded()
+        if not survey.unsent:
+            self._plan_round(survey, CROWDED_PINGS if is_crowded else TARGETS_MAX)
+        pings = 0
+        while survey.unsent and not (is_crowded and pings >= CROWDED_PINGS):
+            voter, names = survey.unsent.popleft()
+            self._send(PingRequest(survey.number, names), (voter,))
+            pings += len(names)
+
+    def _plan_round(self, survey: _Survey, names_max: int) -> None:
+        """Have each voter ping the robots it has not reached, starting with the missed ones."""
+        survey.rounds += 1
         for voter, reached in survey.reached.items():
             wanted = self._raft.followers if reached or not survey.missed else survey.missed
             names = [name for name in wanted if name != voter and name not in reached]
-            for first in range(0, len(names), TARGETS_MAX):
-                question = PingRequest(survey.number, tuple(names[first : first + TARGETS_MAX]))
-                self._send(question, (voter,))
+            for first in range(0, len(names), names_max):
+                survey.unsent.append((voter, tuple(names[first : first + names_max])))
 
     def _evaluate_survey(self, survey: _Survey, outputs: list[Output]) -> None:
         """Evaluate the replies, or ask again for the missing ones."""
@@ -204,7 +223,8 @@ class LeaderReachability:
         missed = [robot for robot in self._unreachable_followers() if robot in survey.missed]
         heard = len(raft.followers) - len(raft.silent_followers(self._silent_ticks))
         best = self._best_connected_voter(survey, heard + 1 if survey.missed else heard)
-        if (survey.missed and not missed) or (not best and survey.rounds == ROUNDS_MAX):
+        is_exhausted = survey.rounds == ROUNDS_MAX and not survey.unsent
+        if (survey.missed and not missed) or (not best and is_exhausted):
             self._survey = None
         elif not best:
             self._send_ping_requests(survey)

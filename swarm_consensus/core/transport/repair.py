@@ -26,6 +26,9 @@ INTERVAL_NS = 20 * MILLISECOND
 SAMPLES = 8
 # Congestion begins when this many of the kept samples are slow, and lasts until at most one is.
 SLOW_SAMPLES = 5
+# In a crowded swarm, one sample with this much queueing is enough. Its full channel loses most
+# samples, and the robots' own probes keep it full.
+CROWDED_QUEUE_NS = 300 * MILLISECOND
 # How long a short round trip counts; about two link reports.
 FAST_NS = SECOND
 # How long repair stays off; doubled whenever the congestion returns within HOLD_NS_MAX.
@@ -41,10 +44,12 @@ class RepairGate:
 
     :param tick_ns: length of the protocols' tick.
     :ivar enabled: whether the settings allow fast repair.
+    :ivar is_crowded: whether the swarm's heartbeats take much of the channel; set by the caller.
     """
 
     def __init__(self, tick_ns: int, *, enabled: bool) -> None:
         self.enabled = enabled
+        self.is_crowded = False
         self._queued_ns = max(QUEUE_NS, QUEUE_TICKS * tick_ns)
         self._drained_ns = max(CONGESTED_NS // 2, tick_ns)
         self._overloaded_until_ns = 0
@@ -104,6 +109,8 @@ class RepairGate:
             return
         self._interval = now_ns // INTERVAL_NS
         self._slow.append(round_trip_ns >= CONGESTED_NS)
+        if self.is_crowded and round_trip_ns >= self._shortest_ns + CROWDED_QUEUE_NS:
+            self._slow.extend([True] * SLOW_SAMPLES)
         slow = sum(self._slow)
         if self._full or slow >= SLOW_SAMPLES:
             self.on_congestion(now_ns)

@@ -29,6 +29,9 @@ from swarm_consensus.core.membership.protocol.messages import (
 )
 
 NUMBER_BITS = 30
+# Factor on `silence_ticks_min` if a round probes several robots. That is more often a full channel
+# than several failures, and each false suspicion is broadcast.
+SEVERAL_SILENT_STRETCH = 2
 
 
 @dataclass(slots=True)
@@ -211,7 +214,7 @@ class Probes:
             return
         silent = sum(not spoke for spoke in current.helpers.values())
         self._awareness.apply_delta(silent if current.helpers else 1)
-        accused = [robot for robot in current.missing if not self._may_be_late(robot)]
+        accused = [robot for robot in current.missing if not self._may_be_late(robot, current)]
         for robot in accused:
             self._table.suspect(robot)
         failed = set(accused).intersection(self._table.watched)
@@ -220,11 +223,12 @@ class Probes:
             self._round_at = self._table.now
         self._failed = failed
 
-    def _may_be_late(self, robot: str) -> bool:
+    def _may_be_late(self, robot: str, current: _Round) -> bool:
         member = self._table.get(robot)
         if member is None or not self.silence_ticks_min:
             return False
-        return self._table.now - member.heard_at < self.silence_ticks_min
+        stretch = SEVERAL_SILENT_STRETCH if len(current.asked) > 1 else 1
+        return self._table.now - member.heard_at < self.silence_ticks_min * stretch
 
     def _reconnect(self) -> None:
         """

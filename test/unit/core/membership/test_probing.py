@@ -61,6 +61,17 @@ def test_robot_is_not_suspected_before_the_least_silence():
     assert me.told(News.SUSPECTED) == ['a']
 
 
+def test_several_silent_neighbours_are_suspected_after_twice_the_least_silence():
+    me = Lone('a', 'b')
+    me.swim.set_neighbours(True, ('a', 'b'), (), (), silence_ticks_min=8 * PROBE)
+    me.hear('a', Ping(1))
+    me.hear('b', Ping(1))
+    me.pass_time(16 * PROBE - 1)
+    assert not me.told(News.SUSPECTED)
+    me.pass_time(9 * PROBE)
+    assert sorted(me.told(News.SUSPECTED)) == ['a', 'b']
+
+
 def test_unresponsive_robot_is_probed_indirectly_then_suspected():
     me = Lone('a', 'b', 'c', 'd')
     ping = me.wait_for(Ping)

@@ -37,6 +37,17 @@ def test_one_slow_peer_is_no_congestion_but_two_overload_the_channel():
     assert gate.is_overloaded(6 * SECOND) and not gate.is_overloaded(9 * SECOND)
 
 
+def test_one_long_queue_overloads_only_a_crowded_swarm():
+    for is_crowded in (False, True):
+        gate = enabled()
+        gate.is_crowded = is_crowded
+        gate.on_round_trip('r2', 5 * MS, 0)
+        gate.on_round_trip('r3', 400 * MS, SECOND // 2)
+        assert not gate.is_overloaded(SECOND // 2)
+        gate.on_round_trip('r3', 400 * MS, 2 * SECOND)
+        assert gate.is_overloaded(2 * SECOND) == is_crowded
+
+
 def test_a_path_that_is_always_slow_is_not_overloaded():
     gate = enabled()
     for ms in range(0, 3000, 100):
