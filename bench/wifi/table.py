@@ -47,6 +47,10 @@ CASES = {
         '--robots 100 --decisions 1 --seconds 34',
         goal_ms=250,
     ),
+    'overload_hundred': Case(
+        '100 robots, 10 changing committed subjects at 10 Hz',
+        '--robots 100 --scenes 10 --changing --decisions 1 --seconds 4 --drain 2',
+    ),
     'fifty': Case(
         '50 robots, committed, 10 Hz, 4 decisions/s',
         '--robots 50 --decisions 4 --seconds 8.5',
@@ -70,6 +74,10 @@ CASES = {
         '5 robots beside a video stream',
         '--robots 5 --video 36 --decisions 2 --seconds 17',
         goal_ms=100,
+    ),
+    'overload_video': Case(
+        '5 robots beside a video stream, 10 changing committed subjects',
+        '--robots 5 --video 36 --scenes 10 --changing --decisions 2 --seconds 10',
     ),
     'agreed': Case(
         '20 robots, one agreed decision',

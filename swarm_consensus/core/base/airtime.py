@@ -15,6 +15,16 @@ PACKET_NS = 450_000
 BYTE_NS = 250
 # The payload of a full packet, if the frame is signed.
 PAYLOAD_BYTES = 950
+# The heartbeats of so many robots would fill the channel by themselves.
+FULL_ROBOTS = 200
+# The limits of other traffic are sized for the room that the heartbeats of so many robots leave.
+PLANNED_ROBOTS = 50
+ROOM_MIN = 0.25
+
+
+def room_factor(robots: int) -> float:
+    """Return the factor, at most 1, by which the heartbeats of a swarm lower those limits."""
+    return min(1.0, max(ROOM_MIN, (FULL_ROBOTS - robots) / (FULL_ROBOTS - PLANNED_ROBOTS)))
 
 
 def airtime_ns(payload_bytes: int, copies: int = 1) -> int:

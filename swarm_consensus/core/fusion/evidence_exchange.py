@@ -77,6 +77,9 @@ if TYPE_CHECKING:
 
 # A batch of items may fill at most 1/BATCH_SHARE of a frame.
 BATCH_SHARE = 3
+# The pace charges a repair only once it is sent, so all its copies must fit into an access point's
+# queue. This is a whole table for each of 50 robots.
+REPAIR_BURST_BYTES_MAX = 150_000
 # Timeout multiplier for robots out of direct range: their heartbeats need one hello per hop, and
 # some hellos are lost.
 FAR_FACTOR = 2
@@ -134,7 +137,7 @@ class EvidenceExchange(Feature):
             for policy in config.policies
         )
         self._relay = Relay(
-            relay_config(config, incarnation),
+            relay_config(config, incarnation, is_paced=core.behaviour.paces_evidence),
             random,
             self._admit_item,
             self._signer.verify,
@@ -344,10 +347,10 @@ class EvidenceExchange(Feature):
     def _send_effects(self, sender: Sender, now_ns: int) -> None:
         """Send the messages of the relay and of the rounds, as far as the pace allows."""
         may_send = self.pace.own.is_open(now_ns)
-        holds_repairs = not self.pace.repairs.is_open(now_ns)
-        batches = [
-            self._relay.take_effects(holds_repairs or sender.has_backlog(TrafficClass.BELIEF))
-        ]
+        has_backlog = sender.has_backlog(TrafficClass.BELIEF)
+        holds_repairs = has_backlog or not self.pace.repairs.is_open(now_ns)
+        holds_tables = has_backlog or not self.pace.tables.is_open(now_ns)
+        batches = [self._relay.take_effects(holds_repairs, hold_tables=holds_tables)]
         if may_send:
             for fusion in self._fusions:
                 batches += fusion.take_effects()
@@ -422,7 +425,7 @@ class EvidenceExchange(Feature):
         return RobustFusion(*self._fusion_arguments)
 
 
-def relay_config(config: RuntimeConfig, incarnation: int) -> RelayConfig:
+def relay_config(config: RuntimeConfig, incarnation: int, *, is_paced: bool) -> RelayConfig:
     """Return the settings of the relay."""
     near_ticks = max(1, config.peer_timeout_ns // config.tick_ns)
     return RelayConfig(
@@ -438,4 +441,5 @@ def relay_config(config: RuntimeConfig, incarnation: int) -> RelayConfig:
         relay_ticks=ticks(config, config.belief_resend_ns),
         topics_max=config.subjects_open_max,
         batch_bytes_max=config.frame_bytes_max // BATCH_SHARE,
+        copied_bytes_max=REPAIR_BURST_BYTES_MAX if is_paced else 0,
     )

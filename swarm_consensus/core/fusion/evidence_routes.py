@@ -7,13 +7,18 @@ robots' evidence from the leader only while it must explain why a subject is und
 
 from __future__ import annotations
 
-from swarm_consensus.core.base.airtime import airtime_ns
+from collections import Counter
+from collections.abc import Iterable, Iterator
+
+from swarm_consensus.core.base.airtime import PAYLOAD_BYTES, airtime_ns
+from swarm_consensus.core.base.airtime_allowance import AirtimeAllowance
 from swarm_consensus.core.fusion.evidence_receivers import EvidenceReceivers
 from swarm_consensus.core.fusion.own_items import OwnItems
 from swarm_consensus.core.fusion.pace import EvidencePace
 from swarm_consensus.core.fusion.protocol.effects import FusionSend
 from swarm_consensus.core.fusion.protocol.messages import Hello, Items, RelayItem, Vector
 from swarm_consensus.core.fusion.protocol.relay import Relay
+from swarm_consensus.core.membership.overlay import SMALL_SWARM
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.wire import MESSAGES
 
@@ -94,15 +99,27 @@ class EvidenceRoutes:
     def _send_items(self, message: Items, send: FusionSend, now_ns: int) -> None:
         evidence = [item for item in message.items if self._receivers.is_evidence(item.topic)]
         # Only the items that this robot publishes have a key.
-        if not (evidence and send.key):
-            self._sender.offer(message, send.to, send.key, urgent=bool(evidence))
-            if evidence:
-                size_bytes = sum(item.size_bytes for item in evidence)
-                self._pace.repairs.spend(
-                    airtime_ns(size_bytes, self._receivers.copies(send.to)), now_ns
-                )
+        if evidence and send.key:
+            self._own_items.add(evidence[0], now_ns)
             return
-        self._own_items.add(evidence[0], now_ns)
+        copies = self._receivers.copies(send.to)
+        if evidence and self._sender.overlay.is_crowded and copies > SMALL_SWARM:
+            for items in _packets(message.items):
+                self._sender.offer(Items(items), send.to)
+                self._sender.send_evidence_now()
+        else:
+            self._sender.offer(message, send.to, send.key, urgent=bool(evidence))
+        self._charge_repairs(evidence, copies, now_ns)
+
+    def _charge_repairs(self, items: Iterable[RelayItem], copies: int, now_ns: int) -> None:
+        """Charge resent items. The leader alone serves all learners, so that has its own share."""
+        sizes: Counter[AirtimeAllowance] = Counter()
+        for_voters = self._relay.for_voters
+        for item in items:
+            is_table = for_voters is not None and for_voters(item.topic)
+            sizes[self._pace.tables if is_table else self._pace.repairs] += item.size_bytes
+        for allowance, size_bytes in sizes.items():
+            allowance.spend(airtime_ns(size_bytes, copies), now_ns)
 
     def _cost_ns(self, message: object, to: tuple[str, ...]) -> int:
         return airtime_ns(len(MESSAGES.encode(message)), self._receivers.copies(to))
@@ -151,14 +168,31 @@ class EvidenceRoutes:
             for name in core.coordinator.subjects.pending
             if core.coordinator.may_defer_evaluation(name)
         }
+        # Under overload all learners would ask, and the leader could not answer them.
+        is_overloaded = self._sender.overlay.is_crowded and not self._pace.own.is_open(now_ns)
         pulls = {}
         for topic in sorted(filter(self._receivers.is_only_for_voters, undecided.union(awaited))):
             # Most subjects are decided before the first request.
             pulls[topic] = self._pulls.get(topic, relay.now + relay.hello_ticks)
-            if pulls[topic] <= relay.now and self._pace.repairs.is_open(now_ns):
+            may_ask = topic in awaited or not is_overloaded
+            if may_ask and pulls[topic] <= relay.now and self._pace.repairs.is_open(now_ns):
                 stretch = 1 if topic in awaited else self._sender.overlay.stretch
                 pulls[topic] = relay.now + relay.hello_ticks * stretch
                 vector = relay.version_vector(topic)
                 self._sender.offer(vector, (core.raft.leader,), f'pull {topic}')
                 self._pace.repairs.spend(self._cost_ns(vector, (core.raft.leader,)), now_ns)
         self._pulls = pulls
+
+
+def _packets(items: Iterable[RelayItem]) -> Iterator[tuple[RelayItem, ...]]:
+    """Split items into groups that fit into a packet; a larger item is a group by itself."""
+    packet: list[RelayItem] = []
+    room = PAYLOAD_BYTES
+    for item in items:
+        if packet and item.size_bytes > room:
+            yield tuple(packet)
+            packet = []
+            room = PAYLOAD_BYTES
+        packet.append(item)
+        room -= item.size_bytes
+    yield tuple(packet)

@@ -25,7 +25,6 @@ from swarm_consensus.core.fusion.pace import EvidencePace
 from swarm_consensus.core.fusion.protocol.messages import Gathered, Items, RelayItem
 from swarm_consensus.core.fusion.protocol.relay import Relay
 from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.transport.frame import TrafficClass
 
 # From this many robots, evidence goes through one of them.
 GATHER_ROBOTS_MIN = 11
@@ -199,9 +198,7 @@ class Gatherer:
         voters = tuple(voter for voter in core.raft.membership.voters if voter != self._robot)
         if items and voters:
             core.sender.offer(Items(items), voters, urgent=True)
-            # Two packets in one batch would be split again, and acknowledged.
-            core.sender.skip_linger(TrafficClass.BELIEF)
-            core.sender.send()
+            core.sender.send_evidence_now()
 
     def _send_to_all(self, now_ns: int) -> None:
         core = self._core

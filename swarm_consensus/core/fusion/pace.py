@@ -16,6 +16,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Iterator
 
+from swarm_consensus.core.base.airtime import room_factor
 from swarm_consensus.core.base.airtime_allowance import AirtimeAllowance
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decisions.types import GATHER_FORMAT
@@ -32,6 +33,7 @@ OWN_SHARE = 0.35
 REPAIRS_SHARE = 0.1
 GATHERER_SHARE = 0.15
 REPORTS_SHARE = 0.12
+TABLES_SHARE = 0.1
 # A robot saves up its own share for longer in a large swarm, where it holds only a few messages.
 # All robots may spend their savings at once, before any has measured that the channel is slow.
 BURST_NS_MIN = 300 * MILLISECOND
@@ -67,6 +69,7 @@ class EvidencePace:
     :ivar repairs: for the relays, requests and resent items that repair losses.
     :ivar gatherer: for the packets that a gatherer sends before they are full.
     :ivar reports: for the leader's reports to the learners.
+    :ivar tables: for the evidence that learners request from the leader.
     :ivar has_waited: whether evidence of this robot has ever had to wait.
     """
 
@@ -78,7 +81,8 @@ class EvidencePace:
         self.repairs = AirtimeAllowance(now_ns)
         self.gatherer = AirtimeAllowance(now_ns)
         self.reports = AirtimeAllowance(now_ns)
-        self._allowances = (self.own, self.repairs, self.gatherer, self.reports)
+        self.tables = AirtimeAllowance(now_ns)
+        self._allowances = (self.own, self.repairs, self.gatherer, self.reports, self.tables)
         self._robots = 0
         self._period_began_ns = now_ns
         # The allowances that were in heavy use during the last period.
@@ -103,10 +107,16 @@ class EvidencePace:
         if robots != self._robots:
             self._robots = robots
             self.own.set_share(OWN_SHARE / robots, now_ns)
-            self.own.burst_ns = min(max(BURST_NS_MIN, robots * BURST_NS_PER_ROBOT), BURST_NS_MAX)
-            self.repairs.set_share(REPAIRS_SHARE / robots, now_ns)
+            room = room_factor(robots)
+            burst_ns = min(max(BURST_NS_MIN, robots * BURST_NS_PER_ROBOT), BURST_NS_MAX)
+            # A burst drains only as fast as there is room, so its size falls twice as steeply.
+            self.own.burst_ns = round(burst_ns * room**2)
+            self.reports.burst_ns = round(BURST_NS_MAX * room**2)
+            self.repairs.set_share(REPAIRS_SHARE * room / robots, now_ns)
             self.gatherer.set_share(GATHERER_SHARE, now_ns)
             self.reports.set_share(REPORTS_SHARE, now_ns)
+            self.tables.set_share(TABLES_SHARE * room, now_ns)
+            self.tables.burst_ns = self.reports.burst_ns
         period_ns = now_ns - self._period_began_ns
         if period_ns >= PERIOD_NS_MIN and period_ns >= robots * PERIOD_NS_PER_ROBOT:
             self._period_began_ns = now_ns

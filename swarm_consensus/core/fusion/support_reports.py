@@ -7,10 +7,10 @@ needs the reduced pool, to tell whether its own beliefs matter.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
-from swarm_consensus.core.base.airtime import airtime_ns
+from swarm_consensus.core.base.airtime import PAYLOAD_BYTES, airtime_ns
 from swarm_consensus.core.decisions.contest import CONFIDENCE_TOLERANCE, Contest
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.timers import SubjectTimers
@@ -107,11 +107,38 @@ class SupportReports:
             if (policy := self._committed_policy(subject)) is not None:
                 self._timers.set_earlier(subject, self._next_report_ns(subject, policy, now_ns))
         if self._pace.reports.is_open(now_ns) and (due := self._timers.take_due(now_ns)):
-            voters = core.raft.membership.voters
-            learners = tuple(robot for robot in core.members.alive(now_ns) if robot not in voters)
-            size = sum(self._report(subject, learners, now_ns) for subject in due)
-            if size:
-                self._pace.reports.spend(airtime_ns(size, len(learners)), now_ns)
+            self._send_reports(due, now_ns)
+
+    def _send_reports(self, subjects: Sequence[str], now_ns: int) -> None:
+        """Send the reports on some subjects. A crowded swarm gets one packet, and the rest wait."""
+        core = self._core
+        voters = core.raft.membership.voters
+        learners = tuple(robot for robot in core.members.alive(now_ns) if robot not in voters)
+        if not learners:
+            return
+        is_crowded = core.sender.overlay.is_crowded
+        sent_bytes = 0
+        for place, subject in enumerate(subjects):
+            policy = self._committed_policy(subject)
+            supports = self._coordinator.support.recent_supports(subject)
+            if policy is None or not supports:
+                continue
+            contest = self._coordinator.subjects.leading_labels_fusion(subject, now_ns)
+            told = tuple(_as_reported(support, now_ns) for support in supports)
+            report = SupportReport(subject, policy.labels_hash, told, contest)
+            size_bytes = len(MESSAGES.encode(report))
+            if is_crowded and sent_bytes and sent_bytes + size_bytes > PAYLOAD_BYTES:
+                for waiting in subjects[place:]:
+                    self._timers.set(waiting, now_ns)
+                break
+            core.sender.offer(report, learners, f'support {subject}')
+            sent_bytes += size_bytes
+            if subject in self._coordinator.subjects.open:
+                self._record_report(subject, policy, supports[-1], contest, now_ns)
+        if sent_bytes:
+            self._pace.reports.spend(airtime_ns(sent_bytes, len(learners)), now_ns)
+            if is_crowded:
+                core.sender.send_evidence_now()
 
     def _next_report_ns(self, subject: str, policy: Policy, now_ns: int) -> int:
         # Routine reports on all subjects leave together, in one frame.
@@ -129,21 +156,6 @@ class SupportReports:
         if reported is not None and _has_moved(contest, reported.contest, policy):
             return min(routine_ns, reported.sent_ns + stretch * self._core.config.belief_resend_ns)
         return routine_ns
-
-    def _report(self, subject: str, learners: tuple[str, ...], now_ns: int) -> int:
-        """Send the report on a subject, if there is one, and return its size in bytes."""
-        core = self._core
-        policy = self._committed_policy(subject)
-        supports = self._coordinator.support.recent_supports(subject)
-        if policy is None or not supports or not learners:
-            return 0
-        contest = self._coordinator.subjects.leading_labels_fusion(subject, now_ns)
-        told = tuple(_as_reported(support, now_ns) for support in supports)
-        report = SupportReport(subject, policy.labels_hash, told, contest)
-        core.sender.offer(report, learners, f'support {subject}')
-        if subject in self._coordinator.subjects.open:
-            self._record_report(subject, policy, supports[-1], contest, now_ns)
-        return len(MESSAGES.encode(report))
 
     def _record_report(
         self, subject: str, policy: Policy, newest: Support, contest: Contest | None, now_ns: int

@@ -14,6 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Container, Iterable, Sequence
 
+from swarm_consensus.core.base.airtime import room_factor
 from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.raft.config import RaftConfig
 from swarm_consensus.core.raft.messages import AppendEntries
@@ -70,7 +71,8 @@ class Learners:
             self._batch_end = commit
             self._batch_at = now + max(1, len(self.names) // APPENDS_PER_TICK)
             if spares_radio and answer_stretch(len(self.names)) > 1:
-                batch_ticks = len(self.names) // CROWDED_APPENDS_PER_TICK
+                appends_per_tick = CROWDED_APPENDS_PER_TICK * room_factor(len(self.names))
+                batch_ticks = int(len(self.names) / appends_per_tick)
                 self._paid_at = max(self._paid_at, now) + batch_ticks
                 burst_ticks = (CROWDED_BURST_BATCHES - 1) * batch_ticks
                 self._batch_at = max(self._batch_at, self._paid_at - burst_ticks)

@@ -264,6 +264,16 @@ class Sender:
         """Let the next frame of a class leave without the batching delay."""
         self._outbox.skip_linger(of_class)
 
+    def send_evidence_now(self) -> None:
+        """
+        Send the queued evidence, so that further evidence gets another packet.
+
+        A batch of several packets is acknowledged. Among many receivers the acknowledgements wait
+        behind its copies, and it is retransmitted several times.
+        """
+        self._outbox.skip_linger(_BELIEF)
+        self.send()
+
     def queued_bytes(self, of_class: TrafficClass) -> int:
         """Return the size of the messages that are queued in a class."""
         return self._outbox.waiting_bytes(of_class)
@@ -303,6 +313,7 @@ class Sender:
             self.offer(presence, self._own if presence.probing else ())
             return
         overlay = self.overlay
+        self.links.repair.is_crowded = overlay.is_crowded
         to_all, reachability = overlay.start_heartbeat(self.now_ns)
         if to_all or self._peers.name_claim.must_broadcast:
             self._peers.name_claim.must_broadcast = False

@@ -58,6 +58,7 @@ from swarm_consensus.core.subjects.support import DecisionSupport, Support, is_p
 
 SUBJECT_CHARACTERS_MAX = 256
 UNCONFIRMED = 'no quorum of voters is heard whose policy this evidence meets'
+PARTIAL_TABLE = 'this robot is a learner, and the leader may have more evidence'
 
 EvidenceListener = Callable[[Decision, Policy, Iterable[Vote], bool], None]
 
@@ -90,6 +91,8 @@ class DecisionCoordinator:
     :ivar in_use: returns whether a feature still needs an instance, which `keep` then spares.
     :ivar has_partial_evidence: whether this robot receives only part of the evidence on committed
         subjects (evidence_receivers.py) and therefore lets the voters propose.
+    :ivar has_paced_tables: whether the leader may send such a robot only a part of a table that it
+        requests. False only in the replay of an earlier release.
     :ivar peers_keep_tables: returns whether all peers have LIVE_FORMAT. Older releases discard
         evidence at each verdict, and read neither summaries nor evidence at the level AGREED.
     :ivar electorate: returns the policies of the voters, given a level and the time.
@@ -123,6 +126,7 @@ class DecisionCoordinator:
         self.dropped = dropped
         self.weight = config.weight
         self.has_partial_evidence = False
+        self.has_paced_tables = False
         self.belief_health = BeliefHealth(config, self.policies)
         self.on_evidence: EvidenceListener | None = None
         self.on_seen: Callable[[str, int], None] = lambda subject, now_ns: None
@@ -304,7 +308,11 @@ class DecisionCoordinator:
         if has_answered or self.decision_in_force(subject) is not None:
             return None
         reason = undecided_reason(self.belief_health, subject, verdict)
-        answer = no_answer(subject, self.level(subject), Status.UNDECIDED, reason)
+        level = self.level(subject)
+        is_partial = self.has_partial_evidence and level is Level.COMMITTED
+        if is_partial and self.has_paced_tables and verdict.robots < len(self._config.robots):
+            reason += f'; {PARTIAL_TABLE}'
+        answer = no_answer(subject, level, Status.UNDECIDED, reason)
         latency_s = elapsed_ns * 1e-9
         return replace(answer, voters=verdict.voters, latency_s=latency_s, robots=verdict.robots)
 

@@ -428,12 +428,16 @@ class Relay:
 
     # -- output ------------------------------------------------------------------------------------
 
-    def take_effects(self, hold: bool = False) -> FusionEffects | None:
+    def take_effects(
+        self, hold: bool = False, *, hold_tables: bool | None = None
+    ) -> FusionEffects | None:
         """
         Return the messages to send now, or None.
 
         :param hold: whether the radio is congested; deferrable messages such as relays are then
             held.
+        :param hold_tables: the same for requested items that otherwise only voters get; by default
+            `hold`.
         """
         while self._expiries and self._expiries[0][0] <= self._now:
             _, topic, origin, version = heapq.heappop(self._expiries)
@@ -442,8 +446,9 @@ class Relay:
                 known = state.known[origin]
                 if known.version == version:
                     self._expire_item(topic, state, origin, known)
-        if self._pending and not hold:
-            self._relay_due_items()
+        hold_tables = hold if hold_tables is None else hold_tables
+        if self._pending and not (hold and hold_tables):
+            self._relay_due_items(hold=hold, hold_tables=hold_tables)
         for topic in () if hold else sorted(self._vectors):
             if self._topics[topic].vector_due <= self._now:
                 self._send_version_vector(topic)
@@ -455,15 +460,17 @@ class Relay:
         self._outbox = []
         return effects
 
-    def _relay_due_items(self) -> None:
+    def _relay_due_items(self, *, hold: bool, hold_tables: bool) -> None:
         """Relay as many due items as fit into one message; the rest wait for the next tick."""
         room = self._config.batch_bytes_max
         batch: list[RelayItem] = []
+        batch_bytes = 0
         needy: set[str] = set()
         due = [
             (known.due, topic, origin, known)
             for topic, origin in self._pending
             if (known := self._topics[topic].known[origin]).due <= self._now
+            and not (hold if self._compares_digests(topic) else hold_tables)
         ]
         for _, topic, origin, known in sorted(due, key=lambda entry: entry[:3]):
             if not self._vouch_for(known):
@@ -474,6 +481,9 @@ class Relay:
             size += 4 * (len(item.origin) + len(item.topic))
             if batch and (size > room or len(batch) == ITEMS_MAX):
                 break
+            batch_bytes += item.size_bytes
+            if batch and self._is_burst(batch_bytes, needy | known.needy):
+                break
             room -= size
             batch.append(item)
             needy |= known.needy
@@ -482,6 +492,11 @@ class Relay:
         if batch:
             to = () if self.for_voters is None else tuple(sorted(needy))
             self._outbox.append(FusionSend(Items(tuple(batch)), to=to))
+
+    def _is_burst(self, batch_bytes: int, receivers: Collection[str]) -> bool:
+        """Return whether the copies of a batch for named robots would fill the radio's queue."""
+        limit = self._config.copied_bytes_max
+        return self.for_voters is not None and 0 < limit < batch_bytes * len(receivers)
 
     def _with_current_age(self, known: KnownItem) -> RelayItem:
         """Return an item with the time spent here added, rounded up to whole ticks."""

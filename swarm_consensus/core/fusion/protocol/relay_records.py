@@ -29,6 +29,8 @@ class RelayConfig:
         first relay is immediate.
     :param topics_max: maximum number of topics held.
     :param batch_bytes_max: maximum size of a message with items.
+    :param copied_bytes_max: maximum size of all copies of such a message to named robots; 0 for no
+        limit.
     :raises ValueError: a duration is out of range.
     """
 
@@ -44,6 +46,7 @@ class RelayConfig:
     relay_ticks: int = 10
     topics_max: int = 1024
     batch_bytes_max: int = 20_000
+    copied_bytes_max: int = 0
 
     def __post_init__(self) -> None:
         times = (self.tick_us, self.hello_ticks, self.idle_ticks, self.near_ticks, self.far_ticks)

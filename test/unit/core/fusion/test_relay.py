@@ -360,3 +360,22 @@ def test_non_positive_relay_settings_are_rejected() -> None:
     """The error names the invalid setting."""
     with pytest.raises(ValueError, match='above 0'):
         relay(hello_ticks=0)
+
+
+def test_repairs_for_many_robots_leave_in_several_steps() -> None:
+    robots = tuple(f'r{number}' for number in range(20))
+    config = RelayConfig('r0', robots, 1, TICK_US, copied_bytes_max=5_000)
+    relay = Relay(config, Random(1), lambda item: 1_000)
+    relay.for_voters = lambda topic: True
+    for robot in robots[1:10]:
+        relay.receive(robot, Items((RelayItem(robot, 1, 1, TOPIC, bytes(100), 0, b''),)))
+    for robot in robots[10:]:
+        relay.receive(robot, Vector(TOPIC, ()))
+    relay.pass_time(100)
+    repairs = []
+    while effects := relay.take_effects():
+        repairs += [send for send in effects.send if isinstance(send.message, Items)]
+    assert sum(len(send.message.items) for send in repairs) == 9
+    for send in repairs:
+        assert send.to == tuple(sorted(robots[10:]))
+        assert sum(item.size_bytes for item in send.message.items) * len(send.to) <= 5_000

@@ -1,0 +1,142 @@
+"""A swarm whose heartbeats take much of the channel sends no bursts, which would keep it full."""
+
+from collections import Counter
+
+import pytest
+from swarm_testing.virtual_swarm import VirtualSwarm, policy
+from swarm_testing.wifi.run import Run, measure
+from swarm_testing.wifi.workload import Workload
+
+from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.fusion import pace
+from swarm_consensus.core.membership.overlay import CROWDED_ROBOTS_MIN
+from swarm_consensus.core.membership.protocol.messages import PingRequest
+from swarm_consensus.core.membership.reach import CROWDED_PINGS, NUMBER_BASE
+from swarm_consensus.core.runtime.sender import Sender
+from swarm_consensus.core.subjects.coordinator import PARTIAL_TABLE
+from swarm_consensus.core.transport.frame import TrafficClass
+from swarm_consensus.core.transport.links import Links
+from swarm_consensus.simulation.access_point import ACCESS_POINT
+
+pytestmark = pytest.mark.slow
+
+ROBOTS = CROWDED_ROBOTS_MIN + 2
+
+
+def formed():
+    animal = policy(ROBOTS, revise=True, decide_at_deadline=False, evidence_age_max_ns=60 * SECOND)
+    swarm = VirtualSwarm(ROBOTS, policies=[animal], crowd=True, compress_min_bytes=0)
+    swarm.elect()
+    swarm.run(4)
+    return swarm
+
+
+def unclear_answers(swarm, subject):
+    for robot in swarm.robots:
+        swarm.believe(robot, 0.334, 0.333, 0.333, subject=subject)
+    swarm.run(2)
+    answers = [swarm.decisions(robot)[-1] for robot in swarm.robots]
+    assert {(answer.subject, answer.status) for answer in answers} == {(subject, Status.UNDECIDED)}
+    return answers
+
+
+@pytest.fixture
+def acknowledged_copies(monkeypatch):
+    """The number of receivers of each batch of evidence that needs several packets."""
+    copies = []
+    send = Links.send
+
+    def recording(links, traffic_class, batch, receivers, *rest):
+        if traffic_class is TrafficClass.BELIEF and len(batch) > links.batch_bytes:
+            copies.append(len(receivers))
+        return send(links, traffic_class, batch, receivers, *rest)
+
+    monkeypatch.setattr(Links, 'send', recording)
+    return copies
+
+
+def test_reports_on_many_subjects_reach_the_learners_in_single_packets(acknowledged_copies):
+    swarm = formed()
+    subjects = [f'animal/{"enclosure" * 10}{number}' for number in range(12)]
+    for robot in swarm.robots:
+        for subject in subjects:
+            swarm.believe(robot, 0.9, 0.05, 0.05, subject=subject)
+    swarm.run(3)
+    learner = swarm.runtime(swarm.robots[-1])._core.coordinator
+    assert learner.has_partial_evidence
+    assert all(learner.support.recent_supports(subject) for subject in subjects)
+    assert max(acknowledged_copies, default=0) <= 5
+
+
+def test_learners_get_the_table_of_an_unclear_subject_in_single_packets(acknowledged_copies):
+    swarm = formed()
+    for subject in ('animal/first', 'animal/second'):
+        answers = unclear_answers(swarm, subject)
+        assert {len(answer.voters) for answer in answers} == {ROBOTS}
+        assert not any(PARTIAL_TABLE in answer.reason for answer in answers)
+    assert max(acknowledged_copies, default=0) <= 5
+
+
+def test_learner_says_that_its_table_may_be_incomplete(monkeypatch):
+    monkeypatch.setattr(pace, 'TABLES_SHARE', 0.001)
+    answers = unclear_answers(formed(), 'animal')
+    assert any(len(answer.voters) < ROBOTS for answer in answers)
+    for answer in answers:
+        assert (PARTIAL_TABLE in answer.reason) == (len(answer.voters) < ROBOTS)
+
+
+def test_survey_of_the_voters_reach_is_spread_and_still_moves_the_lead(monkeypatch):
+    swarm = formed()
+    pings_by_time = Counter()
+    enqueue = Sender._enqueue
+
+    def recording(sender, message, *arguments, **options):
+        if isinstance(message, PingRequest) and message.number >= NUMBER_BASE:
+            pings_by_time[sender.now_ns] += len(message.robots)
+        return enqueue(sender, message, *arguments, **options)
+
+    monkeypatch.setattr(Sender, '_enqueue', recording)
+    leader = swarm.leader
+    learner = next(r for r in swarm.robots if r not in swarm.status(leader).status.voters)
+    swarm.world.network.cut_one_way(learner, leader)
+    swarm.run(6)
+    assert swarm.leader != leader
+    assert 0 < max(pings_by_time.values()) < 2 * CROWDED_PINGS
+
+
+def test_robots_that_fail_together_are_missed_within_seconds():
+    swarm = formed()
+    voters = swarm.status(swarm.leader).status.voters
+    for robot in [robot for robot in swarm.robots if robot not in voters][: ROBOTS // 2]:
+        swarm.world.crash(robot)
+    swarm.run(8)
+    assert {swarm.status(robot).status.alive for robot in swarm.running} == {
+        tuple(sorted(swarm.running))
+    }
+
+
+@pytest.mark.soak
+def test_hundred_robots_stay_alive_under_overload():
+    load = Workload(robots=100, scenes=10, changing=True, decisions=1, seconds=3, stop=True)
+    figures = measure(load)
+    assert (figures.quorum_losses, figures.not_alive, figures.dead) == (0, 0, 0)
+    assert figures.stop_ms < 250
+
+
+@pytest.mark.soak
+def test_hundred_robots_recover_from_a_channel_that_others_have_filled():
+    run = Run(Workload(robots=100, decisions=1, seconds=8, seed=2))
+    world = run.world
+
+    def send_foreign_burst():
+        for _ in range(107):
+            world.network.access_point.send(world.now_ns, ACCESS_POINT, 99, 1_400, 0, None)
+
+    for image in range(45):
+        world.at(world.now_ns + SECOND + image * SECOND // 30, send_foreign_burst)
+    figures = run.measure()
+    assert figures.one_way_p95_ms > 300
+    assert (figures.quorum_losses, figures.dead) == (0, 0)
+    assert all(len(status.alive) == 100 for status in run.witness.statuses.values())
+    assert figures.decisions_ms[-1] < 500
