@@ -2,8 +2,9 @@
 Catching up after a short gap in the radio, such as a change of access point (docs/traffic.md).
 
 The leader's heartbeats and their responses are regular, so a robot that hears nobody for longer
-than their period is cut off. It then probes on every tick. On the first frame that arrives, it
-sends its recent evidence again and asks its peers for what it missed.
+than their period is cut off. It then probes on every tick, or in a crowded swarm once in that
+period. On the first frame that arrives, it sends its recent evidence again and asks its peers for
+what it missed.
 """
 
 from __future__ import annotations
@@ -41,6 +42,8 @@ class Roaming(Feature):
         self._appended_ns = self._heard_ns
         # The last known leader, since a robot that campaigns forgets it.
         self._leader = ''
+        # The earliest time of the next probe.
+        self._probe_ns = self._heard_ns
         # By peer, when it may be answered again.
         self._answer_from_ns: dict[str, int] = {}
 
@@ -75,8 +78,11 @@ class Roaming(Feature):
         if self._is_in_gap(now_ns):
             if self._leader == self._config.robot:
                 self._core.raft.resync(self._leader)
-            else:
+            elif now_ns >= self._probe_ns:
                 self._core.sender.offer(Resync(0), (self._leader,), PROBE_KEY)
+                # A full channel silences all learners at once.
+                if self._core.sender.overlay.is_crowded:
+                    self._probe_ns = now_ns + self._heartbeat_ns
 
     def ticks_until_due(self, now_ns: int) -> int:
         """Return the number of ticks until the silence is a gap."""

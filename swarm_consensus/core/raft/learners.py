@@ -71,10 +71,10 @@ class Learners:
             self._batch_end = commit
             self._batch_at = now + max(1, len(self.names) // APPENDS_PER_TICK)
             if spares_radio and answer_stretch(len(self.names)) > 1:
-                appends_per_tick = CROWDED_APPENDS_PER_TICK * room_factor(len(self.names))
-                batch_ticks = int(len(self.names) / appends_per_tick)
+                room = room_factor(len(self.names))
+                batch_ticks = int(len(self.names) / (CROWDED_APPENDS_PER_TICK * room))
                 self._paid_at = max(self._paid_at, now) + batch_ticks
-                burst_ticks = (CROWDED_BURST_BATCHES - 1) * batch_ticks
+                burst_ticks = int((CROWDED_BURST_BATCHES * room - 1) * batch_ticks)
                 self._batch_at = max(self._batch_at, self._paid_at - burst_ticks)
         self.waiting = commit > self._batch_end
 

@@ -26,8 +26,8 @@ INTERVAL_NS = 20 * MILLISECOND
 SAMPLES = 8
 # Congestion begins when this many of the kept samples are slow, and lasts until at most one is.
 SLOW_SAMPLES = 5
-# In a crowded swarm, one sample with this much queueing is enough. Its full channel loses most
-# samples, and the robots' own probes keep it full.
+# In a crowded swarm, one sample with this much queueing is an overload, until the next fast one.
+# Its full channel loses most samples, and the robots' own probes keep it full.
 CROWDED_QUEUE_NS = 300 * MILLISECOND
 # How long a short round trip counts; about two link reports.
 FAST_NS = SECOND
@@ -53,6 +53,7 @@ class RepairGate:
         self._queued_ns = max(QUEUE_NS, QUEUE_TICKS * tick_ns)
         self._drained_ns = max(CONGESTED_NS // 2, tick_ns)
         self._overloaded_until_ns = 0
+        self._long_queue_until_ns = 0
         self._shortest_ns = HOLD_NS_MAX
         self._slow: deque[bool] = deque(maxlen=SAMPLES)
         self._full = False
@@ -77,7 +78,7 @@ class RepairGate:
 
     def is_overloaded(self, now_ns: int) -> bool:
         """Return whether a long queue has built up, unlike on a path that is always slow."""
-        return now_ns < self._overloaded_until_ns
+        return now_ns < self._overloaded_until_ns or now_ns < self._long_queue_until_ns
 
     def suspended_ns(self, now_ns: int) -> int:
         """Return for how long congestion has kept fast repair off; 0 if it does not."""
@@ -99,9 +100,15 @@ class RepairGate:
             self._other_fast_until_ns = self._fast_until_ns
         fast = round_trip_ns < CONGESTED_NS
         self._fast_until_ns = now_ns + FAST_NS if fast else 0
-        # One slow or lying peer is no congestion while another responds quickly.
-        if fast or now_ns >= self._other_fast_until_ns:
-            self._sample(round_trip_ns, now_ns)
+        if fast:
+            self._long_queue_until_ns = 0
+        elif now_ns < self._other_fast_until_ns:
+            # One slow or lying peer is no congestion while another responds quickly.
+            return
+        if self.is_crowded and round_trip_ns >= self._shortest_ns + CROWDED_QUEUE_NS:
+            self._long_queue_until_ns = now_ns + HOLD_NS_MIN
+            self.on_congestion(now_ns)
+        self._sample(round_trip_ns, now_ns)
 
     def _sample(self, round_trip_ns: int, now_ns: int) -> None:
         if now_ns // INTERVAL_NS == self._interval:
@@ -109,8 +116,6 @@ class RepairGate:
             return
         self._interval = now_ns // INTERVAL_NS
         self._slow.append(round_trip_ns >= CONGESTED_NS)
-        if self.is_crowded and round_trip_ns >= self._shortest_ns + CROWDED_QUEUE_NS:
-            self._slow.extend([True] * SLOW_SAMPLES)
         slow = sum(self._slow)
         if self._full or slow >= SLOW_SAMPLES:
             self.on_congestion(now_ns)

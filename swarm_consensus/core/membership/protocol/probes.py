@@ -191,7 +191,8 @@ class Probes:
 
     def _probe_indirectly(self, current: _Round) -> None:
         current.called = True
-        if not current.missing:
+        # Helpers multiply the packets, so they are asked only if a suspicion can follow.
+        if all(self._may_be_late(robot, current, current.ends_at) for robot in current.missing):
             return
         able = [
             member.robot
@@ -214,7 +215,8 @@ class Probes:
             return
         silent = sum(not spoke for spoke in current.helpers.values())
         self._awareness.apply_delta(silent if current.helpers else 1)
-        accused = [robot for robot in current.missing if not self._may_be_late(robot, current)]
+        now = self._table.now
+        accused = [robot for robot in current.missing if not self._may_be_late(robot, current, now)]
         for robot in accused:
             self._table.suspect(robot)
         failed = set(accused).intersection(self._table.watched)
@@ -223,12 +225,12 @@ class Probes:
             self._round_at = self._table.now
         self._failed = failed
 
-    def _may_be_late(self, robot: str, current: _Round) -> bool:
+    def _may_be_late(self, robot: str, current: _Round, at: int) -> bool:
         member = self._table.get(robot)
         if member is None or not self.silence_ticks_min:
             return False
         stretch = SEVERAL_SILENT_STRETCH if len(current.asked) > 1 else 1
-        return self._table.now - member.heard_at < self.silence_ticks_min * stretch
+        return at - member.heard_at < self.silence_ticks_min * stretch
 
     def _reconnect(self) -> None:
         """

@@ -61,6 +61,16 @@ def test_robot_is_not_suspected_before_the_least_silence():
     assert me.told(News.SUSPECTED) == ['a']
 
 
+def test_helpers_are_asked_only_in_a_round_that_can_end_in_a_suspicion():
+    me = Lone('a', 'b')
+    me.swim.set_neighbours(True, ('a',), (), (), silence_ticks_min=8 * PROBE)
+    me.hear('a', Ping(1))
+    me.pass_time(4 * PROBE)
+    assert me.sent(Ping) and not me.sent(PingRequest)
+    me.pass_time(12 * PROBE)
+    assert me.sent(PingRequest) and 'a' in me.told(News.SUSPECTED)
+
+
 def test_several_silent_neighbours_are_suspected_after_twice_the_least_silence():
     me = Lone('a', 'b')
     me.swim.set_neighbours(True, ('a', 'b'), (), (), silence_ticks_min=8 * PROBE)

@@ -46,6 +46,8 @@ def test_one_long_queue_overloads_only_a_crowded_swarm():
         assert not gate.is_overloaded(SECOND // 2)
         gate.on_round_trip('r3', 400 * MS, 2 * SECOND)
         assert gate.is_overloaded(2 * SECOND) == is_crowded
+        gate.on_round_trip('r2', 30 * MS, 3 * SECOND)
+        assert not gate.is_overloaded(3 * SECOND)
 
 
 def test_a_path_that_is_always_slow_is_not_overloaded():
