@@ -101,7 +101,7 @@ class Behaviour:
     spares_crowded_radio: bool = True
     """A very large swarm sends fewer heartbeats, reports and appends; learners answer in turns."""
     marks_new_stops: bool = True
-    """A learner of a large swarm also sends its new stop in a traffic class that is marked."""
+    """A robot of a large swarm sends its new stop in a marked traffic class, and repeats that."""
     announces_format_to_new_leader: bool = True
     """A robot announces its format as soon as it has a new leader, unless the format is in use."""
     elects_early: bool = True

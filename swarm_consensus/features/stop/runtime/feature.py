@@ -11,7 +11,7 @@ from collections.abc import Collection, Iterable
 from dataclasses import replace
 
 from swarm_consensus.core.base.reasons import EXPIRED
-from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.membership.protocol.messages import Ping
 from swarm_consensus.core.membership.reach import NUMBER_BASE
@@ -41,6 +41,7 @@ from swarm_consensus.features.stop.protocol.messages import (
     HoldNews,
     Motion,
     RobotMotion,
+    Stop,
     StopNews,
 )
 from swarm_consensus.features.stop.protocol.releases import (
@@ -63,6 +64,9 @@ GATE_NS = SECOND // 2
 # After PING_AFTER_NS without the leader, a robot in a large swarm pings the voters every PING_NS.
 PING_AFTER_NS = SECOND // 4
 PING_NS = SECOND // 10
+# The origin of a stop in a large swarm repeats its broadcast this long after the first. Other
+# robots relay it only unmarked and to a few neighbours, which can take 1 s on a full channel.
+REBROADCAST_AFTER_NS = (40 * MILLISECOND, 120 * MILLISECOND)
 # Number of request ids kept for deduplication.
 REQUESTS_MAX = 256
 # A robot that knows this format persists a stop even before all robots of a new swarm have started.
@@ -143,7 +147,9 @@ class StopFeature(Feature):
         self._behaviour = core.behaviour
         self._routes = StopRoutes(config.robot)
         self._ping_ns = 0
-        self._broadcast_stops: tuple[object, ...] = ()
+        self._broadcast_stops: tuple[Stop, ...] = ()
+        # Times of the remaining repeats of that broadcast, earliest first.
+        self._rebroadcasts_ns: list[int] = []
 
     # -- local requests and the gate ---------------------------------------------------------------
 
@@ -356,6 +362,8 @@ class StopFeature(Feature):
             self._applied_releases = releases.changes
             for stop in fleet.apply_releases(releases.ended):
                 outputs.append(Notice(f'the stop {stop.name} was released'))
+            if not fleet.stops:
+                self._rebroadcasts_ns.clear()
         elif not (fleet.has_urgent_news or ticked and not self._is_idle):
             return
         for key, (_, since) in tuple(self._waiting.items()):
@@ -369,10 +377,12 @@ class StopFeature(Feature):
         if (fleet.has_urgent_news or ticked) and self._all_support_stops:
             news = fleet.take_news(ticked)
             if news is not None:
-                self._send_news(news)
+                self._send_news(news, now_ns)
+        if self._rebroadcasts_ns and now_ns >= self._rebroadcasts_ns[0]:
+            self._repeat_broadcast()
         self._notify_gate(outputs)
 
-    def _send_news(self, news: StopNews) -> None:
+    def _send_news(self, news: StopNews, now_ns: int) -> None:
         parts: Iterable[tuple[StopNews, tuple[str, ...]]] = ((news, ()),)
         if neighbours := self._sender.overlay.audience:
             parts = self._routes.split(
@@ -385,13 +395,15 @@ class StopFeature(Feature):
         holds_known = self._state.format >= KINDS[HoldNews].format
         for part, to in parts:
             message = self.fleet.attach_hold_reasons(part) if holds_known else part
-            if not to and self._has_unmarked_new_stop(part):
-                self._sender.offer(message, in_class=TrafficClass.LOG)
+            if not to:
+                self._reinforce_new_stop(part, message, now_ns)
             self._sender.offer(message, to, urgent=True)
 
-    def _has_unmarked_new_stop(self, news: StopNews) -> bool:
+    def _reinforce_new_stop(
+        self, news: StopNews, message: StopNews | HoldNews, now_ns: int
+    ) -> None:
         """
-        Return True once for each stop of this robot, if Wi-Fi would give its frame no priority.
+        Give a new stop of this robot priority on Wi-Fi, and plan the repeats of its broadcast.
 
         A learner of a large swarm marks only the class LOG (core/transport/marks.py).
         """
@@ -399,8 +411,17 @@ class StopFeature(Feature):
         is_new = bool(own) and own != self._broadcast_stops
         self._broadcast_stops = own
         if not (is_new and self._behaviour.marks_new_stops):
-            return False
-        return not dscp_by_class(self._config.robot, self._config.robots)[TrafficClass.ELECTION]
+            return
+        if not dscp_by_class(self._config.robot, self._config.robots)[TrafficClass.ELECTION]:
+            self._sender.offer(message, in_class=TrafficClass.LOG)
+        if self._sender.overlay.audience:
+            self._rebroadcasts_ns = [now_ns + delay_ns for delay_ns in REBROADCAST_AFTER_NS]
+
+    def _repeat_broadcast(self) -> None:
+        """Send the active stops to all robots, without a question that each would answer."""
+        del self._rebroadcasts_ns[0]
+        self._sender.offer(StopNews(self.fleet.stops, (), ()), in_class=TrafficClass.LOG)
+        self._sender.skip_linger(TrafficClass.LOG)
 
     def _save_stops(self, outputs: list[Output]) -> None:
         try:
@@ -437,4 +458,4 @@ class StopFeature(Feature):
 
     def ticks_until_due(self, now_ns: int) -> int:
         """Return the number of ticks, at least 1, until a timer may be due."""
-        return 1 if self._waiting else self.fleet.ticks_until_due()
+        return 1 if self._waiting or self._rebroadcasts_ns else self.fleet.ticks_until_due()

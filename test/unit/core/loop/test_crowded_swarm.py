@@ -129,7 +129,6 @@ def test_hundred_robots_stay_alive_under_overload(overload):
 
 
 @pytest.mark.soak
-@pytest.mark.xfail(strict=True, reason='one robot misses the first copies; repeats are unmarked')
 def test_stop_reaches_hundred_robots_under_overload(overload):
     assert overload.stop_ms < 250
 

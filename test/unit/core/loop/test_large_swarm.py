@@ -149,6 +149,22 @@ def test_stop_reaches_all_robots_in_one_hop_and_all_report_at_rest():
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize('origin', ['r1', LEARNER])
+@pytest.mark.parametrize('gap_ms', [30, 110])
+def test_origin_repeats_stop_for_robot_that_missed_it_and_hears_no_relay(origin, gap_ms):
+    swarm = settled()
+    run_gates(swarm, 4)
+    world = swarm.world
+    began_ns = world.now_ns
+    far = min({*swarm.robots} - {origin, *ring_neighbours(origin, swarm.robots)})
+    world.network.roam(far, began_ns, began_ns + gap_ms * MILLISECOND)
+    world.network.miss((robot, far) for robot in swarm.robots if robot != origin)
+    world.put(origin, StopRequest(1, True, 0))
+    run_gates(swarm, 0.3)
+    assert gap_ms * MILLISECOND < first_held(swarm, began_ns)[far] < 160 * MILLISECOND
+
+
+@pytest.mark.slow
 def test_motion_gates_stay_open_during_election_and_close_without_majority():
     swarm = settled(crowd=True)
     run_gates(swarm, 4)
