@@ -15,9 +15,9 @@ PACKET_NS = 450_000
 BYTE_NS = 250
 # The payload of a full packet, if the frame is signed.
 PAYLOAD_BYTES = 950
-# The heartbeats of so many robots would fill the channel by themselves.
+# The heartbeats of this many robots would fill the channel by themselves.
 FULL_ROBOTS = 200
-# The limits of other traffic are sized for the room that the heartbeats of so many robots leave.
+# The limits of other traffic are sized for the room that the heartbeats of this many robots leave.
 PLANNED_ROBOTS = 50
 ROOM_MIN = 0.25
 

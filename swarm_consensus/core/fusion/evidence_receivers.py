@@ -30,7 +30,6 @@ class EvidenceReceivers:
         self._relay = relay
         self._gatherer = gatherer
         self.needs_range = needs_range
-        core.coordinator.has_paced_tables = core.behaviour.paces_evidence
         self.gathers = False
         self.gathering_leader = ''
         self.gathering_robot = ''

@@ -55,7 +55,7 @@ class _Packet:
         return not self.size_bytes or self.size_bytes + item.size_bytes <= PAYLOAD_BYTES
 
     def add(self, item: RelayItem, copies: int) -> None:
-        """Count an item that was sent to so many robots."""
+        """Count an item that was sent to this many robots."""
         size_bytes = item.size_bytes
         self.size_bytes += size_bytes
         self.bytes_by_copies[copies] = self.bytes_by_copies.get(copies, 0) + size_bytes

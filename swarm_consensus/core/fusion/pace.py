@@ -107,7 +107,7 @@ class EvidencePace:
         if robots != self._robots:
             self._robots = robots
             room = room_factor(robots)
-            # Decisions wait for new beliefs, so their share falls half as far as the others.
+            # Decisions wait for new beliefs, so their share is reduced only half as much.
             self.own.set_share(OWN_SHARE * (1 + room) / 2 / robots, now_ns)
             burst_ns = min(max(BURST_NS_MIN, robots * BURST_NS_PER_ROBOT), BURST_NS_MAX)
             # A burst drains only as fast as there is room, so its size falls twice as steeply.

@@ -177,7 +177,12 @@ class CoreBuilder:
             admits_repeats=self._behaviour.admits_repeated_requests,
         )
         coordinator = DecisionCoordinator(
-            config, state, request_ids, dropped=self._dropped, peers_keep_tables=peers_keep_tables
+            config,
+            state,
+            request_ids,
+            dropped=self._dropped,
+            peers_keep_tables=peers_keep_tables,
+            has_paced_tables=self._behaviour.paces_evidence,
         )
         core = Core(
             config=config,

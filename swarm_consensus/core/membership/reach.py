@@ -39,8 +39,8 @@ from swarm_consensus.core.runtime_types.events import Notice, Output
 SILENT_TIMEOUTS = 3
 # Maximum number of survey rounds; on lossy links, few replies arrive per round.
 ROUNDS_MAX = 10
-# A crowded swarm pings so many robots in each `probe_timeout`. Each ping costs three packets, and a
-# channel that is full silences followers, so a whole round at once would keep it full.
+# A crowded swarm pings this many robots in each `probe_timeout`. Each ping costs three packets, and
+# a full channel silences followers, so a whole round at once would keep it full.
 CROWDED_PINGS = 16
 # Election timeouts before an unsuccessful survey is repeated; doubles each time.
 PAUSE_TIMEOUTS = 8
@@ -114,7 +114,7 @@ class LeaderReachability:
         members: PeerTracker,
         number: int,
         send: Callable[[object, tuple[str, ...]], object],
-        is_crowded: Callable[[], bool] = lambda: False,
+        is_crowded: Callable[[], bool],
     ) -> None:
         self._robot = config.robot
         self._timeout_ns = config.election_ticks * config.tick_ns

@@ -80,6 +80,8 @@ class DecisionCoordinator:
     Coordinator of one robot's subjects.
 
     :param request_ids: id generator for this robot's own proposals.
+    :param has_paced_tables: whether the leader may send a learner only a part of a table that it
+        requests. False only in the replay of an earlier release.
     :ivar policies: the policies in force; the log may change those of swarm.yaml.
     :ivar subjects: the open subjects and their evidence.
     :ivar attempts: the verdicts that wait to be committed.
@@ -91,8 +93,6 @@ class DecisionCoordinator:
     :ivar in_use: returns whether a feature still needs an instance, which `keep` then spares.
     :ivar has_partial_evidence: whether this robot receives only part of the evidence on committed
         subjects (evidence_receivers.py) and therefore lets the voters propose.
-    :ivar has_paced_tables: whether the leader may send such a robot only a part of a table that it
-        requests. False only in the replay of an earlier release.
     :ivar peers_keep_tables: returns whether all peers have LIVE_FORMAT. Older releases discard
         evidence at each verdict, and read neither summaries nor evidence at the level AGREED.
     :ivar electorate: returns the policies of the voters, given a level and the time.
@@ -107,6 +107,7 @@ class DecisionCoordinator:
         *,
         dropped: Counter[str],
         peers_keep_tables: Callable[[], bool],
+        has_paced_tables: bool,
     ) -> None:
         self._config = config
         self._state = state
@@ -126,7 +127,7 @@ class DecisionCoordinator:
         self.dropped = dropped
         self.weight = config.weight
         self.has_partial_evidence = False
-        self.has_paced_tables = False
+        self._has_paced_tables = has_paced_tables
         self.belief_health = BeliefHealth(config, self.policies)
         self.on_evidence: EvidenceListener | None = None
         self.on_seen: Callable[[str, int], None] = lambda subject, now_ns: None
@@ -225,7 +226,11 @@ class DecisionCoordinator:
         if policy.level is Level.AGREED:
             self._pass_to_agreement(subject, verdict, evaluation)
             return
-        if verdict is not None and verdict.status.answered and not self._lacks_evidence(policy):
+        if (
+            verdict is not None
+            and verdict.status.answered
+            and not self._lacks_evidence(policy.level)
+        ):
             verdict = self._check_voter_policies(subject, verdict, current, evaluation)
         if verdict is None:
             return
@@ -236,8 +241,8 @@ class DecisionCoordinator:
         else:
             self._propose_if_due(subject, verdict, evaluation)
 
-    def _lacks_evidence(self, policy: Policy) -> bool:
-        return self.has_partial_evidence and policy.level is Level.COMMITTED
+    def _lacks_evidence(self, level: Level) -> bool:
+        return self.has_partial_evidence and level is Level.COMMITTED
 
     def _record_support(self, subject: str, policy: Policy, now_ns: int) -> Support | None:
         """Record and return what the evidence of a quorum says; None without a quorum."""
@@ -251,7 +256,7 @@ class DecisionCoordinator:
             born_ns=now_ns - fused.oldest_ns,
             disagreement=fused.disagreement,
         )
-        if not self._lacks_evidence(policy):
+        if not self._lacks_evidence(policy.level):
             self.support.record(subject, support)
         return support
 
@@ -309,8 +314,8 @@ class DecisionCoordinator:
             return None
         reason = undecided_reason(self.belief_health, subject, verdict)
         level = self.level(subject)
-        is_partial = self.has_partial_evidence and level is Level.COMMITTED
-        if is_partial and self.has_paced_tables and verdict.robots < len(self._config.robots):
+        misses_robots = verdict.robots < len(self._config.robots)
+        if self._lacks_evidence(level) and self._has_paced_tables and misses_robots:
             reason += f'; {PARTIAL_TABLE}'
         answer = no_answer(subject, level, Status.UNDECIDED, reason)
         latency_s = elapsed_ns * 1e-9

@@ -27,7 +27,7 @@ SAMPLES = 8
 # Congestion begins when this many of the kept samples are slow, and lasts until at most one is.
 SLOW_SAMPLES = 5
 # In a crowded swarm, one sample with this much queueing is an overload, until the next fast one.
-# Its full channel loses most samples, and the robots' own probes keep it full.
+# Waiting for more samples would not do: a full channel loses most, and probes keep it full.
 CROWDED_QUEUE_NS = 300 * MILLISECOND
 # How long a short round trip counts; about two link reports.
 FAST_NS = SECOND
