@@ -746,7 +746,8 @@ inference:
   #reliability: auto
   # Path of the ONNX model. Required.
   #model: ""
-  # SHA-256 that the model file must have, in hex. Empty: any.
+  # Hash that the model must have, in hex, as `swarm check` prints it. For a single file, this is
+  # its SHA-256. Empty: any.
   #model_hash: ""
   # Name of the model in `swarm models`. Empty: the name of its file, without the suffix.
   #model_name: ""
@@ -759,9 +760,11 @@ inference:
   # Maximum loss of accuracy on the held-out batch that is accepted from new parameters. Between 0
   # and 1.
   #trial_margin: 0.02
-  # Time after which the trial of a pushed file counts as hung. TensorRT may need more. Between 1
+  # Time after which the trial of a pushed file counts as hung. An engine is built before. Between 1
   # and 86400 s.
   #trial_timeout: 120.0
+  # Time after which the building of a TensorRT engine counts as hung. Between 1 and 86400 s.
+  #engine_timeout: 3600.0
   # Names of the model's outputs, in order. In swarm.yaml the default is the subject's labels. A
   # detector may provide its own.
   #labels: []
@@ -836,6 +839,12 @@ inference:
   # Divisor after `mean`: one number for all channels, or one for each. Empty: 1, or from the
   # model's metadata if `scale` and `mean` are not set either. At least 1e-09.
   #std: []
+  # Stretch the values of a 16-bit or float gray image, such as a thermal one, to the range of an
+  # 8-bit image, before `scale`, `mean` and `std`.
+  #stretch_range: false
+  # With `stretch_range`: the two values that become black and white. Empty: the darkest and the
+  # brightest of each image, without outliers.
+  #stretch_limits: []
   # Replaces non-finite pixels of a float image, before scaling. Between -1000000000 and 1000000000.
   #nan_value: 0.0
   # Replaces invalid ranges: NaN, or outside `range_min` and `range_max` of the message. Infinity

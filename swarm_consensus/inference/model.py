@@ -61,7 +61,6 @@ class LoadedModel:
     def __init__(self, spec: Spec, content: bytes | None = None) -> None:
         opened = OpenedModel(spec, content)
         self._opened = opened
-        self._session = opened.session
         source = opened.source
         metadata, warnings = _checked_metadata(spec, opened)
         spec = with_size(spec, source.shape, metadata)
@@ -71,7 +70,7 @@ class LoadedModel:
         self.spec = spec
         self._metadata = metadata
         shape = input_shape(spec, source.name, source.shape)
-        output = _choose_output(spec, opened.path, self._session.get_outputs())
+        output = _choose_output(spec, opened.path, self._opened.session.get_outputs())
         check_output(spec, output.name, output.shape)
         self.preprocessor = _make_preprocessor(spec, shape, opened.input_dtype, metadata)
         self._output_names = [output.name]
@@ -86,7 +85,7 @@ class LoadedModel:
         :raises Exception: any onnxruntime error; see `describe_error`.
         """
         # onnxruntime reads a contiguous array in place, so the input is not copied.
-        (output,) = self._session.run(self._output_names, self._feed)
+        (output,) = self._opened.run(self._output_names, self._feed)
         return np.asarray(output).reshape(-1)
 
     @property

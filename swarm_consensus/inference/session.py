@@ -7,18 +7,18 @@ its input.
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 import hashlib
 from pathlib import Path
-import stat
 from typing import Any
 
 import numpy as np
+from numpy.typing import NDArray
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.processes.progress import PROGRESS
-from swarm_consensus.inference.errors import ModelError, describe_error
-from swarm_consensus.inference.providers import (
+from swarm_consensus.inference.accelerators.providers import (
     CPU,
     TENSORRT,
     choose_providers,
@@ -26,6 +26,8 @@ from swarm_consensus.inference.providers import (
     parse_options,
     with_engine_cache,
 )
+from swarm_consensus.inference.errors import ModelError, describe_error
+from swarm_consensus.inference.model_files import hash_file, hash_model
 from swarm_consensus.inference.shapes import Axis, format_shape
 from swarm_consensus.inference.spec import ModelTask, Spec
 
@@ -60,8 +62,7 @@ class ModelInfo:
     """
     Information gathered while loading a model.
 
-    :param sha256: hex hash of the model file or its replacement content, excluding external weight
-        files.
+    :param sha256: hex hash of the model's files (`hash_model`), or of its replacement content.
     :param providers: active execution providers, in order.
     :param fallback: description of the wanted providers that are unused; '' if all are used.
     :param run_time: duration of the fastest warm-up run in seconds; NaN without warm-up.
@@ -93,13 +94,8 @@ class OpenedModel:
     def __init__(self, spec: Spec, content: bytes | None = None) -> None:
         self.path = Path(spec.model).expanduser().absolute()
         if content is None:
-            self.sha256 = hash_file(self.path)
-            if spec.model_hash and spec.model_hash.lower() != self.sha256:
-                raise ModelError(
-                    f'model {self.path} has SHA-256 {self.sha256}, but model_hash asks for '
-                    f'{spec.model_hash.lower()}: it is another model, or was changed or damaged '
-                    'on the way; copy the right file, or set model_hash to what it is'
-                )
+            self.sha256 = hash_model(self.path)
+            _check_hash(self.path, self.sha256, spec.model_hash.lower())
         else:
             self.sha256 = hashlib.sha256(content).hexdigest()
         self._choice = choose_providers(
@@ -132,6 +128,10 @@ class OpenedModel:
     def input_dtype(self) -> np.dtype[Any]:
         """Return the numpy type of the input."""
         return np.dtype(INPUT_TYPES[self.source.type])
+
+    def run(self, output_names: Sequence[str], feed: Mapping[str, NDArray[Any]]) -> list[Any]:
+        """Run the model; raise any error of onnxruntime."""
+        return list(self.session.run(output_names, feed))
 
     def info(
         self, shape: tuple[int, ...], output_name: str, run_time: float, warnings: tuple[str, ...]
@@ -189,41 +189,19 @@ class OpenedModel:
                 return session
 
 
-def hash_file(path: Path) -> str:
-    """
-    Return the SHA-256 of a file as hex.
-
-    :raises ModelError: the file is missing, not a regular file, empty or unreadable.
-    """
-    try:
-        mode = path.stat().st_mode
-    except (FileNotFoundError, NotADirectoryError):
+def _check_hash(path: Path, sha256: str, wanted: str) -> None:
+    if wanted in ('', sha256):
+        return
+    if wanted == hash_file(path):
         raise ModelError(
-            f'model {path} does not exist: set model to the path of an ONNX file (a relative one '
-            f'is looked for from {Path.cwd()})'
-        ) from None
-    except OSError as error:
-        raise ModelError(_unreadable(path, error)) from error
-    if stat.S_ISDIR(mode):
-        raise ModelError(f'model {path} is a directory: set model to the ONNX file in it')
-    if not stat.S_ISREG(mode):
-        # Reading from a pipe would block forever.
-        raise ModelError(
-            f'model {path} is not a regular file: set model to the path of an ONNX file'
+            f'model_hash covers only the graph of model {path}, and not its weight files: if these '
+            f'are the right weights, set model_hash to {sha256}'
         )
-    try:
-        with path.open('rb') as file:
-            digest = hashlib.file_digest(file, 'sha256')
-            size = file.tell()
-    except OSError as error:
-        raise ModelError(_unreadable(path, error)) from error
-    if size == 0:
-        raise ModelError(f'model {path} is empty: copy the ONNX file again')
-    return digest.hexdigest()
-
-
-def _unreadable(path: Path, error: OSError) -> str:
-    return f'model {path} cannot be read: {error.strerror}; make it readable for this user'
+    raise ModelError(
+        f'model {path} has SHA-256 {sha256}, but model_hash asks for {wanted}: it is another '
+        'model, or was changed or damaged on the way; copy the right file, or set model_hash to '
+        'what it is'
+    )
 
 
 def _session_options(spec: Spec) -> onnxruntime.SessionOptions:

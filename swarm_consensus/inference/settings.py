@@ -36,7 +36,8 @@ class InferenceSettings(SettingsGroup):
     model: Annotated[str, Option(required=True, file=True)] = ''
     """Path of the ONNX model."""
     model_hash: str = ''
-    """SHA-256 that the model file must have, in hex. Empty: any."""
+    """Hash that the model must have, in hex, as `swarm check` prints it. For a single file, this is
+    its SHA-256. Empty: any."""
     model_name: str = ''
     """Name of the model in `swarm models`. Empty: the name of its file, without the suffix."""
     exchange: str = ''
@@ -48,7 +49,9 @@ class InferenceSettings(SettingsGroup):
     trial_margin: Annotated[float, Option(0.0, 1.0)] = 0.02
     """Maximum loss of accuracy on the held-out batch that is accepted from new parameters."""
     trial_timeout: Annotated[float, Option(1.0, 86_400.0, 's')] = 120.0
-    """Time after which the trial of a pushed file counts as hung. TensorRT may need more."""
+    """Time after which the trial of a pushed file counts as hung. An engine is built before."""
+    engine_timeout: Annotated[float, Option(1.0, 86_400.0, 's')] = 3600.0
+    """Time after which the building of a TensorRT engine counts as hung."""
     labels: tuple[str, ...] = ()
     """Names of the model's outputs, in order. In swarm.yaml the default is the subject's labels. A
     detector may provide its own."""
@@ -120,6 +123,12 @@ class InferenceSettings(SettingsGroup):
     std: Annotated[tuple[float, ...], Option(1e-9)] = ()
     """Divisor after `mean`: one number for all channels, or one for each. Empty: 1, or from the
     model's metadata if `scale` and `mean` are not set either."""
+    stretch_range: bool = False
+    """Stretch the values of a 16-bit or float gray image, such as a thermal one, to the range of an
+    8-bit image, before `scale`, `mean` and `std`."""
+    stretch_limits: tuple[float, ...] = ()
+    """With `stretch_range`: the two values that become black and white. Empty: the darkest and the
+    brightest of each image, without outliers."""
     nan_value: Annotated[float, Option(-1e9, 1e9)] = 0.0
     """Replaces non-finite pixels of a float image, before scaling."""
     scan_nan: Literal['range_max', 'range_min', 'zero'] = 'range_max'

@@ -161,6 +161,8 @@ class Spec:
     scale: float = 0.0
     mean: tuple[float, ...] = ()
     std: tuple[float, ...] = ()
+    stretch_range: bool = False
+    stretch_limits: tuple[float, ...] = ()
     nan_value: float = 0.0
     scan_nan: ScanFill = ScanFill.RANGE_MAX
     scan_range_max: float = 0.0
@@ -175,6 +177,7 @@ class Spec:
     activation: Activation | None = None
     classes: tuple[str, ...] = ()
     provider_options: tuple[str, ...] = ()
+    engine_timeout: float = 3600.0
     centre_crop: CentreCrop = CentreCrop()
     auto: tuple[str, ...] = ()
 
@@ -197,7 +200,7 @@ class Spec:
         if self.model_hash and not _is_sha256(self.model_hash):
             raise ModelError(
                 f'model_hash is {self.model_hash!r}: give the 64 hexadecimal digits that '
-                f'`sha256sum {self.model}` prints, or leave it empty'
+                '`swarm check` prints, or leave it empty'
             )
         if self.prior:
             if len(self.prior) != len(self.labels):
@@ -229,6 +232,14 @@ class Spec:
                 raise ModelError(
                     f'{name} has {count} values, but color {self.color.value!r} has {channels}: '
                     'give one for all channels or one for each'
+                )
+        if self.stretch_limits:
+            if not self.stretch_range:
+                raise ModelError('stretch_limits has no effect: set stretch_range, or remove it')
+            if len(self.stretch_limits) != 2 or self.stretch_limits[0] >= self.stretch_limits[1]:
+                raise ModelError(
+                    f'stretch_limits is {list(self.stretch_limits)}: give the value of black, and '
+                    'then the higher one of white'
                 )
         if self.crop:
             if len(self.crop) != 4:

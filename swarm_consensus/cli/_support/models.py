@@ -11,9 +11,9 @@ from typing import Any
 from swarm_consensus.cli._support.validation import named_nodes
 from swarm_consensus.core.base.node_spec import NodeSpec
 from swarm_consensus.core.base.values import value
+from swarm_consensus.inference.accelerators.providers import CPU
 from swarm_consensus.inference.labels import abridged
 from swarm_consensus.inference.manifest import INFERENCE_NODE
-from swarm_consensus.inference.providers import CPU
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
 
 

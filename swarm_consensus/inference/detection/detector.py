@@ -81,7 +81,6 @@ class Detector:
     def __init__(self, spec: Spec, content: bytes | None = None) -> None:
         opened = OpenedModel(spec, content)
         self._opened = opened
-        self._session = opened.session
         source = opened.source
         metadata = find_metadata(opened.path, opened.properties, spec.task, not spec.labels)
         labels = spec.labels or metadata.labels
@@ -99,7 +98,7 @@ class Detector:
         shape = input_shape(spec, source.name, declared)
         pictures = np.zeros((shape[0] * self.batch, *shape[1:]), opened.input_dtype)
         self._set_input(pictures, picture_size(spec, shape))
-        known = [output.name for output in self._session.get_outputs()]
+        known = [output.name for output in self._opened.session.get_outputs()]
         self._names = [spec.output] if spec.output else known
         layout = recognise(self._first_run(spec), spec.detector, labels, metadata, *self._size)
         self.layout = layout
@@ -181,7 +180,7 @@ class Detector:
         buffer = self.preprocessor.buffer
         if self._sides is not None and buffer is not self._feed[self._opened.source.name]:
             self._set_input(buffer, picture_size(self.spec, buffer.shape))
-        answers = self._session.run(self._names, self._feed)
+        answers = self._opened.run(self._names, self._feed)
         return [answer[0] for answer in answers] if self.layout.batched else answers
 
     def decode_boxes(self, answers: Sequence[NDArray[Any]], thresholds: Thresholds) -> Boxes:
@@ -268,14 +267,14 @@ class Detector:
 
     def _first_run(self, spec: Spec) -> list[Output]:
         """Run on zeros to find the output shapes and the box encoding."""
-        known = [output.name for output in self._session.get_outputs()]
+        known = [output.name for output in self._opened.session.get_outputs()]
         if spec.output and spec.output not in known:
             raise ModelError(
                 f'output is {spec.output!r}, but model {spec.model} has no such output: leave it '
                 f'out, or choose one of {", ".join(known)}'
             )
         try:
-            answers = self._session.run(self._names, self._feed)
+            answers = self._opened.run(self._names, self._feed)
         except Exception as error:
             raise ModelError(
                 f'model {spec.model} fails on an all-zero test input: {describe_error(error)}'

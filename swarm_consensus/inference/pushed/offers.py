@@ -32,6 +32,8 @@ FILE_SETTINGS = (
     'scale',
     'mean',
     'std',
+    'stretch_range',
+    'stretch_limits',
 )
 
 

@@ -7,9 +7,13 @@ import onnxruntime
 import pytest
 from swarm_testing.onnx_models import linear_model
 
+from swarm_consensus.inference.accelerators.providers import (
+    choose_providers,
+    describe_fallback,
+    parse_options,
+)
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.model import LoadedModel
-from swarm_consensus.inference.providers import choose_providers, describe_fallback, parse_options
 from swarm_consensus.inference.spec import spec_from
 
 CPU, CUDA, TENSORRT = 'CPUExecutionProvider', 'CUDAExecutionProvider', 'TensorrtExecutionProvider'
@@ -99,7 +103,7 @@ def test_each_provider_gets_its_options_and_each_model_its_engine_cache(on_gpu, 
     options = ('tensorrt.trt_fp16_enable=True', f'tensorrt.trt_engine_cache_path={tmp_path}/cache')
     model = on_gpu(*options, 'cuda.device_id = 1')
     (cache,) = (tmp_path / 'cache').iterdir()
-    assert model._session.given == {
+    assert model._opened.session.given == {
         TENSORRT: {
             'trt_fp16_enable': 'true',
             'trt_engine_cache_enable': 'true',
@@ -124,6 +128,6 @@ def test_fallback_to_the_next_provider_keeps_the_failure_reason(on_gpu, monkeypa
 def test_a_fallback_during_a_run_is_reported(on_gpu):
     model = on_gpu()
     # onnxruntime replaces its providers in this way when one raises EPFail in a run.
-    model._session.given = {CPU: {}}
+    model._opened.session.given = {CPU: {}}
     assert model.info.providers == (CPU,)
     assert model.info.fallback.startswith(f'running on {CPU}: {TENSORRT}, {CUDA} failed while')

@@ -22,7 +22,7 @@ GOOD = {'input': 'image', 'model': 'm.onnx', 'labels': ['a', 'b']}
         ({'labels': ['a']}, 'labels has 1 entries'),
         ({'labels': ['a', '']}, 'labels has an empty entry'),
         ({'labels': ['a', 'b', 'a']}, "labels has 'a' twice"),
-        ({'model_hash': 'abc'}, 'sha256sum m.onnx'),
+        ({'model_hash': 'abc'}, '`swarm check` prints'),
         ({'model_hash': 'x' * 64}, '64 hexadecimal digits'),
         ({'prior': [0.5]}, 'prior has 1 values for 2 labels'),
         ({'prior': [1.0, 0.0]}, 'prior has a value that is not above 0'),

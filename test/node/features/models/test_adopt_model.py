@@ -14,7 +14,7 @@ from std_msgs.msg import Float32MultiArray, MultiArrayLayout
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.onnx_models import linear_model
 
-from swarm_consensus.inference.session import hash_file
+from swarm_consensus.inference.model_files import hash_file
 from swarm_consensus.msg import Belief
 from swarm_consensus.srv import AdoptModel
 

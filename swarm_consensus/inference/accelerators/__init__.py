@@ -1,0 +1,1 @@
+"""Execution providers of onnxruntime, and the engines that TensorRT builds."""
