@@ -33,11 +33,21 @@ def unmap_large_buffers() -> None:
     By default it keeps freed buffers of up to 32 MiB, separately for each thread. Every copy of a
     large request would then stay in memory.
     """
+    set_heap_thresholds(mmap_bytes=_LARGE_BYTES, trim_bytes=_LARGE_BYTES)
+
+
+def set_heap_thresholds(*, mmap_bytes: int, trim_bytes: int) -> None:
+    """
+    Tell glibc when to return freed memory to the kernel; other C libraries are left as they are.
+
+    :param mmap_bytes: a buffer of this size is mapped separately, and unmapped when it is freed.
+    :param trim_bytes: a heap shrinks once this much is free at its end.
+    """
     import ctypes
 
     if (set_option := getattr(ctypes.CDLL(None), 'mallopt', None)) is not None:
-        set_option(_M_MMAP_THRESHOLD, _LARGE_BYTES)
-        set_option(_M_TRIM_THRESHOLD, _LARGE_BYTES)
+        set_option(_M_MMAP_THRESHOLD, mmap_bytes)
+        set_option(_M_TRIM_THRESHOLD, trim_bytes)
 
 
 @contextmanager

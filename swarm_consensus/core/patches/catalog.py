@@ -23,7 +23,7 @@ class UnknownPatchError(Exception):
 @dataclass(frozen=True, slots=True)
 class Patch:
     """
-    One change to rclpy, launch or the middleware. The texts are Markdown.
+    One change to rclpy, launch, the middleware or the allocator. The texts are Markdown.
 
     :param name: its name in `OFF_VARIABLE`.
     :param tested_on: the versions on which it has run, not those whose source was only read.
@@ -139,6 +139,15 @@ HIDDEN_SUBSCRIPTION = Patch(
     change="Removes that subscription from the node's private `_subscriptions`, and polls it",
     when_off='Driving needs more CPU time',
     tested_on=_RCLPY,
+)
+IMAGE_BUFFERS = Patch(
+    'image-buffers',
+    defect='rclpy takes each message through three buffers, and glibc returns their pages to the '
+    'kernel after each camera image',
+    change='Calls `mallopt` in a process whose model reads images. Each heap then keeps up to '
+    '64 MiB of freed memory',
+    when_off='A large image needs more CPU time',
+    tested_on=f'{_RCLPY}, glibc 2.36',
 )
 NO_PARAMETER_EVENTS = Patch(
     'no-parameter-events',

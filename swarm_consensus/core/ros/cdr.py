@@ -103,6 +103,14 @@ class CdrReader:
         count = self.length()
         return self.numbers('f', 4, count) if count else ()
 
+    def float_array(self) -> NDArray[np.float32]:
+        """Return a sequence of float32, without copying it if it has this host's byte order."""
+        count = self.length()
+        start = self.at
+        self.skip(4, count)
+        values = np.frombuffer(self._data, f'{self._order}f4', count, start)
+        return values.astype(np.float32, copy=False)
+
     def doubles(self, count: int) -> NDArray[np.float64]:
         """Read `count` consecutive float64 values."""
         self.at += -(self.at - ORIGIN) % DOUBLE_BYTES

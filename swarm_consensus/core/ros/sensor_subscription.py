@@ -33,6 +33,7 @@ class SensorSubscription:
         found, then reliable for as long as all of them are.
     :param settings: node parameters; a QoS override for reliability takes precedence.
     :param lost: callback for message-lost events.
+    :param raw: whether `receive` gets serialized messages.
     """
 
     def __init__(
@@ -47,6 +48,7 @@ class SensorSubscription:
         settings: NodeParameters,
         lost: Callable[[Any], None],
         group: CallbackGroup,
+        raw: bool = False,
     ) -> None:
         self._node = node
         self._topic = topic
@@ -69,6 +71,7 @@ class SensorSubscription:
                 callback_group=group,
                 event_callbacks=events,
                 qos_overriding_options=QoSOverridingOptions(kinds),
+                raw=raw,
             )
 
         self._subscribe = subscribe

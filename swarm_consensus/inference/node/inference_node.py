@@ -19,6 +19,7 @@ from rclpy.clock import Clock, ClockType
 from rclpy.task import Future
 
 from swarm_consensus.core.base.parameter import Value
+from swarm_consensus.core.patches.image_buffers import keep_image_buffers
 from swarm_consensus.core.patches.parking import YieldingFuture
 from swarm_consensus.core.ros.executor import node_main
 from swarm_consensus.core.ros.host_addresses import AddressWatch
@@ -42,6 +43,7 @@ from swarm_consensus.inference.node.model_adoption import AdoptionRequest, Model
 from swarm_consensus.inference.node.model_following import ModelFollowing, accuracy
 from swarm_consensus.inference.node.model_topics import ModelTopics
 from swarm_consensus.inference.node.output import ActiveModel, Arrival, InferenceOutput
+from swarm_consensus.inference.node.sensor_views import view_message
 from swarm_consensus.inference.node.sensors import TOPICS, Sensor, sensor_for, stamp_and_frame
 from swarm_consensus.inference.node.status import FrameStatistics, InferenceStatusTopics
 from swarm_consensus.inference.node.validation import TEXT_CHARACTERS_MAX, validate_inference
@@ -93,13 +95,19 @@ class InferenceNode(ManagedNode):
 
     # -- from a frame to a result ------------------------------------------------------------------
 
-    def _on_frame(self, message: Any) -> None:
-        """Queue a sensor message for the worker; called in the executor's thread."""
+    def _on_frame(self, data: bytes) -> None:
+        """Queue a serialized sensor message for the worker; called in the executor's thread."""
         worker = self._worker
         if worker is None or not worker.running:
             return
         self._frames.restart_input_timeout()
         self._frames.counters.received += 1
+        try:
+            message = view_message(self._in_use.sensor.message_type, data)
+        except FrameError as error:
+            self._frames.counters.malformed += 1
+            self._frames.warn(f'frame dropped: {error}')
+            return
         stamp, frame_id = stamp_and_frame(message)
         if stamp is None:
             self._frames.counters.unstamped += 1
@@ -115,7 +123,7 @@ class InferenceNode(ManagedNode):
                     f'{TEXT_CHARACTERS_MAX} are allowed'
                 )
                 return
-        worker.put(subject, Arrival(message, stamp, stamp_ns, frame_id, subject))
+        worker.put(subject, Arrival(message, stamp, stamp_ns, frame_id, subject, data))
 
     def process(self, arrival: Arrival) -> None:
         """Fill the model input, run the model and publish; called in the worker's thread."""
@@ -138,7 +146,7 @@ class InferenceNode(ManagedNode):
             self._frames.counters.blind += 1
             return
         if (switch := self._model_topics.switch) is not None:
-            switch.usable_message = arrival.message
+            switch.usable_message = arrival.serialized
             if switch.is_outdated(loaded.model):
                 return
         written = time.perf_counter()
@@ -190,6 +198,8 @@ class InferenceNode(ManagedNode):
         except ModelError as error:
             raise StartError(with_model(error, str(values['model']))) from error
         sensor = sensor_for(model)
+        if sensor.read is not None:
+            keep_image_buffers()
         self._frames = FrameStatistics(self)
         self._worker = InferenceWorker(
             self.process,
@@ -303,6 +313,7 @@ class InferenceNode(ManagedNode):
             settings=self._settings,
             lost=self._frames.on_messages_lost,
             group=group,
+            raw=True,
         )
         self._rate = BeliefRate(
             self, group, self._robot, self._worker.set_rate_max, beliefs=not self._is_detector

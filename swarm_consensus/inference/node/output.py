@@ -18,7 +18,9 @@ class Arrival:
     """
     A sensor message queued for the model.
 
+    :param message: the message, or its view (sensor_views.py).
     :param stamp: capture time, or arrival time if the message has no stamp.
+    :param serialized: the message as it was received, for the trial of a new model.
     """
 
     message: Any
@@ -26,6 +28,7 @@ class Arrival:
     stamp_ns: int
     frame_id: str
     subject: str
+    serialized: bytes = b''
 
 
 @value
