@@ -17,16 +17,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.processes.progress import PROGRESS
-from swarm_consensus.inference.accelerators.providers import (
-    CPU,
-    TENSORRT,
-    choose_providers,
-    describe_fallback,
-    parse_options,
-    with_engine_cache,
-)
-from swarm_consensus.inference.errors import ModelError, describe_error
+from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.model_files import hash_file, hash_model
 from swarm_consensus.inference.shapes import Axis, format_shape
 from swarm_consensus.inference.spec import ModelTask, Spec
@@ -37,6 +28,8 @@ except ModuleNotFoundError as error:
     # requirements-ros.txt leaves it out, so that it cannot replace a build with an accelerator.
     error.add_note('Install it with `pip install onnxruntime`, or a build for your accelerator.')
     raise
+
+from swarm_consensus.inference.accelerators.chain import ProviderChain, SessionError
 
 INPUT_TYPES: dict[str, type] = {
     'tensor(float)': np.float32,
@@ -53,8 +46,6 @@ _OTHER_FORMATS = {
     b'\x89HDF': 'it is a Keras file: convert it with tf2onnx',
     b'version https://git-lfs': 'it is a Git LFS pointer: run `git lfs pull`',
 }
-# onnxruntime log level for errors only; this package writes its own warnings.
-LOG_ERRORS = 3
 
 
 @value
@@ -67,6 +58,7 @@ class ModelInfo:
     :param fallback: description of the wanted providers that are unused; '' if all are used.
     :param run_time: duration of the fastest warm-up run in seconds; NaN without warm-up.
     :param warnings: guesses and suspected problems, and how to resolve them.
+    :param chain: changes the providers of the running model.
     """
 
     path: Path
@@ -77,6 +69,7 @@ class ModelInfo:
     fallback: str
     run_time: float
     warnings: tuple[str, ...] = ()
+    chain: ProviderChain | None = None
 
 
 class OpenedModel:
@@ -98,12 +91,14 @@ class OpenedModel:
             _check_hash(self.path, self.sha256, spec.model_hash.lower())
         else:
             self.sha256 = hashlib.sha256(content).hexdigest()
-        self._choice = choose_providers(
-            spec.providers, onnxruntime.get_all_providers(), onnxruntime.get_available_providers()
-        )
-        self._errors: dict[str, str] = {}
-        self.session = self._open(spec, content)
-        self._started = self.session.get_providers()
+        try:
+            self._chain = ProviderChain(spec, self.path, self.sha256, content)
+        except SessionError as error:
+            what = _format_of(self.path) if content is None else f'{len(content)} bytes'
+            raise ModelError(
+                f'model {self.path} is not an ONNX model that onnxruntime '
+                f'{onnxruntime.__version__} can load ({what}): {error}'
+            ) from error
         self.properties: dict[str, str] = self.session.get_modelmeta().custom_metadata_map
         inputs = self.session.get_inputs()
         self.others: dict[str, list[Axis]] = {}
@@ -129,64 +124,38 @@ class OpenedModel:
         """Return the numpy type of the input."""
         return np.dtype(INPUT_TYPES[self.source.type])
 
-    def run(self, output_names: Sequence[str], feed: Mapping[str, NDArray[Any]]) -> list[Any]:
-        """Run the model; raise any error of onnxruntime."""
-        return list(self.session.run(output_names, feed))
+    @property
+    def session(self) -> onnxruntime.InferenceSession:
+        """Return the current session, to describe the model; use `run` to run it."""
+        return self._chain.running.session
+
+    def run(self, output_names: Sequence[str], feed: Mapping[str, NDArray[Any]]) -> Any:
+        """Return the outputs; if a provider fails, those of the next. Raise onnxruntime's error."""
+        return self._chain.run(output_names, feed)
 
     def info(
         self, shape: tuple[int, ...], output_name: str, run_time: float, warnings: tuple[str, ...]
     ) -> ModelInfo:
         """Return the information gathered while loading."""
+        running = self._chain.running
         return ModelInfo(
             path=self.path,
             sha256=self.sha256,
             input_shape=shape,
             output_name=output_name,
-            providers=tuple(self._started),
-            fallback=describe_fallback(self._choice, self._started, self._errors),
+            providers=running.providers,
+            fallback=running.fallback,
             run_time=run_time,
-            warnings=warnings,
+            warnings=(*warnings, *self._chain.warnings),
+            chain=self._chain,
         )
 
     def with_current_providers(self, info: ModelInfo) -> ModelInfo:
-        """Return `info` with the current providers; onnxruntime drops one that fails a run."""
-        running = tuple(self.session.get_providers())
-        if running == info.providers:
+        """Return `info` with the current providers, which can change while the model runs."""
+        running = self._chain.running
+        if running.fallback == info.fallback:
             return info
-        failed = ', '.join(name for name in info.providers if name not in running)
-        fallback = f'running on {running[0]}: {failed} failed while running the model'
-        return replace(info, providers=running, fallback=fallback)
-
-    # Before 1.31, onnxruntime holds the GIL while it loads a model.
-    @PROGRESS.slow_work()
-    def _open(self, spec: Spec, content: bytes | None) -> onnxruntime.InferenceSession:
-        """Start a session on the first provider that works; the CPU is the last resort."""
-        options = parse_options(spec.provider_options, spec.providers)
-        if TENSORRT in self._choice.use:
-            options[TENSORRT] = with_engine_cache(options[TENSORRT], self.sha256)
-        names = list(dict.fromkeys((*self._choice.use, CPU)))
-        while True:
-            try:
-                # onnxruntime's own fallback would only print the reason.
-                session = onnxruntime.InferenceSession(
-                    str(self.path) if content is None else content,
-                    _session_options(spec),
-                    providers=[(name, options.get(name, {})) for name in names],
-                    enable_fallback=False,
-                )
-            except Exception as error:
-                if names == [CPU]:
-                    what = _format_of(self.path) if content is None else f'{len(content)} bytes'
-                    raise ModelError(
-                        f'model {self.path} is not an ONNX model that onnxruntime '
-                        f'{onnxruntime.__version__} can load ({what}): {describe_error(error)}'
-                    ) from error
-                failed = next(name for name in names if name != CPU)
-                names.remove(failed)
-                self._errors[failed] = describe_error(error)
-            else:
-                session.enable_fallback()
-                return session
+        return replace(info, providers=running.providers, fallback=running.fallback)
 
 
 def _check_hash(path: Path, sha256: str, wanted: str) -> None:
@@ -202,17 +171,6 @@ def _check_hash(path: Path, sha256: str, wanted: str) -> None:
         'model, or was changed or damaged on the way; copy the right file, or set model_hash to '
         'what it is'
     )
-
-
-def _session_options(spec: Spec) -> onnxruntime.SessionOptions:
-    options = onnxruntime.SessionOptions()
-    options.log_severity_level = LOG_ERRORS
-    options.intra_op_num_threads = spec.threads_intra
-    options.inter_op_num_threads = spec.threads_inter
-    # A spin-waiting thread takes CPU time from the robot's other nodes.
-    for pool in ('intra', 'inter'):
-        options.add_session_config_entry(f'session.{pool}_op.allow_spinning', str(int(spec.spin)))
-    return options
 
 
 def _format_of(path: Path) -> str:

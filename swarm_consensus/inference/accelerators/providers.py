@@ -4,24 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 import difflib
-from pathlib import Path
+import platform
 import re
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.inference.errors import ModelError
+from swarm_consensus.inference.errors import ModelError, describe_error
 
 CPU = 'CPUExecutionProvider'
 TENSORRT = 'TensorrtExecutionProvider'
 OPENVINO = 'OpenVINOExecutionProvider'
-# The builds of onnxruntime on PyPI that have an accelerator.
+# The builds of onnxruntime on PyPI that have an accelerator, on x86-64.
 PACKAGES = {
     'CUDAExecutionProvider': 'onnxruntime-gpu',
     TENSORRT: 'onnxruntime-gpu',
     OPENVINO: 'onnxruntime-openvino',
 }
 _OPTION = re.compile(r'(\w+)\.([\w.]+)\s*=\s*(\S.*)')
-_CACHE = 'trt_engine_cache_enable'
-_CACHE_PATH = 'trt_engine_cache_path'
 _OPENVINO_DEVICE = re.compile(r'(CPU|GPU|NPU|AUTO|HETERO|MULTI)([.:_].+)?')
 # onnxruntime prefixes errors with the C++ file and function that raised them.
 _ERROR_ORIGIN = re.compile(r'^/\S+:\d+ .*?\) (?=[A-Z\[])')
@@ -72,6 +70,11 @@ def _short(name: str) -> str:
 
 
 def _install_hint(missing: Sequence[str]) -> str:
+    if TENSORRT in missing and platform.machine() == 'aarch64':
+        return (
+            " (PyPI's onnxruntime-gpu for ARM has no TensorRT: install a build for your JetPack in "
+            'place of onnxruntime, see docs/sensors.md)'
+        )
     packages = dict.fromkeys(PACKAGES[name] for name in missing if name in PACKAGES)
     return f' (install {" or ".join(packages)} in place of onnxruntime)' if packages else ''
 
@@ -101,9 +104,6 @@ def parse_options(entries: Sequence[str], wanted: Sequence[str]) -> dict[str, di
         if setting.lower() in ('true', 'false'):
             setting = setting.lower()
         options[by_short[_short(provider)]][option] = setting
-    tensorrt = options.get(TENSORRT, {})
-    if tensorrt.get(_CACHE) in ('true', '1') and _CACHE_PATH not in tensorrt:
-        raise ModelError(f'provider_options has {_CACHE}: also set tensorrt.{_CACHE_PATH}')
     device = options.get(OPENVINO, {}).get('device_type', 'CPU')
     if not _OPENVINO_DEVICE.fullmatch(device):
         # OpenVINO would use its default device without a warning.
@@ -114,41 +114,25 @@ def parse_options(entries: Sequence[str], wanted: Sequence[str]) -> dict[str, di
     return options
 
 
-def with_engine_cache(options: Mapping[str, str], sha256: str) -> dict[str, str]:
-    """
-    Create a per-model engine cache directory and return TensorRT's options with it.
-
-    TensorRT keys engines by graph, so a retrained model would run with the old weights.
-
-    :raises ModelError: the directory cannot be created.
-    """
-    if _CACHE_PATH not in options:
-        return dict(options)
-    try:
-        directory = Path(options[_CACHE_PATH]).expanduser().absolute() / sha256[:16]
-        directory.mkdir(parents=True, exist_ok=True)
-    except (OSError, RuntimeError) as error:
-        raise ModelError(f'tensorrt.{_CACHE_PATH} cannot be created: {error}') from error
-    return {_CACHE: 'true', **options, _CACHE_PATH: str(directory)}
+def describe_provider_error(error: Exception) -> str:
+    """Shorten the error of a provider to one readable line."""
+    return _ERROR_ORIGIN.sub('', describe_error(error))
 
 
 def describe_fallback(
-    choice: ProviderChoice, running: Sequence[str], errors: Mapping[str, str] | None = None
+    choice: ProviderChoice, running: Sequence[str], unused: Mapping[str, str]
 ) -> str:
     """
     Return a sentence on which wanted providers are unused, or '' if all are used.
 
     :param running: providers that the session reports as active, in order.
-    :param errors: error message of each failed provider, if known.
+    :param unused: for each available provider that is not running, a phrase that says why.
     """
     reasons = []
     if choice.missing:
         missing = ', '.join(choice.missing)
         reasons.append(f'{missing} not in this build of onnxruntime{_install_hint(choice.missing)}')
-    for name in choice.use:
-        if name not in running:
-            error = _ERROR_ORIGIN.sub('', (errors or {}).get(name, ''))
-            reasons.append(f'{name} did not start' + (f': {error}' if error else ''))
+    reasons += [f'{name} {unused[name]}' for name in choice.use if name in unused]
     if not reasons:
         return ''
     return f'running on {running[0]}: ' + '; '.join(reasons)

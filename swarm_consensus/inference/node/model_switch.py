@@ -16,6 +16,7 @@ from rclpy.serialization import serialize_message
 
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.storage.turns import start_thread
+from swarm_consensus.inference.accelerators.engine import missing_engine
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.loading import Network, load
 from swarm_consensus.inference.node.trial_process import TrialRequest, TrialResult, run_trial
@@ -28,6 +29,8 @@ SAMPLES_MAX = 20
 SAMPLE_BYTES_MAX = 32 << 20
 # The pause before the file in force is tried again after a failure.
 RETRY_S = 60.0
+# The `verdict` of a node that has not tried the candidate yet, for this reason.
+BUILDING_ENGINE = 'building a TensorRT engine'
 
 
 class ModelSwitch:
@@ -106,6 +109,7 @@ class ModelSwitch:
         self.status = replace(self.status, problem=problem)
 
     def _try_candidate(self, offer: FileOffer, time_max_s: float) -> None:
+        self.status = replace(self.status, verdict='')
         model, text = self._load(offer, time_max_s)
         if not self._is_wanted(offer):
             return
@@ -144,6 +148,8 @@ class ModelSwitch:
         for setting in ('model_hash', 'exchange'):
             if self._values[setting]:
                 return TrialResult(False, f'`{setting}` in swarm.yaml ties this node to its file')
+        if time_max_s is not None:
+            self._build_engine(offer, values)
         request = TrialRequest(
             new=values,
             running=None if time_max_s is None else {**self._values, **self._running.overrides()},
@@ -152,6 +158,14 @@ class ModelSwitch:
             time_max_s=time_max_s or 0.0,
         )
         return run_trial(request, lambda: self._is_wanted(offer))
+
+    def _build_engine(self, offer: FileOffer, values: Mapping[str, Any]) -> None:
+        """Build a candidate's engine, so that its trial measures it on TensorRT."""
+        if engine := missing_engine(validate_inference(values)):
+            self.status = replace(self.status, verdict=BUILDING_ENGINE)
+            # After a failure, the trial uses the next provider, and reports the cause.
+            engine.build(lambda: self._is_wanted(offer))
+            self.status = replace(self.status, verdict='')
 
     def _collect_samples(self, count: int) -> list[bytes]:
         """Collect distinct live messages; fewer than `count` if the sensor is slow."""
@@ -164,6 +178,8 @@ class ModelSwitch:
             ):
                 break
             if (message := self.usable_message) is not last:
-                samples.append(serialize_message(message))
+                samples.append(
+                    message if isinstance(message, bytes) else serialize_message(message)
+                )
                 last = message
         return samples

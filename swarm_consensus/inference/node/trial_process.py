@@ -8,28 +8,25 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial
-import math
-import os
 from pathlib import Path
-import signal
-import subprocess
 import sys
 import tempfile
-import time
 from typing import Any
 
 import msgspec
 from rclpy.serialization import deserialize_message
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.processes.expendable import (
+    become_expendable,
+    describe_crash,
+    run_expendable,
+)
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.loading import Network
 from swarm_consensus.inference.node.sensors import sensor_for
 from swarm_consensus.inference.pushed.measure import checked_model, compare
 
-POLL_S = 0.1
-# The robot's own work goes first.
-NICENESS = 10
 _REQUEST = 'request'
 _RESULT = 'result'
 
@@ -60,19 +57,14 @@ class TrialResult:
 def run_trial(request: TrialRequest, is_wanted: Callable[[], bool]) -> TrialResult:
     """Run a trial for as long as it is wanted, and at most for `trial_timeout`."""
     timeout_s = request.original['trial_timeout']
-    deadline_s = time.monotonic() + timeout_s
     with tempfile.TemporaryDirectory(prefix='swarm_trial_') as directory:
         Path(directory, _REQUEST).write_bytes(msgspec.msgpack.encode(request))
-        with subprocess.Popen([sys.executable, '-m', __name__, directory]) as child:
-            while (code := child.poll()) is None and is_wanted() and time.monotonic() < deadline_s:
-                time.sleep(POLL_S)
-            child.kill()
+        code = run_expendable(__name__, directory, timeout_s, is_wanted)
         if code == 0:
             return msgspec.msgpack.decode(Path(directory, _RESULT).read_bytes(), type=TrialResult)
-    if code in (None, -signal.SIGALRM):
+    if code is None:
         return TrialResult(False, f'it hangs or is too slow: trial_timeout is {timeout_s:g} s')
-    cause = signal.strsignal(-code) if code < 0 else f'exit code {code}'
-    return TrialResult(False, f'it has crashed the runtime, or used up the memory ({cause})')
+    return TrialResult(False, f'it {describe_crash(code)}')
 
 
 def _feed(message: bytes, model: Network) -> None:
@@ -94,11 +86,7 @@ def _result_of(request: TrialRequest) -> TrialResult:
 
 def _main(directory: Path) -> None:
     request = msgspec.msgpack.decode((directory / _REQUEST).read_bytes(), type=TrialRequest)
-    # A child that hangs must also end if its node was killed.
-    signal.alarm(math.ceil(request.original['trial_timeout']))
-    os.nice(NICENESS)
-    # If memory runs out, the kernel ends this process first.
-    Path('/proc/self/oom_score_adj').write_text('1000')
+    become_expendable(request.original['trial_timeout'])
     (directory / _RESULT).write_bytes(msgspec.msgpack.encode(_result_of(request)))
 
 

@@ -22,11 +22,11 @@ def sha256(content):
 def exported(directory, weight=1.0):
     """Write a model as torch does by default, with its weights in a second file."""
     directory.mkdir()
-    path = linear_model(directory / 'model.onnx', [1, 4], np.full((4, 2), weight, np.float32))
+    path = linear_model(directory / 'model.onnx', [1, 64], np.full((64, 2), weight, np.float32))
     model = onnx.load(path)
     # The shape of the Reshape is smaller, and must stay in the graph.
     onnx.save(
-        model, path, save_as_external_data=True, location='model.onnx.data', size_threshold=60
+        model, path, save_as_external_data=True, location='model.onnx.data', size_threshold=99
     )
     return path
 
