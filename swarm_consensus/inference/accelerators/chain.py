@@ -178,23 +178,27 @@ class ProviderChain:
                 self.unused[provider] += f'; its cache cannot be written: {error}'
 
     def _open(self) -> RunningSession:
+        wanted = dict.fromkeys((*self._choice.use, CPU))
+        names = [name for name in wanted if name not in self.unused]
+        # A provider is blamed only once the model has loaded without it.
+        failures: dict[str, str] = {}
         while True:
-            wanted = dict.fromkeys((*self._choice.use, CPU))
-            names = [name for name in wanted if name not in self.unused]
             try:
                 session = self._create_session(names)
+                break
             except Exception as error:
                 if names == [CPU]:
                     others = [f'{name} {reason}' for name, reason in self.unused.items()]
                     raise SessionError('; '.join([describe_error(error), *others])) from error
-                reason = f'did not start: {describe_provider_error(error)}'
-                self._leave_out(next(name for name in names if name != CPU), reason)
-                continue
-            providers = session.get_providers()
-            # onnxruntime only prints a warning if the libraries of a provider are missing.
-            self.unused |= {name: 'did not start' for name in names if name not in providers}
-            self._cpu_session = None
-            return self._described(session)
+                failed = next(name for name in names if name != CPU)
+                names.remove(failed)
+                failures[failed] = f'did not start: {describe_provider_error(error)}'
+        # onnxruntime only prints a warning if the libraries of a provider are missing.
+        failures |= {name: 'did not start' for name in names if name not in session.get_providers()}
+        for name, reason in failures.items():
+            self._leave_out(name, reason)
+        self._cpu_session = None
+        return self._described(session)
 
     def _described(self, session: onnxruntime.InferenceSession) -> RunningSession:
         providers = tuple(session.get_providers())

@@ -12,8 +12,6 @@ from pathlib import Path
 import threading
 from typing import Any
 
-from rclpy.serialization import serialize_message
-
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.storage.turns import start_thread
 from swarm_consensus.inference.accelerators.engine import missing_engine
@@ -40,7 +38,7 @@ class ModelSwitch:
     :param values: the parameters of the node.
     :param swap: called in the thread with the next model, and its offer.
     :ivar status: the report for consensus_node, without `revision` and `sha256`.
-    :ivar usable_message: the newest message that is valid, and was not dropped as blind.
+    :ivar usable_message: the newest serialized message that is valid, and was not dropped as blind.
     """
 
     def __init__(
@@ -52,7 +50,7 @@ class ModelSwitch:
         failed: Callable[[Exception], None],
     ) -> None:
         self.status = status
-        self.usable_message: Any = None
+        self.usable_message: bytes | None = None
         self._values = values
         self._swap = swap
         self._assignment = assignment
@@ -177,9 +175,10 @@ class ModelSwitch:
                 or sum(map(len, samples)) > SAMPLE_BYTES_MAX
             ):
                 break
-            if (message := self.usable_message) is not last:
+            message = self.usable_message
+            if message is not None and message is not last:
                 samples.append(
-                    message if isinstance(message, bytes) else serialize_message(message)
+                    message
                 )
                 last = message
         return samples
