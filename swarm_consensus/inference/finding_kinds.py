@@ -8,3 +8,16 @@ CAMERA_BLIND = FindingKind(
     meaning='a camera is [covered, dark, saturated or frozen](sensors.md#a-camera-that-cannot-see)',
     fix='check its lens, light and driver',
 )
+FRAMES_LOST = FindingKind(
+    'frames-lost',
+    FindingGroup.SENSORS,
+    meaning='most messages of a sensor are lost on the way to `inference_node`',
+    fix='follow the finding, which names [the buffer that is too small](sensors.md#large-messages)',
+)
+PROVIDER_FALLBACK = FindingKind(
+    'provider-fallback',
+    FindingGroup.SENSORS,
+    meaning='a model runs without one of its `providers`, which is missing, did not start, or '
+    'failed in a run',
+    fix='correct the cause and restart the node, or remove the provider from `providers`',
+)

@@ -27,6 +27,7 @@ class InferenceWorker(Generic[Frame]):
     :param failed: called in the worker thread with the exception from `process`.
     :param slots: maximum number of waiting subjects, >= 1.
     :param rate_max: maximum rate in Hz; 0 means no limit.
+    :param due: called in the worker thread when the next run may begin; it may `put` a newer frame.
     """
 
     def __init__(
@@ -36,9 +37,11 @@ class InferenceWorker(Generic[Frame]):
         *,
         slots: int = 1,
         rate_max: float = 0.0,
+        due: Callable[[], None] = lambda: None,
     ) -> None:
         self._process = process
         self._failed = failed
+        self._due = due
         self._slots = slots
         self._rate_max = rate_max
         self._superseded = 0
@@ -123,15 +126,22 @@ class InferenceWorker(Generic[Frame]):
             del frame
 
     def _wait_for_frame(self, begun: float) -> Frame | None:
-        """Wait for a frame and for the rate limit; return None when the worker stops."""
-        with self._condition:
-            while self._running:
-                if not self._waiting:
-                    self._condition.wait()
-                    continue
-                due = begun + 1.0 / self._rate_max if self._rate_max > 0 else begun
-                remaining = due - time.monotonic()
-                if remaining <= 0:
+        """Wait for the rate limit and for a frame; return None when the worker stops."""
+        while self._wait_until_due(begun):
+            self._due()
+            with self._condition:
+                self._condition.wait_for(lambda: self._waiting or not self._running)
+                # The limit may have been lowered meanwhile.
+                if self._running and self._remaining_s(begun) <= 0:
                     return self._waiting.popitem(last=False)[1]
-                self._condition.wait(remaining)
         return None
+
+    def _wait_until_due(self, begun: float) -> bool:
+        """Return False if the worker stops."""
+        with self._condition:
+            while self._running and (remaining_s := self._remaining_s(begun)) > 0:
+                self._condition.wait(remaining_s)
+            return self._running
+
+    def _remaining_s(self, begun: float) -> float:
+        return begun + 1.0 / self._rate_max - time.monotonic() if self._rate_max > 0 else 0.0

@@ -1,5 +1,5 @@
 """
-The UDP sockets that the middleware has opened in this process, and their TOS byte.
+The UDP sockets that the middleware has opened in this process, their TOS byte and their buffers.
 
 A Python socket object would apply the default timeout to the descriptor, so this module calls the
 C library. None of the calls blocks, and all keep the GIL.
@@ -12,6 +12,7 @@ import ctypes
 from functools import partial
 import socket
 import struct
+from typing import NamedTuple
 
 from swarm_consensus.core.base.descriptors import open_descriptors
 
@@ -19,6 +20,16 @@ from swarm_consensus.core.base.descriptors import open_descriptors
 _ADDRESS_BYTES = 16
 _INT_BYTES = ctypes.sizeof(ctypes.c_int)
 _LIBC = ctypes.PyDLL(None)
+# Linux's option, and the fields SK_MEMINFO_RCVBUF and SK_MEMINFO_DROPS of its value.
+_SO_MEMINFO = 55
+_MEMINFO = struct.Struct('4xI24xI')
+
+
+class ReceiveQueue(NamedTuple):
+    """A socket's buffer size, as it was requested, and the datagrams that it has dropped."""
+
+    buffer_bytes: int
+    dropped: int
 
 
 def udp_sockets() -> Iterator[tuple[int, int]]:
@@ -45,6 +56,21 @@ def dscp_setter(descriptor: int, dscp: int) -> Callable[[], int]:
     tos = struct.pack('i', dscp << 2)
     level, name = int(socket.IPPROTO_IP), int(socket.IP_TOS)
     return partial(_LIBC.setsockopt, descriptor, level, name, tos, _INT_BYTES)
+
+
+def receive_queue(descriptor: int) -> ReceiveQueue:
+    """Return the state of a socket's receive queue; zeros if the socket was closed."""
+    info = ctypes.create_string_buffer(_MEMINFO.size)
+    size = ctypes.c_uint(_MEMINFO.size)
+    _LIBC.getsockopt(descriptor, socket.SOL_SOCKET, _SO_MEMINFO, info, ctypes.byref(size))
+    doubled_bytes, dropped = _MEMINFO.unpack(info.raw)
+    return ReceiveQueue(doubled_bytes // 2, dropped)
+
+
+def set_receive_buffer(descriptor: int, size_bytes: int) -> None:
+    """Request a buffer size, which the kernel limits to net.core.rmem_max."""
+    size = struct.pack('i', size_bytes)
+    _LIBC.setsockopt(descriptor, socket.SOL_SOCKET, socket.SO_RCVBUF, size, _INT_BYTES)
 
 
 def _port(get_address: Callable[..., int], descriptor: int) -> int:

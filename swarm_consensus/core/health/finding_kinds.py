@@ -229,7 +229,7 @@ TOPIC_SILENT = FindingKind(
     'topic-silent',
     FindingGroup.SENSORS,
     meaning='a publisher exists, but nothing arrives for `input_timeout`',
-    fix='check the driver; [large messages](sensors.md#large-messages) need a reliable publisher',
+    fix='check the driver, and the advice on [large messages](sensors.md#large-messages)',
 )
 TRANSFORM_MISSING = FindingKind(
     'transform-missing',

@@ -17,7 +17,12 @@ def status_findings(node: str, subject: str, message: str, reported: str) -> tup
         findings = findings_from_text(reported)
     except ValueError:
         findings = ()  # the message still says what is wrong
-    return findings or (NODE_PROBLEM.finding(f'{node}: {subject}: {message}'),)
+    return findings or (node_problem_finding(node, subject, message),)
+
+
+def node_problem_finding(node: str, subject: str, message: str) -> Finding:
+    """Return the finding for a problem that has no kind of its own."""
+    return NODE_PROBLEM.finding(f'{node}: {subject}: {message}')
 
 
 def silent_node_finding(node: str) -> Finding:

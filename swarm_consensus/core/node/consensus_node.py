@@ -47,7 +47,7 @@ from swarm_consensus.core.node.status_topics import StatusTopics
 from swarm_consensus.core.node.subject_services import SubjectServices
 from swarm_consensus.core.node.topic_taps import TopicTaps
 from swarm_consensus.core.ros.executor import node_main
-from swarm_consensus.core.ros.managed import SUCCESS, ManagedNode, Polled, StartError
+from swarm_consensus.core.ros.managed import SUCCESS, ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.core.runtime.ports import Clock, Transport
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
@@ -401,12 +401,7 @@ class ConsensusNode(ManagedNode):
         """Return the executor's subscriptions: all except frames and polled ones."""
         topics = None if self._link is None else self._link.topics
         for_frames = () if topics is None else topics.subscriptions
-        return (
-            subscription
-            for subscription in super().subscriptions
-            if subscription not in for_frames
-            and not isinstance(subscription.callback_group, Polled)
-        )
+        return (each for each in super().subscriptions if each not in for_frames)
 
     def _on_parameters_changed(self, _changed: object) -> None:
         if self._driver is not None:

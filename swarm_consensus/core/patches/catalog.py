@@ -149,6 +149,16 @@ IMAGE_BUFFERS = Patch(
     when_off='A large image needs more CPU time',
     tested_on=f'{_RCLPY}, glibc 2.36',
 )
+RECEIVE_BUFFERS = Patch(
+    'receive-buffers',
+    defect='The UDP receive buffers of DDS are fixed at its start, and by default smaller than a '
+    'raw image',
+    change='If `inference_node` misses frames, sets `SO_RCVBUF` on those sockets of DDS that drop '
+    'datagrams: to 16 MiB, or to `net.core.rmem_max` if that is less',
+    when_off='[Large images](sensors.md#large-messages) over UDP need a DDS profile that sets the '
+    'size',
+    tested_on=_FAST_DDS,
+)
 NO_PARAMETER_EVENTS = Patch(
     'no-parameter-events',
     defect='Each rclpy node creates a publisher for `/parameter_events`',

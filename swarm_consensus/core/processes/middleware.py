@@ -7,6 +7,7 @@ from dataclasses import replace
 import ipaddress
 import os
 from pathlib import Path
+import shlex
 
 from swarm_consensus.core.processes import cyclone
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
@@ -58,6 +59,8 @@ _FASTDDS_DEFAULTS = ('DEFAULT_FASTDDS_PROFILES.xml', 'DEFAULT_FASTRTPS_PROFILES.
 # second applies if ROS_STATIC_PEERS is set.
 PROFILE = Path(__file__).with_name('fastdds_profile.xml')
 PEERS_PROFILE = Path(__file__).with_name('fastdds_profile_peers.xml')
+# For a camera driver, whose best-effort images exceed the default shared memory.
+CAMERA_PROFILE = Path(__file__).with_name('fastdds_profile_camera.xml')
 # While the kernel resolves the link address of an unreachable neighbour (about 3 s per attempt,
 # repeatedly), it queues datagrams for it (`unres_qlen_bytes`, the default send buffer size) and
 # charges them to the shared socket's buffer. With two robots out of range, DDS then blocks in
@@ -240,6 +243,25 @@ def use_profile(environ: MutableMapping[str, str] = os.environ) -> None:
         environ.update(dict.fromkeys(_profile_variables(), str(profile)))
     if cyclone.stays_here(environ) and not environ.get('CYCLONEDDS_URI'):
         environ['CYCLONEDDS_URI'] = cyclone.loopback(environ)
+
+
+def camera_profile_setting() -> str:
+    """Return the assignment that applies `CAMERA_PROFILE` in a shell."""
+    return f'{_profile_variables()[0]}={shlex.quote(str(CAMERA_PROFILE))}'
+
+
+def builtin_udp_variables(environ: Mapping[str, str] = os.environ) -> dict[str, str]:
+    """Return what turns shared memory off in a node that `ros2 run` starts; {} if nothing can."""
+    reach = environ.get('ROS_AUTOMATIC_DISCOVERY_RANGE') or 'SUBNET'
+    # In the other cases, the user, our profile for peers or rmw_fastrtps chooses the transports.
+    has_builtin_transports = (
+        reach.upper() in ('SUBNET', 'SYSTEM_DEFAULT')
+        and environ.get('ROS_LOCALHOST_ONLY') != '1'
+        and not environ.get('ROS_STATIC_PEERS')
+        and not environ.get(_BUILTIN)
+        and not _user_has_profile(environ)
+    )
+    return {_BUILTIN: 'UDPv4'} if has_builtin_transports else {}
 
 
 def _probes_static_peers(environ: Mapping[str, str]) -> bool:

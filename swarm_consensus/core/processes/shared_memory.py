@@ -1,5 +1,5 @@
 """
-Detects that the shared memory of Fast DDS was deleted, and moves the node to UDP.
+Moves a node from the shared memory of Fast DDS to UDP, and detects that this memory was deleted.
 
 systemd-logind deletes a user's files in /dev/shm at their last logout, and Fast DDS does not
 notice. New segments would not help: a camera driver of the same user has lost its own, and cannot
@@ -16,6 +16,7 @@ import re
 import threading
 
 from swarm_consensus.core.base.descriptors import descriptor_target, open_descriptors
+from swarm_consensus.core.processes.middleware import builtin_udp_variables
 
 PERIOD_S = 2.0
 # Names a JSON file with the variables that configure the node without shared memory.
@@ -64,23 +65,44 @@ class SegmentWatch:
     def _report_loss(self) -> None:
         self._on_lost(
             'the shared memory of DDS in /dev/shm was deleted, as systemd-logind does at '
-            f'logout unless `loginctl enable-linger` is set; {_switch_to_udp()}'
+            f'logout unless `loginctl enable-linger` is set; {_replace_deleted_memory()}'
         )
 
 
+def is_in_use() -> bool:
+    """Return whether this process has a segment."""
+    return any(map(_segment_lock_file, open_descriptors()))
+
+
+def can_switch_to_udp() -> bool:
+    """Return whether `switch_to_udp` would change the transports."""
+    if file := os.environ.get(UDP_VARIABLES):
+        return not _marker_file(file).exists()
+    return bool(builtin_udp_variables())
+
+
+def switch_to_udp() -> None:
+    """Make the next start of this node use UDP; raises OSError."""
+    if file := os.environ.get(UDP_VARIABLES):
+        _marker_file(file).touch()
+    else:
+        # A restart executes the program again, with this environment.
+        os.environ.update(builtin_udp_variables())
+
+
 def resume_udp() -> None:
-    """Configure DDS without shared memory if an earlier process of this node has lost it."""
+    """Configure DDS without shared memory if an earlier process of this node has given it up."""
     if (file := os.environ.get(UDP_VARIABLES)) and _marker_file(file).exists():
         os.environ.update(json.loads(Path(file).read_bytes()))
 
 
-def _switch_to_udp() -> str:
+def _replace_deleted_memory() -> str:
     """Make the later starts of this node use UDP; return what follows for the user."""
     others = 'restart the other ROS programs of this user, such as camera drivers'
-    if not (file := os.environ.get(UDP_VARIABLES)):
+    if not os.environ.get(UDP_VARIABLES):
         return others
     try:
-        _marker_file(file).touch()
+        switch_to_udp()
     except OSError as error:
         return f'the switch to UDP failed ({error}), so {others}'
     return f'UDP replaces it. Before the next start of the robot, {others}'

@@ -8,7 +8,7 @@ line, and any other exception with its traceback.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from functools import partial
 import inspect
 import traceback
@@ -17,6 +17,7 @@ from typing import Any, ClassVar
 from rclpy.callback_groups import MutuallyExclusiveCallbackGroup
 from rclpy.impl.implementation_singleton import rclpy_implementation
 from rclpy.lifecycle import LifecycleNode, LifecycleState, TransitionCallbackReturn
+from rclpy.subscription import Subscription
 from rosgraph_msgs.msg import Clock
 
 from swarm_consensus.core.base.garbage import release_free_memory
@@ -110,6 +111,15 @@ class ManagedNode(LifecycleNode):
         if msg_type is Clock and not options.get('raw'):
             callback = partial(filter_clock, self, topic, callback)
         return super().create_subscription(msg_type, topic, callback, *arguments, **options)
+
+    @property
+    def subscriptions(self) -> Iterator[Subscription]:
+        """Return the executor's subscriptions: all except polled ones."""
+        return (
+            subscription
+            for subscription in super().subscriptions
+            if not isinstance(subscription.callback_group, Polled)
+        )
 
     async def goal_rejection_reason(self) -> str:
         """Return why this node currently rejects goals, or '' if it accepts them."""

@@ -3,9 +3,6 @@ A sensor subscription that matches the reliability of its publishers.
 
 A best-effort subscription matches every publisher, but DDS drops most messages that exceed its
 buffers. A reliable one receives them, but does not match a best-effort publisher.
-
-rclpy's EventsExecutor crashes if a subscription is destroyed while it receives message-lost events.
-Only the final subscription, which is never replaced, registers for them.
 """
 
 from __future__ import annotations
@@ -14,13 +11,14 @@ from collections.abc import Callable
 from typing import Any
 
 from rclpy.callback_groups import CallbackGroup
-from rclpy.event_handler import SubscriptionEventCallbacks
 from rclpy.node import Node
 from rclpy.qos import HistoryPolicy, QoSPolicyKind, QoSProfile, ReliabilityPolicy
 from rclpy.qos_overriding_options import QoSOverridingOptions
 
+from swarm_consensus.core.ros.managed import Polled
 from swarm_consensus.core.ros.parameters import FOREIGN_PREFIX, NodeParameters
 from swarm_consensus.core.ros.qos import NO_EVENTS
+from swarm_consensus.core.ros.sensor_reader import SensorReader
 
 AUTO = 'auto'
 
@@ -29,11 +27,11 @@ class SensorSubscription:
     """
     Subscribes to a sensor; call `follow_publishers` periodically.
 
+    :param receive: a callback, which the executor calls in `group`, or a reader, which takes the
+        messages itself.
     :param reliability: `best_effort`, `reliable`, or `auto`: best effort until publishers are
         found, then reliable for as long as all of them are.
     :param settings: node parameters; a QoS override for reliability takes precedence.
-    :param lost: callback for message-lost events.
-    :param raw: whether `receive` gets serialized messages.
     """
 
     def __init__(
@@ -41,14 +39,12 @@ class SensorSubscription:
         node: Node,
         message_type: type,
         topic: str,
-        receive: Callable[[Any], None],
+        receive: Callable[[Any], None] | SensorReader,
         *,
         depth: int,
         reliability: str,
         settings: NodeParameters,
-        lost: Callable[[Any], None],
         group: CallbackGroup,
-        raw: bool = False,
     ) -> None:
         self._node = node
         self._topic = topic
@@ -60,51 +56,64 @@ class SensorSubscription:
         kinds = [QoSPolicyKind.HISTORY, QoSPolicyKind.DEPTH]
         if overridden:
             kinds.append(QoSPolicyKind.RELIABILITY)
+        reader = receive if isinstance(receive, SensorReader) else None
+        self._reader = reader
 
-        def subscribe(reliability: ReliabilityPolicy, last: bool) -> Any:
-            events = SubscriptionEventCallbacks(message_lost=lost) if last else NO_EVENTS
-            return node.create_subscription(
+        def subscribe(reliability: ReliabilityPolicy) -> Any:
+            subscription = node.create_subscription(
                 message_type,
                 topic,
-                receive,
+                receive if reader is None else lambda _: None,
                 QoSProfile(history=HistoryPolicy.KEEP_LAST, depth=depth, reliability=reliability),
-                callback_group=group,
-                event_callbacks=events,
+                callback_group=group if reader is None else Polled(),
+                event_callbacks=NO_EVENTS,
                 qos_overriding_options=QoSOverridingOptions(kinds),
-                raw=raw,
             )
+            if reader is not None:
+                reader.start(subscription)
+            return subscription
 
         self._subscribe = subscribe
-        self._reliability = ReliabilityPolicy.BEST_EFFORT
-        if reliability == 'reliable':
-            self._reliability = ReliabilityPolicy.RELIABLE
-        self._subscription = subscribe(self._reliability, not self._follows)
+        self._subscription = subscribe(
+            ReliabilityPolicy.RELIABLE
+            if reliability == 'reliable'
+            else ReliabilityPolicy.BEST_EFFORT
+        )
 
-    def follow_publishers(self) -> None:
-        """Resubscribe to match the publishers; a switch to best effort is final."""
-        if not self._follows:
-            return
+    @property
+    def is_reliable(self) -> bool:
+        """Return whether the subscription is reliable now."""
+        return bool(self._subscription.qos_profile.reliability == ReliabilityPolicy.RELIABLE)
+
+    @property
+    def has_publisher(self) -> bool:
+        """Return whether a publisher matches the subscription."""
+        return bool(self._subscription.get_publisher_count())
+
+    def are_publishers_reliable(self) -> bool | None:
+        """Return whether all publishers are reliable; None if there is none."""
         # The query remaps the name.
         found = self._node.get_publishers_info_by_topic(self._topic)
         if not found:
-            return
-        reliable = all(
-            publisher.qos_profile.reliability == ReliabilityPolicy.RELIABLE for publisher in found
-        )
-        wanted = ReliabilityPolicy.RELIABLE if reliable else ReliabilityPolicy.BEST_EFFORT
-        changed = wanted != self._reliability
-        if reliable and not changed:
+            return None
+        return all(each.qos_profile.reliability == ReliabilityPolicy.RELIABLE for each in found)
+
+    def follow_publishers(self) -> None:
+        """Resubscribe to match the publishers; a switch to best effort is final."""
+        if not self._follows or (reliable := self.are_publishers_reliable()) is None:
             return
         self._follows = reliable
-        self._reliability = wanted
+        if reliable == self.is_reliable:
+            return
         self.destroy()
-        self._subscription = self._subscribe(wanted, not reliable)
-        if changed:
-            how = 'reliably' if reliable else 'with best effort'
-            self._node.get_logger().info(
-                f'receiving {self.topic_name} {how}, to match its publishers'
-            )
+        self._subscription = self._subscribe(
+            ReliabilityPolicy.RELIABLE if reliable else ReliabilityPolicy.BEST_EFFORT
+        )
+        how = 'reliably' if reliable else 'with best effort'
+        self._node.get_logger().info(f'receiving {self.topic_name} {how}, to match its publishers')
 
     def destroy(self) -> None:
         """Unsubscribe."""
+        if self._reader is not None:
+            self._reader.stop()
         self._node.destroy_subscription(self._subscription)

@@ -133,7 +133,6 @@ class AgentNode(ManagedNode):
                 depth=1,
                 reliability=values['reliability'],
                 settings=self._settings,
-                lost=lambda _: None,
                 group=group,
             )
             self._entities.append(self._camera.destroy)

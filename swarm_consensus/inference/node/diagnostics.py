@@ -9,6 +9,9 @@ import math
 from diagnostic_msgs.msg import DiagnosticStatus, KeyValue
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.health.nodes import failed_detector_finding, node_problem_finding
+from swarm_consensus.inference.finding_kinds import PROVIDER_FALLBACK
 from swarm_consensus.inference.node.model_adoption import AdoptionCounters
 from swarm_consensus.inference.node.statistics import Counters, DurationWindow, Quantiles
 from swarm_consensus.inference.session import ModelInfo
@@ -32,6 +35,8 @@ class InferenceReport:
     :param last_error: error of the last unusable frame.
     :param busy_s: time spent on the current frame so far.
     :param dropping: why all frames are dropped on purpose; '' if they are not.
+    :param missing: why frames do not arrive, if none or only a few do.
+    :param blind: the finding about a camera that shows nothing.
     """
 
     info: ModelInfo
@@ -51,6 +56,16 @@ class InferenceReport:
     last_error: str
     busy_s: float
     dropping: str = ''
+    missing: Finding | None = None
+    blind: Finding | None = None
+
+
+@value
+class InferenceStatus:
+    """A status without its values, and its findings: none, or one for each of its problems."""
+
+    status: DiagnosticStatus
+    findings: tuple[Finding, ...]
 
 
 class Diagnostics:
@@ -58,16 +73,19 @@ class Diagnostics:
     Converts reports to statuses, whose level covers the time since the last report.
 
     :param node: name of the node with its namespace, without the leading slash.
-    :param work: description of the node's task.
+    :param subject: of the node's beliefs; '' for a detector.
     """
 
-    def __init__(self, node: str, robot: str, work: str) -> None:
-        self._name = f'{node}: {work}'
+    def __init__(self, node: str, robot: str, subject: str) -> None:
+        self._node = node
+        self._short_name = node.rpartition('/')[2]
+        self._is_detector = not subject
+        self._work = f'inference of {subject}' if subject else 'detection'
         self._robot = robot
         self._before = Counters()
 
-    def status(self, report: InferenceReport) -> DiagnosticStatus:
-        """Return the status level and message; `status_values` returns its values."""
+    def status(self, report: InferenceReport) -> InferenceStatus:
+        """Return the level, the message and the findings; `status_values` returns its values."""
         now = report.counters
         new = {
             field.name: getattr(now, field.name) - getattr(self._before, field.name)
@@ -75,9 +93,31 @@ class Diagnostics:
         }
         self._before = replace(now)
         level, message = worst_level(report, new)
-        return DiagnosticStatus(
-            level=level, name=self._name, message=message, hardware_id=self._robot
-        )
+        # The camera's last images say nothing about a camera that sends none.
+        blind = None if level == DiagnosticStatus.STALE else report.blind
+        findings = [*filter(None, (report.missing, blind)), *fallback_findings(report.info)]
+        texts = [finding.text for finding in findings]
+        if level == DiagnosticStatus.OK and findings:
+            level = DiagnosticStatus.WARN
+            message = '; '.join(texts)
+        elif level == DiagnosticStatus.ERROR and self._is_detector and message not in texts:
+            findings.insert(0, failed_detector_finding(message))
+        elif level != DiagnosticStatus.STALE and findings and message not in texts:
+            # The views show the message of a status only if it has no findings.
+            findings.insert(0, node_problem_finding(self._short_name, self._work, message))
+            if level == DiagnosticStatus.WARN:
+                message = '; '.join((message, *texts))
+        name = f'{self._node}: {self._work}'
+        status = DiagnosticStatus(level=level, name=name, message=message, hardware_id=self._robot)
+        return InferenceStatus(status, tuple(findings))
+
+
+def fallback_findings(info: ModelInfo) -> list[Finding]:
+    """Return the finding about the wanted providers that a model does not use, if there are any."""
+    if not info.fallback:
+        return []
+    fix = 'correct the cause and restart the node, or remove the provider from `providers`'
+    return [PROVIDER_FALLBACK.finding(f'{info.path.name} is {info.fallback}', fix)]
 
 
 def status_values(report: InferenceReport) -> list[KeyValue]:
@@ -87,7 +127,7 @@ def status_values(report: InferenceReport) -> list[KeyValue]:
 
 def worst_level(report: InferenceReport, new: dict[str, int]) -> tuple[bytes, str]:
     """
-    Return the most important level and its message.
+    Return the most important level and its message, apart from the findings of the report.
 
     :param new: increase of each counter since the last report.
     """
@@ -98,13 +138,6 @@ def worst_level(report: InferenceReport, new: dict[str, int]) -> tuple[bytes, st
         return DiagnosticStatus.WARN, f'{unusable} frames not used: {report.last_error}'
     if report.input_timeout and report.busy_s > report.input_timeout:
         return DiagnosticStatus.WARN, f'the model has worked on one frame for {report.busy_s:.0f} s'
-    if new['lost'] > new['received']:
-        return (
-            DiagnosticStatus.WARN,
-            f'{new["lost"]} of {new["lost"] + new["received"]} frames were lost on the way; large '
-            'ones need a publisher that is reliable, with the parameter reliability at auto or '
-            'reliable, or larger socket buffers',
-        )
     if report.input_timeout and report.since_frame > report.input_timeout:
         return (
             DiagnosticStatus.STALE,
@@ -112,8 +145,7 @@ def worst_level(report: InferenceReport, new: dict[str, int]) -> tuple[bytes, st
         )
     if report.dropping:
         return DiagnosticStatus.ERROR, report.dropping
-    # A fallback is permanent, so other warnings must not hide it.
-    warnings = [report.trouble, report.info.fallback, *report.info.warnings]
+    warnings = [report.trouble, *report.info.warnings]
     if any(warnings):
         return DiagnosticStatus.WARN, '; '.join(filter(None, warnings))
     if not new['published'] and not new['received']:

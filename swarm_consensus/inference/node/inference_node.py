@@ -1,7 +1,7 @@
 """
 inference_node: turns the data of one sensor into beliefs or detections, with any ONNX model.
 
-The subscription callback only puts the message in a mailbox. A worker thread takes the newest one,
+A reader thread only puts the serialized message in a mailbox. A worker thread takes the newest one,
 runs the model and publishes the result. Inference never blocks the executor, and onnxruntime
 releases the GIL while it computes.
 """
@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any
 from rclpy.callback_groups import MutuallyExclusiveCallbackGroup
 from rclpy.clock import Clock, ClockType
 from rclpy.task import Future
+from rclpy.time import Time
 
 from swarm_consensus.core.base.parameter import Value
 from swarm_consensus.core.patches.image_buffers import keep_image_buffers
@@ -25,7 +26,7 @@ from swarm_consensus.core.ros.executor import node_main
 from swarm_consensus.core.ros.host_addresses import AddressWatch
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
-from swarm_consensus.core.ros.sensor_subscription import SensorSubscription
+from swarm_consensus.core.ros.sensor_reader import Delivery
 from swarm_consensus.inference.adoption import AdoptionAttempt
 from swarm_consensus.inference.errors import (
     FrameError,
@@ -38,11 +39,12 @@ from swarm_consensus.inference.errors import (
 from swarm_consensus.inference.loading import Network, load
 from swarm_consensus.inference.node.belief_rate import BeliefRate
 from swarm_consensus.inference.node.camera_health import CameraHealth
-from swarm_consensus.inference.node.diagnostics import InferenceReport
+from swarm_consensus.inference.node.diagnostics import InferenceReport, fallback_findings
 from swarm_consensus.inference.node.model_adoption import AdoptionRequest, ModelAdoption
 from swarm_consensus.inference.node.model_following import ModelFollowing, accuracy
 from swarm_consensus.inference.node.model_topics import ModelTopics
 from swarm_consensus.inference.node.output import ActiveModel, Arrival, InferenceOutput
+from swarm_consensus.inference.node.sensor_input import SensorInput
 from swarm_consensus.inference.node.sensor_views import view_message
 from swarm_consensus.inference.node.sensors import TOPICS, Sensor, sensor_for, stamp_and_frame
 from swarm_consensus.inference.node.status import FrameStatistics, InferenceStatusTopics
@@ -78,7 +80,7 @@ class InferenceNode(ManagedNode):
         self._model_topics: ModelTopics | None = None
         self._camera: CameraHealth | None = None
         self._worker: InferenceWorker[Arrival] | None = None
-        self._subscription: SensorSubscription | None = None
+        self._input: SensorInput | None = None
         self._rate: BeliefRate | None = None
         self._output: InferenceOutput | None = None
         self._status: InferenceStatusTopics | None = None
@@ -95,23 +97,25 @@ class InferenceNode(ManagedNode):
 
     # -- from a frame to a result ------------------------------------------------------------------
 
-    def _on_frame(self, data: bytes) -> None:
-        """Queue a serialized sensor message for the worker; called in the executor's thread."""
+    def _on_frame(self, delivery: Delivery) -> bool:
+        """Queue a sensor message for the worker, and return whether it was queued."""
         worker = self._worker
         if worker is None or not worker.running:
-            return
+            return False
         self._frames.restart_input_timeout()
-        self._frames.counters.received += 1
+        self._frames.counters.received += 1 + delivery.skipped
+        self._frames.skipped += delivery.skipped
         try:
-            message = view_message(self._in_use.sensor.message_type, data)
+            message = view_message(self._in_use.sensor.message_type, delivery.data)
         except FrameError as error:
             self._frames.counters.malformed += 1
             self._frames.warn(f'frame dropped: {error}')
-            return
+            return False
         stamp, frame_id = stamp_and_frame(message)
         if stamp is None:
             self._frames.counters.unstamped += 1
-            stamp = self.get_clock().now().to_msg()
+            arrival_ns = self.get_clock().now().nanoseconds - delivery.age_ns
+            stamp = Time(nanoseconds=max(0, arrival_ns)).to_msg()
         stamp_ns = stamp.sec * 1_000_000_000 + stamp.nanosec
         subject = self._subject
         if self._has_subject_per_frame_id and frame_id:
@@ -122,8 +126,14 @@ class InferenceNode(ManagedNode):
                     f'frame dropped: a subject of {len(subject)} characters by its frame_id, '
                     f'{TEXT_CHARACTERS_MAX} are allowed'
                 )
-                return
-        worker.put(subject, Arrival(message, stamp, stamp_ns, frame_id, subject, data))
+                return False
+        worker.put(subject, Arrival(message, stamp, stamp_ns, frame_id, subject, delivery.data))
+        return True
+
+    def _resume_reading(self) -> None:
+        """Take the frame that waits in DDS, or else the next one."""
+        assert self._input is not None
+        self._input.reader.resume()
 
     def process(self, arrival: Arrival) -> None:
         """Fill the model input, run the model and publish; called in the worker's thread."""
@@ -205,6 +215,7 @@ class InferenceNode(ManagedNode):
             self.process,
             self.raise_in_executor,
             slots=values['subjects_max'] if self._has_subject_per_frame_id else 1,
+            due=self._resume_reading,
         )
         self._adoption = self._make_model_adoption(spec)
         self._loaded = ActiveModel(model, sensor)
@@ -233,6 +244,8 @@ class InferenceNode(ManagedNode):
         self._timer.cancel()
         # Waits for the current run, so that an inactive node publishes nothing.
         self._worker.stop()
+        # A frame must not wait in DDS for the next activation.
+        self._resume_reading()
 
     def release(self) -> None:
         if self._worker is not None:
@@ -255,9 +268,9 @@ class InferenceNode(ManagedNode):
         if self._timer is not None:
             self.destroy_timer(self._timer)
             self._timer = None
-        if self._subscription is not None:
-            self._subscription.destroy()
-            self._subscription = None
+        if self._input is not None:
+            self._input.destroy()
+            self._input = None
         if self._rate is not None:
             self._rate.destroy()
             self._rate = None
@@ -302,18 +315,15 @@ class InferenceNode(ManagedNode):
         assert self._worker is not None
         self._status = InferenceStatusTopics(self, self._robot, self._subject, self._frames)
         group = MutuallyExclusiveCallbackGroup()
-        self._subscription = SensorSubscription(
+        self._input = SensorInput(
             self,
             source.message_type,
             topic,
             self._on_frame,
             # Keep only the newest frame, or the newest per object if a tracker sends one for each.
             depth=values['subjects_max'] if self._has_subject_per_frame_id else 1,
-            reliability=values['reliability'],
             settings=self._settings,
-            lost=self._frames.on_messages_lost,
             group=group,
-            raw=True,
         )
         self._rate = BeliefRate(
             self, group, self._robot, self._worker.set_rate_max, beliefs=not self._is_detector
@@ -343,15 +353,16 @@ class InferenceNode(ManagedNode):
         self._timer.cancel()
 
     def _log_ready(self, model: Network) -> None:
-        assert self._subscription is not None
+        assert self._input is not None and self._status is not None
         info = model.info
-        for warning in filter(None, (info.fallback, *info.warnings)):
+        self._status.log_new_findings(fallback_findings(info))
+        for warning in info.warnings:
             self.get_logger().warning(warning)
         task = 'detector' if self._is_detector else f'for {self._subject!r}'
         self.get_logger().info(
             f'{info.path.name} ({info.sha256[:12]}) {task}: '
             f'{model.description}, input {list(info.input_shape)} from '
-            f'{self._subscription.topic_name}, on {info.providers[0]}, '
+            f'{self._input.topic_name}, on {info.providers[0]}, '
             f'{info.run_time * 1e3:.2f} ms a run'
         )
 
@@ -359,26 +370,31 @@ class InferenceNode(ManagedNode):
 
     def _apply_parameters(self, changed: Mapping[str, Value]) -> None:
         """Apply parameters that may change while the node is active."""
-        if self._output is None or self._rate is None:
+        if self._output is None or self._rate is None or self._input is None:
             return
         values: Mapping[str, Any] = self._settings.values
         self._output.apply_parameters({**values, **self._in_use.overrides})
+        self._input.set_input_timeout(values['input_timeout'])
         if 'rate_max' in changed:
             self._rate.set_rate_max(values['rate_max'])
 
     def _publish_diagnostics(self) -> None:
         assert self._loaded is not None and self._worker is not None
-        assert self._adoption is not None and self._subscription is not None
+        assert self._adoption is not None and self._input is not None
         assert self._rate is not None and self._output is not None and self._status is not None
-        self._subscription.follow_publishers()
         self._rate.expire_flow_limit()
         if self._following is not None:
             self._following.retry_waiting_version()
-        self._frames.counters.superseded = self._worker.superseded
+        self._frames.counters.superseded = self._worker.superseded + self._frames.skipped
+        self._frames.counters.lost = self._input.reader.lost
         values: Mapping[str, Any] = self._settings.values
+        since_frame_s = self._frames.since_frame_s
+        missing = self._input.examine(
+            self._frames.counters.received, is_silent=0 < values['input_timeout'] < since_frame_s
+        )
         assert self._model_topics is not None and self._camera is not None
         self._model_topics.report(self._loaded)
-        blind = self._camera.finding(self._subscription.topic_name)
+        blind = self._camera.finding(self._input.topic_name)
         switch = self._model_topics.switch
         dropping = blind.text if blind and self._camera.drops else ''
         if switch is not None and switch.is_outdated(self._loaded.model):
@@ -390,19 +406,21 @@ class InferenceNode(ManagedNode):
             latency=self._frames.latency,
             preprocess=self._frames.preprocess,
             run=self._frames.run,
-            since_frame=self._frames.since_frame_s,
+            since_frame=since_frame_s,
             input_timeout=values['input_timeout'],
-            topic=self._subscription.topic_name,
+            topic=self._input.topic_name,
             unit=self._output.unit,
-            trouble=self._output.take_problem() or (blind.text if blind else ''),
+            trouble=self._output.take_problem(),
             output=self._output.diagnostic_values(),
             rate_max=values['rate_max'],
             flow_rate=self._rate.flow_hz,
             last_error=self._frames.last_error,
             busy_s=self._worker.busy_s,
             dropping=dropping,
+            missing=missing,
+            blind=blind,
         )
-        self._status.publish(report, blind)
+        self._status.publish(report)
 
     async def _on_adopt(
         self, request: AdoptModel.Request, response: AdoptModel.Response

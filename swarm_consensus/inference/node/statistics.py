@@ -16,7 +16,7 @@ class Counters:
     either in progress or counted in one of `superseded`, `malformed`, `failed`, `non_finite`,
     `invalid` and `published`.
 
-    :param received: frames received from the sensor.
+    :param received: frames that arrived, including those that were replaced in DDS.
     :param lost: frames that DDS reports as lost.
     :param superseded: frames replaced by a newer one before the model was free.
     :param malformed: frames that could not be decoded or do not fit the model.

@@ -2,35 +2,41 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 import time
-from typing import Any
 
 from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus
 from rclpy.qos_overriding_options import QoSOverridingOptions
 
 from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.health.nodes import failed_detector_finding
+from swarm_consensus.core.health.finding_kinds import TOPIC_SILENT
 from swarm_consensus.core.ros.inference_status import BLIND, inference_status
 from swarm_consensus.core.ros.managed import ManagedNode
-from swarm_consensus.core.ros.silent_topics import SilentTopics, findings_value
+from swarm_consensus.core.ros.silent_topics import findings_value
+from swarm_consensus.inference.finding_kinds import FRAMES_LOST, PROVIDER_FALLBACK
 from swarm_consensus.inference.node.diagnostics import Diagnostics, InferenceReport, status_values
 from swarm_consensus.inference.node.statistics import Counters, DurationWindow
 
 WARNING_PERIOD = 5.0  # seconds between two logged warnings
 REMINDER_PERIOD = 300.0  # seconds between two identical warnings
 DIAGNOSTICS_DEPTH = 10
+# The problems of the other findings are logged where they occur.
+_LOGGED_ONCE = (FRAMES_LOST.code, TOPIC_SILENT.code, PROVIDER_FALLBACK.code)
 
 
 class FrameStatistics:
     """
     Counts, durations and errors of the frames since the node was configured.
 
-    The public fields are those of `InferenceReport`.
+    The public fields are those of `InferenceReport`, except for one.
+
+    :ivar skipped: the frames that were replaced in DDS, a part of `counters.superseded`.
     """
 
     def __init__(self, node: ManagedNode) -> None:
         self._logger = node.get_logger()
         self.counters = Counters()
+        self.skipped = 0
         self.latency = DurationWindow()
         self.preprocess = DurationWindow()
         self.run = DurationWindow()
@@ -47,10 +53,6 @@ class FrameStatistics:
     def since_frame_s(self) -> float:
         """Return the time since `restart_input_timeout`."""
         return time.monotonic() - self._last_frame_s
-
-    def on_messages_lost(self, event: Any) -> None:
-        """Count the frames that DDS reports as lost."""
-        self.counters.lost += event.total_count_change
 
     def warn(self, message: str) -> None:
         """Record an error, and log it with throttling."""
@@ -86,41 +88,42 @@ class InferenceStatusTopics:
             DIAGNOSTICS_DEPTH,
             qos_overriding_options=QoSOverridingOptions.with_default_policies(),
         )
-        self._silent_topics = SilentTopics(node)
-        self._diagnostics = Diagnostics(
-            node.get_fully_qualified_name().lstrip('/'),
-            robot,
-            f'inference of {subject}' if subject else 'detection',
-        )
+        self._diagnostics = Diagnostics(node.get_fully_qualified_name().lstrip('/'), robot, subject)
+        self._logged: set[tuple[str, str]] = set()
 
-    def publish(self, report: InferenceReport, blind: Finding | None) -> None:
-        """Publish a report; `blind` is the finding about a camera that shows nothing."""
-        status = self._diagnostics.status(report)
+    def publish(self, report: InferenceReport) -> None:
+        """Publish a report, and log what has changed."""
+        result = self._diagnostics.status(report)
+        status = result.status
         if self._diagnostics_publisher.get_subscription_count():
             status.values = status_values(report)
-            if status.level == DiagnosticStatus.STALE:
-                status.values.append(findings_value([self._silent_topics.finding(report.topic)]))
-            elif blind and blind.text in status.message:
-                status.values.append(findings_value([blind]))
-            elif status.level == DiagnosticStatus.ERROR and not self._subject:
-                status.values.append(findings_value([failed_detector_finding(status.message)]))
+            if result.findings:
+                status.values.append(findings_value(result.findings))
             message = DiagnosticArray(status=[status])
             message.header.stamp = self._node.get_clock().now().to_msg()
             self._diagnostics_publisher.publish(message)
         if self._subject:
             self._status_publisher.publish(inference_status(status, self._subject))
-        self._log_level_change(status, report.topic)
-        if blind and blind.text in status.message:
-            self._frames.warn(str(blind))
+        self._log_level_change(status, report)
+        self.log_new_findings([each for each in result.findings if each.code in _LOGGED_ONCE])
+        if report.blind in result.findings:
+            self._frames.warn(str(report.blind))
 
-    def _log_level_change(self, status: DiagnosticStatus, topic: str) -> None:
+    def log_new_findings(self, findings: Sequence[Finding]) -> None:
+        """Log those findings that the last call did not have."""
+        for finding in findings:
+            if finding.identity not in self._logged:
+                self._node.get_logger().warning(str(finding))
+        self._logged = {finding.identity for finding in findings}
+
+    def _log_level_change(self, status: DiagnosticStatus, report: InferenceReport) -> None:
         """Log once when frames stop arriving, and again when inference recovers."""
         if status.level == DiagnosticStatus.STALE != self._level:
-            self._node.get_logger().warning(
-                f'{status.message}: is there a camera that publishes it?'
-            )
+            has_publisher = report.missing is not None and report.missing.code in _LOGGED_ONCE
+            hint = '' if has_publisher else ': is there a camera that publishes it?'
+            self._node.get_logger().warning(status.message + hint)
         elif self._level in BLIND and status.level not in BLIND:
-            self._node.get_logger().info(f'frames on {topic} are usable now')
+            self._node.get_logger().info(f'frames on {report.topic} are usable now')
             self._frames.reset_throttle()
         self._level = status.level
 

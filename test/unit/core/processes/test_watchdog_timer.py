@@ -57,7 +57,7 @@ def test_blocked_report_of_deleted_shared_memory_does_not_stop_the_other_watchdo
     targets = {7: '/dev/shm/fastdds_0a_el'}
     monkeypatch.setattr(shared_memory, 'open_descriptors', targets.keys)
     monkeypatch.setattr(shared_memory, 'descriptor_target', targets.get)
-    monkeypatch.setattr(shared_memory, '_switch_to_udp', slow_switch)
+    monkeypatch.setattr(shared_memory, '_replace_deleted_memory', slow_switch)
     monkeypatch.setattr(shared_memory, 'PERIOD_S', 0.001)
     reasons = SimpleQueue()
     segments = shared_memory.SegmentWatch(reasons.put)

@@ -1,0 +1,126 @@
+"""The sensor topic of inference_node: its subscription, its reader, and its lost frames."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+from rclpy.callback_groups import CallbackGroup
+
+from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.patches.receive_buffers import granted_buffer_bytes, relieve_sockets
+from swarm_consensus.core.processes import shared_memory
+from swarm_consensus.core.ros.managed import ManagedNode
+from swarm_consensus.core.ros.parameters import NodeParameters
+from swarm_consensus.core.ros.sensor_reader import PAUSE_S_MAX, Delivery, SensorReader
+from swarm_consensus.core.ros.sensor_subscription import SensorSubscription
+from swarm_consensus.core.ros.silent_topics import SilentTopics
+from swarm_consensus.inference.node.frame_loss import FrameCounts, FrameLoss, SensorPath
+
+
+class SensorInput:
+    """
+    Receives frames from construction until `destroy`; call `examine` for each report.
+
+    :param receive: as for `SensorReader`.
+    """
+
+    def __init__(
+        self,
+        node: ManagedNode,
+        message_type: type,
+        topic: str,
+        receive: Callable[[Delivery], bool],
+        *,
+        depth: int,
+        settings: NodeParameters,
+        group: CallbackGroup,
+    ) -> None:
+        self._node = node
+        self._is_raw_image = message_type.__name__ == 'Image'
+        self._loss = FrameLoss()
+        self._totals = FrameCounts()
+        self._silent_topics = SilentTopics(node)
+        self._can_use_udp = shared_memory.can_switch_to_udp()
+        values: Any = settings.values
+        self.reader = SensorReader(node.context, receive, node.raise_in_executor)
+        self._subscription = SensorSubscription(
+            node,
+            message_type,
+            topic,
+            self.reader,
+            depth=depth,
+            reliability=values['reliability'],
+            settings=settings,
+            group=group,
+        )
+        self.topic_name = self._subscription.topic_name
+
+    def set_input_timeout(self, timeout_s: float) -> None:
+        """Take frames often enough that a pause does not look like a silent sensor."""
+        self.reader.pause_s = min(PAUSE_S_MAX, timeout_s / 2) if timeout_s else PAUSE_S_MAX
+
+    def examine(self, received: int, *, is_silent: bool) -> Finding | None:
+        """
+        Adapt to the publishers and to losses, and return why frames do not arrive.
+
+        :param received: the number of frames so far.
+        :param is_silent: whether no frame has arrived for `input_timeout`.
+        """
+        self._subscription.follow_publishers()
+        if not self._subscription.has_publisher:
+            self._loss = FrameLoss()
+            return self._silent_topics.finding(self.topic_name) if is_silent else None
+        self._count(received)
+        if not is_silent and not self._loss.loses_most:
+            return None
+        path = self._path()
+        if self._loss.is_cured_by_udp(path):
+            self._can_use_udp = False
+            assert self._node.executor is not None
+            # The restart destroys the entities that the caller still uses.
+            self._node.executor.create_task(self._restart_with_udp)
+        return self._loss.finding(path, is_silent=is_silent)
+
+    def destroy(self) -> None:
+        """Unsubscribe."""
+        self._subscription.destroy()
+
+    def _count(self, received: int) -> None:
+        before = self._totals
+        lost = self.reader.lost
+        dropped = before.dropped_datagrams
+        # A healthy sensor does not pay for the search for the sockets.
+        if lost > before.lost or received == before.received:
+            dropped = relieve_sockets(self._node.context.get_domain_id())
+        self._totals = FrameCounts(received, lost, dropped)
+        self._loss.add(
+            FrameCounts(
+                received - before.received, lost - before.lost, dropped - before.dropped_datagrams
+            )
+        )
+
+    def _path(self) -> SensorPath:
+        return SensorPath(
+            topic=self.topic_name,
+            is_raw_image=self._is_raw_image,
+            is_publisher_reliable=bool(self._subscription.are_publishers_reliable()),
+            is_subscription_reliable=self._subscription.is_reliable,
+            has_shared_memory=shared_memory.is_in_use(),
+            can_use_udp=self._can_use_udp and self._node.can_restart,
+            buffer_bytes=granted_buffer_bytes(),
+            frame_bytes=self.reader.message_bytes,
+        )
+
+    def _restart_with_udp(self) -> None:
+        if not self._node.can_restart:
+            return
+        try:
+            shared_memory.switch_to_udp()
+        except OSError as error:
+            self._node.get_logger().warning(f'the switch to UDP failed: {error}')
+            return
+        self._node.restart_process(
+            f'most frames on {self.topic_name} are lost: this node restarts with UDP, whose buffer '
+            'is larger than the shared memory of a driver with default settings'
+        )
