@@ -32,6 +32,7 @@ UBUNTU_VERSIONS = {
     'cryptography': '41.0.7',
     'hypothesis': '6.98.15',
     'numpy': '1.26.4',
+    'opencv-python-headless': '4.6.0.66',
     'pillow': '10.2.0',
     'pluggy': '1.4.0',
     'pytest': '7.4.4',
@@ -71,6 +72,7 @@ LOWEST_TESTS: dict[str, tuple[str, ...]] = {
     'numpy': ('features/site/test_site_files.py::test_colours_count_by_their_brightness',),
     'onnx': ('inference/test_adoption.py',),
     'onnxruntime': ('inference/test_model.py',),
+    'opencv-python-headless': ('inference/test_raw_colors.py', 'inference/images/test_resizing.py'),
     'pillow': ('inference/test_compressed.py', 'inference/test_drawing.py'),
     'plotly': (
         'views/live/test_server.py::test_plotly_script_is_served_from_its_package_and_is_cacheable',

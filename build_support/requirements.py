@@ -124,6 +124,7 @@ _RUNTIME = (
     'numpy >= 1.26',
     'onnx >= 1.15',
     'onnxruntime >= 1.17',
+    'opencv-python-headless >= 4.6.0.66',
     'pillow >= 10.1',
     'pynacl >= 1.5',
     'pyyaml >= 6.0',
@@ -133,9 +134,12 @@ _RUNTIME = (
     'zstandard >= 0.22',
 )
 
-# Accelerated onnxruntime builds. They share a directory with `onnxruntime`, so installing that
-# would overwrite them.
-_ACCELERATED = re.compile(r'onnxruntime-(gpu|openvino|rocm|migraphx|qnn|cann|directml)')
+# Other builds of a requirement. They share a directory with it, so installing it would overwrite
+# them.
+_OTHER_BUILDS = {
+    'onnxruntime': r'onnxruntime-(gpu|openvino|rocm|migraphx|qnn|cann|directml)',
+    'opencv-python-headless': r'opencv-python|opencv-contrib-python(-headless)?',
+}
 
 _PROMETHEUS = 'prometheus-client >= 0.16'
 _ZENOH = 'eclipse-zenoh >= 1.10, < 2'
@@ -157,7 +161,7 @@ _EXTRAS: dict[str, tuple[str, ...]] = {
     'metrics': (_PROMETHEUS,),
     # Semantic search of memories; tokenizers 1.0 has a different API.
     'recall': ('huggingface_hub >= 0.20', 'tokenizers >= 0.20, < 1'),
-    # Metrics for `DATA=FILE make bench ONLY=objects` only; separate because it needs OpenCV.
+    # Metrics for `DATA=FILE make bench ONLY=objects` only; separate because it replaces OpenCV.
     'scores': ('trackeval >= 1.3',),
     'sim': ('mujoco >= 4.0',),
     'test': (
@@ -237,22 +241,24 @@ def build(ros: str) -> list[str]:
 
 def runtime(ros: str) -> list[str]:
     """Return the runtime requirements."""
-    onnxruntime = installed_onnxruntime()
-    needed = [re.sub(r'^onnxruntime(?= )', onnxruntime, line) for line in _RUNTIME]
+    needed = list(_RUNTIME)
+    for name in _OTHER_BUILDS:
+        installed = _installed_build(name)
+        needed = [re.sub(rf'^{name}(?= )', installed, line) for line in needed]
     return [*needed, *_ROS_RUNTIME[ros]]
 
 
-def installed_onnxruntime() -> str:
-    """Return the name of the installed accelerated onnxruntime, or else `onnxruntime`."""
+def _installed_build(default: str) -> str:
+    """Return the name of another build of a requirement if one is installed, or else its own."""
     # Avoid sys.path: pip removes the environment's directories from it while building a wheel.
     directories = site.getsitepackages()
     if sys.prefix == sys.base_prefix:
         directories.append(site.getusersitepackages())
     for each in distributions(path=directories):
         name = (each.name or '').lower().replace('_', '-')
-        if _ACCELERATED.fullmatch(name):
+        if re.fullmatch(_OTHER_BUILDS[default], name):
             return name
-    return 'onnxruntime'
+    return default
 
 
 def extras(ros: str) -> dict[str, list[str]]:

@@ -1,20 +1,19 @@
 """
 Recognizes images that show nothing: dark, covered, saturated, or frozen.
 
-It reads a fixed grid of pixels, so its cost does not grow with the image. A cover that lets much
+It reads a fixed grid of pixels, so its cost hardly grows with the image. A cover that lets much
 light through looks like a plain wall, and is not found.
 """
 
 from __future__ import annotations
 
 from enum import Enum
-from functools import lru_cache
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.inference.pixels import Geometry, Pixels
+from swarm_consensus.inference.pixels import Pixels
 from swarm_consensus.inference.spec import Color
 
 # The grid has this many blocks a side. The mean of a block's samples has little sensor noise.
@@ -98,16 +97,10 @@ class CameraCheck:
 
 def _samples(pixels: Pixels) -> NDArray[Any]:
     """Return the pixels of the grid: [SAMPLES, SAMPLES, channels]."""
-    return pixels.items[_grid(pixels.geometry)]
-
-
-@lru_cache(4)
-def _grid(shape: Geometry) -> NDArray[np.intp]:
-    centres = (np.arange(SAMPLES) + 0.5) / SAMPLES
-    rows = (centres * shape.height).astype(np.intp) * shape.row
-    columns = (centres * shape.width).astype(np.intp) * shape.pixel
-    channels = np.arange(shape.color.channels) * shape.channel
-    return np.asarray(rows[:, None, None] + columns[None, :, None] + channels)
+    shape = pixels.geometry
+    centres = (np.arange(SAMPLES) + 0.5) / SAMPLES / shape.reduction
+    rows = pixels.rows((centres * shape.height).astype(np.intp))
+    return rows[:, (centres * shape.width).astype(np.intp), : shape.color.channels]
 
 
 def _exposure_fault(luma: NDArray[np.float32]) -> CameraFault | None:

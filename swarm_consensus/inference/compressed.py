@@ -2,18 +2,28 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 import io
 
 import numpy as np
 from PIL import Image, ImageOps
 
+from swarm_consensus.core.base.values import replace
 from swarm_consensus.inference.errors import FrameError
-from swarm_consensus.inference.pixels import RAW_ENCODINGS, Buffer, Pixels, pixels_of, view_pixels
+from swarm_consensus.inference.images.raw_colors import RAW_ENCODINGS
+from swarm_consensus.inference.pixels import Buffer, Pixels, pixels_of, view_pixels
 from swarm_consensus.inference.spec import Color
 
 # Messages come from the network, so they reach as few decoders as possible.
 FORMATS = ('JPEG', 'PNG')
 FILE_FORMATS = (*FORMATS, 'BMP', 'GIF', 'PPM', 'TIFF', 'WEBP')
+# Factors by which a JPEG decoder can shrink an image.
+JPEG_REDUCTIONS = (8, 4, 2)
+# A reduced image keeps this many pixels a side, so that the camera check sees enough of it.
+REDUCED_SIDE_MIN = 96
+
+# Takes the height and width of an image, and returns the factor by which it may be shrunk.
+ReductionMax = Callable[[int, int], float]
 
 
 def decode(data: Buffer, pixels_max: int) -> Pixels:
@@ -32,28 +42,35 @@ def decode_file(data: Buffer, pixels_max: int) -> Pixels:
     return _decode(data, pixels_max, FILE_FORMATS, upright=True)
 
 
-def decode_message(data: Buffer, format_: str, pixels_max: int) -> Pixels:
+def decode_message(
+    data: Buffer, format_: str, pixels_max: int, reduction_max: ReductionMax | None = None
+) -> Pixels:
     """
     Decode the `data` of a sensor_msgs/CompressedImage according to its `format`.
 
     EXIF orientation is ignored, because the camera's calibration refers to the stored pixels.
 
+    :param reduction_max: allows a JPEG to be decoded at a reduced scale, which is faster.
     :raises FrameError: see `decode`.
     """
     if 'compressedDepth' in format_:
         raise FrameError(
             'the format is compressedDepth, which is a depth image and not JPEG or PNG'
         )
-    pixels = decode(data, pixels_max)
     _, stored = _encodings(format_)
+    is_mosaic = stored.startswith('bayer_')
+    # Shrinking a mosaic would mix its colours.
+    pixels = _decode(
+        data, pixels_max, FORMATS, upright=False, reduction_max=None if is_mosaic else reduction_max
+    )
     shape = pixels.geometry
     if shape.color is Color.RGB and stored in ('rgb8', 'rgb16'):
         # The format names the order given to OpenCV's encoder, which assumes BGR.
-        return pixels_of(pixels.items.reshape(shape.height, shape.width, 3), Color.BGR)
-    if shape.color is Color.GRAY and stored.startswith('bayer_'):
-        size = pixels.items.itemsize
+        return replace(pixels, geometry=replace(shape, color=Color.BGR))
+    if shape.color is Color.GRAY and is_mosaic:
+        size = pixels.stored.itemsize
         return view_pixels(
-            pixels.items.astype(f'<u{size}').tobytes(),
+            pixels.stored.astype(f'<u{size}').tobytes(),
             # JPEG stores a 16-bit mosaic with 8 bits.
             encoding=f'{stored.rstrip("0123456789")}{8 * size}',
             height=shape.height,
@@ -86,7 +103,13 @@ def _encodings(format_: str) -> tuple[str, str]:
     return original, stored or (original if original.startswith('bayer_') else '')
 
 
-def _decode(data: Buffer, pixels_max: int, formats: tuple[str, ...], upright: bool) -> Pixels:
+def _decode(
+    data: Buffer,
+    pixels_max: int,
+    formats: tuple[str, ...],
+    upright: bool,
+    reduction_max: ReductionMax | None = None,
+) -> Pixels:
     try:
         with Image.open(io.BytesIO(data), formats=formats) as image:
             width, height = image.size
@@ -97,15 +120,33 @@ def _decode(data: Buffer, pixels_max: int, formats: tuple[str, ...], upright: bo
                 )
             if upright:
                 ImageOps.exif_transpose(image, in_place=True)
-            if image.mode.startswith('I'):
-                # Pillow's modes for 16-bit gray.
-                return pixels_of(np.asarray(image).astype(np.uint16), Color.GRAY)
-            if image.mode in ('1', 'L', 'LA'):
-                return pixels_of(np.asarray(image.convert('L')), Color.GRAY)
-            return pixels_of(np.asarray(image.convert('RGB')), Color.RGB)
+            reduction = _reduce(image, reduction_max(height, width)) if reduction_max else 1
+            pixels = _pixels(image)
+            if reduction == 1:
+                return pixels
+            full = replace(pixels.geometry, height=height, width=width, reduction=reduction)
+            return replace(pixels, geometry=full)
     except FrameError:
         raise
     except Exception as error:
         # Pillow's decoders raise many different exception types for invalid data.
         names = f'{", ".join(formats[:-1])} or {formats[-1]}'
         raise FrameError(f'no {names} that can be decoded: {error}') from error
+
+
+def _reduce(image: Image.Image, reduction_max: float) -> int:
+    """Set the decoder to the smallest scale that is allowed; return the factor that it applies."""
+    width, height = image.size
+    allowed = min(reduction_max, min(width, height) / REDUCED_SIDE_MIN)
+    reduction = next((each for each in JPEG_REDUCTIONS if each <= allowed), 1)
+    # Formats other than JPEG ignore this call.
+    image.draft(image.mode, (width // reduction, height // reduction))
+    return round(width / image.width)
+
+
+def _pixels(image: Image.Image) -> Pixels:
+    if image.mode.startswith('I'):
+        # Pillow's modes for 16-bit gray.
+        return pixels_of(np.asarray(image).astype(np.uint16), Color.GRAY)
+    mode, color = ('L', Color.GRAY) if image.mode in ('1', 'L', 'LA') else ('RGB', Color.RGB)
+    return pixels_of(np.asarray(image if image.mode == mode else image.convert(mode)), color)

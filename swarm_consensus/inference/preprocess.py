@@ -15,16 +15,20 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.errors import FrameError, ModelError
-from swarm_consensus.inference.gather import ANTIALIASED, Gather, Placement, place, plan_gather
-from swarm_consensus.inference.pixels import Geometry, Pixels
+from swarm_consensus.inference.images.opencv import opencv
+from swarm_consensus.inference.images.placement import Placement, place
+from swarm_consensus.inference.images.resizing import ANTIALIASED, reduction_max, resize
+from swarm_consensus.inference.images.stretch import automatic_limits, can_stretch, stretch
+from swarm_consensus.inference.pixels import Geometry, Pixels, pixels_of
 from swarm_consensus.inference.shapes import Sides, picture_size
-from swarm_consensus.inference.spec import Resize, ScanFill, Spec
+from swarm_consensus.inference.spec import Color, Layout, Resize, ScanFill, Spec
 
 Floats = NDArray[np.float32]
 
-# Limits the plan cache in case a topic's image size keeps changing.
-PLANS_MAX = 4
+# Weights of red, green and blue in the brightness of a pixel (ITU-R BT.601, 2.5.1).
+LUMA = {Color.RGB: (0.299, 0.587, 0.114), Color.BGR: (0.114, 0.587, 0.299)}
 
 # Padding colour around an image that does not fill the input, as used in detector training.
 PAD_GRAY = 114 / 255
@@ -33,16 +37,33 @@ PAD_GRAY = 114 / 255
 LARGEST_PIXEL = {'u1': 255.0, 'u2': 65535.0}
 
 
+@value
+class _Plan:
+    """
+    How images of one geometry are written.
+
+    :param factors: factor of each channel of the input; `offsets` are added after it.
+    :param targets: the image's region of the buffer, shape (channels, rows, columns).
+    """
+
+    geometry: Geometry
+    placement: Placement
+    factors: Floats
+    offsets: Floats
+    targets: NDArray[Any]
+
+
 class ImagePreprocessor:
     """
-    Crops, resizes, reorders and normalises images into `buffer`.
+    Stretches, crops, resizes, reorders and normalises images into `buffer`.
 
     :param shape: shape of the model's input, with no free axes.
     :param dtype: type of the model's input: float32, float16, float64 or uint8.
     :param brightest: value that the brightest pixel is scaled to if no scale is declared.
     :param buffer: output buffer of that shape and type; None allocates one.
     :param sides: rule for resizing `buffer` to match each image; only for layout NCHW.
-    :raises ModelError: the shape does not match the layout, or a uint8 input would be normalised.
+    :raises ModelError: the shape does not match the layout, a uint8 input would be normalised, or
+        OpenCV is missing.
     """
 
     def __init__(
@@ -59,10 +80,13 @@ class ImagePreprocessor:
         self.buffer: NDArray[Any] = np.zeros(shape, dtype) if buffer is None else buffer
         self._brightest = 255.0 if dtype == np.uint8 else brightest
         self._height, self._width = picture_size(spec, shape)
-        self._plans: dict[Geometry, _Plan] = {}
-        self._last: _Plan | None = None
+        self._plan: _Plan | None = None
+        # The first image must not wait for these imports.
+        try:
+            opencv()
+        except FrameError as error:
+            raise ModelError(str(error)) from error
         if spec.resize in ANTIALIASED:
-            # Only these filters need Pillow, and the first image must not wait for its import.
             import_module('PIL.Image')
         if dtype == np.uint8 and (spec.scale not in (0.0, 1.0) or any(spec.mean) or _off(spec.std)):
             raise ModelError(
@@ -76,76 +100,89 @@ class ImagePreprocessor:
 
         :raises FrameError: the image cannot be converted to the model's input.
         """
-        if self._sides is not None:
-            self._set_size(*self._sides.size_for(pixels.geometry.height, pixels.geometry.width))
-        plan = self._plans.get(pixels.geometry)
-        if plan is None:
-            if len(self._plans) >= PLANS_MAX:
-                self._plans.clear()
-            plan = self._make_plan(pixels.geometry)
-            self._plans[pixels.geometry] = plan
-        if plan is not self._last:
-            # Clear what the previous image left in the padding.
-            plan.pad()
-            self._last = plan
+        if self.spec.stretch_range and can_stretch(pixels.geometry):
+            pixels = self._stretched(pixels)
+        if self._plan is None or self._plan.geometry != pixels.geometry:
+            self._plan = self._prepare(pixels.geometry)
         # A float image may contain any value, so ignore warnings such as infinity times 0.
         with np.errstate(invalid='ignore', over='ignore'):
-            plan.write(pixels.items)
+            image = resize(pixels, self.spec, self._plan.placement)
+            planes = _planes(image, pixels.geometry.color, self.spec.color)
+            for number, plane in enumerate(planes):
+                self._write_plane(self._plan, number, plane)
 
     @property
     def placement(self) -> Placement:
-        """Return the placement of the last image."""
-        assert self._last is not None, 'no image was written'
-        return self._last.placement
+        """Return the placement of the last image, in pixels of the camera's full image."""
+        assert self._plan is not None, 'no image was written'
+        return self._plan.placement
 
-    def _set_size(self, height: int, width: int) -> None:
-        if (height, width) != (self._height, self._width):
-            self._height = height
-            self._width = width
-            self.buffer = np.zeros((*self.buffer.shape[:-2], height, width), self.buffer.dtype)
-            # The cached plans still refer to the old buffer.
-            self._plans.clear()
+    def reduction_max(self, height: int, width: int) -> float:
+        """Return the factor by which a decoder may shrink an image of this size."""
+        return reduction_max(self.spec, self._place(height, width))
 
-    def _make_plan(self, geometry: Geometry) -> _Plan:
-        placement = place(self.spec, geometry.height, geometry.width, self._height, self._width)
-        gather = plan_gather(self.spec, geometry, placement.to_rows, placement.to_columns)
+    def _input_size(self, height: int, width: int) -> tuple[int, int]:
+        """Return the height and width of the input for an image of this size."""
+        if self._sides is None:
+            return self._height, self._width
+        return self._sides.size_for(height, width)
+
+    def _place(self, height: int, width: int) -> Placement:
+        return place(self.spec, height, width, *self._input_size(height, width))
+
+    def _stretched(self, pixels: Pixels) -> Pixels:
+        values = pixels.rows()[..., 0]
+        if self.spec.stretch_limits:
+            black, white = self.spec.stretch_limits
+        else:
+            left, top, right, bottom = map(int, self._place(*values.shape).box)
+            black, white = automatic_limits(values[top:bottom, left:right])
+        return pixels_of(stretch(values, black, white, self.spec.nan_value), Color.GRAY)
+
+    def _prepare(self, geometry: Geometry) -> _Plan:
+        """Size and pad the buffer for images of one geometry."""
+        size = self._input_size(geometry.height, geometry.width)
+        if size != (self._height, self._width):
+            self._height, self._width = size
+            self.buffer = np.zeros((*self.buffer.shape[:-2], *size), self.buffer.dtype)
+        if self.spec.layout is Layout.NCHW:
+            planes = self.buffer.reshape(-1, *size)
+        else:
+            planes = self.buffer.reshape(*size, -1).transpose(2, 0, 1)
         dtype = np.dtype(geometry.dtype)
         scale = self.spec.scale or self._automatic_scale(dtype)
-        factor, offset = affine(self.spec.mean, self.spec.std, scale)
-        gray = PAD_GRAY * LARGEST_PIXEL.get(dtype.str[1:], 1.0) * factor + offset
-        whole, part = self._buffer_views(gather, placement)
-        if placement.to_rows < self._height or placement.to_columns < self._width:
-            gray = _for_planes(gray, gather, self._width)
-            padding = whole, np.rint(gray) if whole.dtype == np.uint8 else gray
-        else:
-            padding = None
-        factor = _for_planes(factor, gather, placement.to_columns)
-        offset = _for_planes(offset, gather, placement.to_columns)
-        return _Plan(
-            gather,
-            dtype,
-            factor,
-            offset=offset,
-            nan_value=self.spec.nan_value,
-            target=part,
-            placement=placement,
-            padding=padding,
+        factors, offsets = (
+            np.broadcast_to(each, len(planes))
+            for each in affine(self.spec.mean, self.spec.std, scale)
         )
-
-    def _buffer_views(
-        self, gather: Gather, placement: Placement
-    ) -> tuple[NDArray[Any], NDArray[Any]]:
-        """Return the buffer and the image's region of it, in the sampler's plane layout."""
+        placement = self._place(geometry.height, geometry.width)
+        if (placement.to_rows, placement.to_columns) != size:
+            gray = PAD_GRAY * LARGEST_PIXEL.get(dtype.str[1:], 1.0) * factors + offsets
+            planes[:] = (np.rint(gray) if planes.dtype == np.uint8 else gray)[:, None, None]
         rows = slice(placement.to_top, placement.to_top + placement.to_rows)
-        left = placement.to_left
-        right = placement.to_left + placement.to_columns
-        if gather.luma or len(gather.shape) == 3:
-            planes = self.buffer.reshape(-1, self._height, self._width)
-            whole = planes[0] if gather.luma else planes
-            return whole, whole[..., rows, left:right]
-        whole = self.buffer.reshape(self._height, -1)
-        channels = whole.shape[1] // self._width
-        return whole, whole[rows, left * channels : right * channels]
+        columns = slice(placement.to_left, placement.to_left + placement.to_columns)
+        return _Plan(geometry, placement, factors, offsets, planes[:, rows, columns])
+
+    def _write_plane(self, plan: _Plan, number: int, plane: NDArray[Any]) -> None:
+        target = plan.targets[number]
+        factor = plan.factors[number]
+        offset = plan.offsets[number]
+        if target.dtype == plane.dtype == np.uint8:
+            np.copyto(target, plane)
+            return
+        if plan.geometry.dtype[1] == 'f':
+            plane = np.where(np.isfinite(plane), plane, np.float32(self.spec.nan_value))
+        # Compute directly in the model's buffer if it is float32.
+        result = target if target.dtype == np.float32 else np.empty(target.shape, np.float32)
+        # The dtype is explicit because numpy before 2 would use half precision for bytes.
+        np.multiply(plane, factor, out=result, dtype=np.float32)
+        if offset:
+            np.add(result, offset, out=result)
+        if result is not target:
+            if target.dtype == np.uint8:
+                np.rint(result, out=result)
+                np.clip(result, 0, 255, out=result)
+            np.copyto(target, result, casting='unsafe')
 
     def _automatic_scale(self, dtype: np.dtype[Any]) -> float:
         # A uint8 model gets 8-bit pixels unchanged, and the upper byte of 16-bit pixels.
@@ -154,75 +191,19 @@ class ImagePreprocessor:
         return 1.0
 
 
-class _Plan:
-    """Lookup table and scratch space for images of one geometry."""
-
-    def __init__(
-        self,
-        gather: Gather,
-        dtype: np.dtype[Any],
-        factor: Floats,
-        offset: Floats,
-        nan_value: float,
-        target: NDArray[Any],
-        placement: Placement,
-        padding: tuple[NDArray[Any], Floats] | None,
-    ) -> None:
-        self.placement = placement
-        self._padding = padding
-        self._sampler = gather.sampler
-        self._luma = gather.luma
-        self._factor = factor
-        self._offset = offset
-        self._nan_value = nan_value
-        self._is_float = dtype.kind == 'f'
-        self._shifted = bool(offset.any())
-        self._target = target
-        # Compute directly in the model's buffer if it is float32.
-        self._result = (
-            self._target if target.dtype == np.float32 else np.empty(self._target.shape, np.float32)
-        )
-        if gather.luma:
-            self._scratch = np.empty(self._target.shape, np.float32)
-
-    def pad(self) -> None:
-        """Fill the padding around the image."""
-        if self._padding is not None:
-            whole, gray = self._padding
-            np.copyto(whole, gray, casting='unsafe')
-
-    def write(self, items: NDArray[Any]) -> None:
-        """Fill the image's region of the input."""
-        planes = self._sampler.planes(items)
-        result = self._result
-        if self._luma:
-            self._mix_to_gray(planes)
-            planes = result
-        if self._is_float:
-            value = self._nan_value
-            np.copyto(result, planes)
-            np.nan_to_num(result, copy=False, nan=value, posinf=value, neginf=value)
-            planes = result
-        # Scale while copying. The dtype is explicit because numpy before 2 would use half precision
-        # for bytes.
-        np.multiply(planes, self._factor, out=result, dtype=np.float32)
-        if self._shifted:
-            np.add(result, self._offset, out=result)
-        if result is not self._target:
-            if self._target.dtype == np.uint8:
-                np.rint(result, out=result)
-                np.clip(result, 0, 255, out=result)
-            np.copyto(self._target, result, casting='unsafe')
-
-    def _mix_to_gray(self, planes: NDArray[Any]) -> None:
-        # Avoid a matrix product: BLAS would wake its threads for very little work.
-        result = self._result
-        scratch = self._scratch
-        for number, (plane, weight) in enumerate(zip(planes, self._luma, strict=True)):
-            share = scratch if number else result
-            np.multiply(plane, np.float32(weight), out=share, dtype=np.float32)
-            if number:
-                np.add(result, share, out=result)
+def _planes(image: NDArray[Any], given: Color, wanted: Color) -> Sequence[NDArray[Any]]:
+    """Split an image into the model's channels."""
+    if given is Color.GRAY:
+        return [image[..., 0]] * wanted.channels
+    planes: Sequence[NDArray[Any]] = opencv().split(image)[:3]
+    if wanted is not Color.GRAY:
+        return planes if given is wanted else planes[::-1]
+    # Avoid a matrix product: BLAS would wake its threads for very little work.
+    first, second, third = (
+        np.multiply(plane, weight, dtype=np.float32)
+        for plane, weight in zip(planes, LUMA[given], strict=True)
+    )
+    return [first + second + third]
 
 
 class ScanPreprocessor:
@@ -317,12 +298,5 @@ def affine(mean: Sequence[float], std: Sequence[float], scale: float) -> tuple[F
     return (scale / stds).astype(np.float32), (-means / stds).astype(np.float32)
 
 
-def _for_planes(values: Floats, gather: Gather, columns: int) -> Floats:
-    """Shape a scalar or per-channel values to broadcast with the sampler's planes."""
-    if values.size == 1:
-        return values
-    return values[:, None, None] if len(gather.shape) == 3 else np.tile(values, columns)
-
-
 def _off(std: Sequence[float]) -> bool:
-    return any(value != 1.0 for value in std)
+    return any(each != 1.0 for each in std)

@@ -21,17 +21,15 @@ def image_of(pixels: Pixels) -> Image.Image:
     depth and thermal images have an arbitrary range.
     """
     shape = pixels.geometry
-    channels = 1 if shape.color is Color.GRAY else 3
-    steps = [items * pixels.items.itemsize for items in (shape.row, shape.pixel, shape.channel)]
-    size = (shape.height, shape.width, channels)
-    values = np.ndarray(size, shape.dtype, np.ascontiguousarray(pixels.items), strides=steps)
+    channels = shape.color.channels
+    values = pixels.rows()[..., :channels]
     if shape.color is Color.BGR:
         values = values[..., ::-1]
     if values.dtype != np.uint8:
         finite = np.isfinite(values)
         known = values[finite].astype(np.float64)
         low, high = (known.min(), known.max()) if known.size else (0.0, 0.0)
-        bright = np.zeros(size, np.uint8)
+        bright = np.zeros(values.shape, np.uint8)
         bright[finite] = (known - low) * (255.0 / max(high - low, 1e-9))
         values = bright
     return Image.fromarray(np.ascontiguousarray(values[..., 0] if channels == 1 else values))

@@ -22,7 +22,11 @@ def test_every_python_package_from_rosdep_has_an_ubuntu_version(
 ) -> None:
     package = parse_package(str(repository))
     keys = {dependency.name for dependency in package.exec_depends + package.test_depends}
-    key_of = {'pillow': 'python3-pil', 'pyyaml': 'python3-yaml'}
+    key_of = {
+        'opencv-python-headless': 'python3-opencv',
+        'pillow': 'python3-pil',
+        'pyyaml': 'python3-yaml',
+    }
     pinned = {key_of.get(name, f'python3-{name}') for name in libraries.UBUNTU_VERSIONS}
     assert {key for key in keys if key.startswith('python3-')} <= pinned
 

@@ -32,6 +32,7 @@ GENERATED = {path.stem for path in (ROOT / 'build_support' / 'interfaces').glob(
 # Packages whose import name differs from their PyPI name.
 DISTRIBUTION_OF = {
     'PIL': 'pillow',
+    'cv2': 'opencv-python-headless',
     'mcap_ros2': 'mcap-ros2-support',
     'nacl': 'pynacl',
     'prometheus_client': 'prometheus-client',
@@ -206,7 +207,11 @@ def test_every_import_of_the_package_is_a_dependency_for_rosdep_or_in_the_pip_li
     pip_list = (ROOT / 'requirements-ros.txt').read_text().splitlines()
     by_pip = names([line for line in pip_list if line and not line.startswith('#')])
     keys = {each.name for each in package.exec_depends}
-    key_of = {'pillow': 'python3-pil', 'pyyaml': 'python3-yaml'}
+    key_of = {
+        'opencv-python-headless': 'python3-opencv',
+        'pillow': 'python3-pil',
+        'pyyaml': 'python3-yaml',
+    }
     # Installed separately, unless the robot has an accelerated build.
     by_pip.add('onnxruntime')
     # Only needed for the demo, simulation and views, which do not run on robots, and for the
@@ -264,6 +269,19 @@ def test_no_requirement_replaces_an_accelerated_onnxruntime(
     (installed / 'METADATA').write_text('Name: onnxruntime-gpu\nVersion: 1.20.0\n')
     wanted = {name for name in names(requirements.runtime('kilted')) if 'onnxruntime' in name}
     assert wanted == {'onnxruntime-gpu'}
+
+
+@pytest.mark.parametrize('build', ['opencv-python', 'opencv-contrib-python-headless'])
+def test_no_requirement_replaces_another_build_of_opencv(
+    requirements: ModuleType, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, build: str
+) -> None:
+    monkeypatch.setattr('site.getsitepackages', lambda: [str(tmp_path)])
+    monkeypatch.setattr('site.getusersitepackages', lambda: str(tmp_path))
+    assert 'opencv-python-headless' in names(requirements.runtime('kilted'))
+    installed = tmp_path / f'{build.replace("-", "_")}-4.10.0.84.dist-info'
+    installed.mkdir()
+    (installed / 'METADATA').write_text(f'Name: {build}\nVersion: 4.10.0.84\n')
+    assert {name for name in names(requirements.runtime('kilted')) if 'opencv' in name} == {build}
 
 
 @pytest.mark.parametrize('folder', ['test', 'bench'])

@@ -51,7 +51,7 @@ def _read(file: Path) -> NDArray[np.uint8]:
         pixels = decode_file(file.read_bytes(), PIXELS_MAX)
     except (OSError, FrameError) as error:
         raise FeedError(f'{file} cannot be read as an image: {error}') from error
-    height = pixels.geometry.height
-    width = pixels.geometry.width
-    values = pixels.items >> 8 if pixels.items.itemsize == 2 else pixels.items
-    return np.broadcast_to(values.astype(np.uint8).reshape(height, width, -1), (height, width, 3))
+    values = pixels.rows()
+    if values.itemsize == 2:
+        values = values >> 8
+    return np.broadcast_to(values.astype(np.uint8), (*values.shape[:2], 3))

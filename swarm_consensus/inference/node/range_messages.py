@@ -105,9 +105,9 @@ def _decode_png(data: bytes) -> NDArray[np.uint16]:
         pixels = decode(data, PIXELS_MAX)
     except FrameError as error:
         raise PerceptionError('bad_depth', f'invalid compressed depth: {error}') from None
-    if pixels.items.dtype != np.uint16:
+    if pixels.stored.dtype != np.uint16:
         raise PerceptionError('bad_depth', 'the compressed depth image has 8 bits instead of 16')
-    return pixels.items.reshape(pixels.geometry.height, pixels.geometry.width)
+    return pixels.rows()[..., 0]
 
 
 def header_from_serialized(data: bytes) -> tuple[int, str]:

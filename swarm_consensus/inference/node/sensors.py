@@ -32,8 +32,8 @@ class Sensor:
 
     :param message_type: message type to subscribe to.
     :param write: puts the data of a message into the model's input, and returns its image, if it
-        is one; raises FrameError.
-    :param read: returns the image in a message; None if the sensor has no images.
+        is one, possibly at a reduced scale; raises FrameError.
+    :param read: returns the image in a message, at full scale; None if the sensor has no images.
     :param warning: returns why a valid message may give poor results, or ''.
     """
 
@@ -96,12 +96,16 @@ def _compressed_image(spec: Spec, preprocessor: Preprocessor) -> Sensor:
     def read(message: CompressedImage) -> Pixels:
         return decode_message(message.data, message.format, spec.image_pixels_max)
 
+    def write(message: CompressedImage) -> Pixels:
+        pixels = decode_message(
+            message.data, message.format, spec.image_pixels_max, preprocessor.reduction_max
+        )
+        return _written(preprocessor, pixels)
+
     def warning(message: CompressedImage) -> str:
         return '' if spec.color is Color.GRAY else lost_color(message.format)
 
-    return Sensor(
-        CompressedImage, lambda message: _written(preprocessor, read(message)), read, warning
-    )
+    return Sensor(CompressedImage, write, read, warning)
 
 
 def _laser_scan(_spec: Spec, preprocessor: Preprocessor) -> Sensor:

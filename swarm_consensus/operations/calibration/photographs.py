@@ -153,7 +153,7 @@ class PhotographRun:
         width = round(geometry.width * side)
         top = self._random.integers(geometry.height - height + 1)
         left = self._random.integers(geometry.width - width + 1)
-        image = pixels.items.reshape(geometry.height, geometry.width, -1)
+        image = pixels.rows()
         return pixels_of(image[top : top + height, left : left + width], geometry.color)
 
     def _report(self, robots: int) -> None:

@@ -50,14 +50,14 @@ def test_png_decodes_in_every_mode(mode, color, dtype):
     assert (pixels.geometry.height, pixels.geometry.width) == (20, 30)
     assert (pixels.geometry.color, pixels.geometry.dtype) == (color, dtype)
     wanted = np.asarray(image.convert('RGB' if color is Color.RGB else 'L'))
-    assert (pixels.items == wanted.reshape(-1)).all()
+    assert (pixels.rows().reshape(-1) == wanted.reshape(-1)).all()
 
 
 def test_16_bit_png_keeps_its_bit_depth():
     values = picture((6, 5), 65536, np.uint16)
     pixels = decode(encoded(Image.fromarray(values)), PIXELS_MAX)
     assert pixels.geometry.dtype in ('<u2', '>u2')
-    assert (pixels.items == values.reshape(-1)).all()
+    assert (pixels.rows().reshape(-1) == values.reshape(-1)).all()
 
 
 @pytest.mark.parametrize('mode', ['RGB', 'L', 'CMYK'])

@@ -7,7 +7,8 @@ import random
 import numpy as np
 import pytest
 
-from swarm_consensus.inference.pixels import RAW_ENCODINGS, view_pixels
+from swarm_consensus.inference.images.raw_colors import RAW_ENCODINGS
+from swarm_consensus.inference.pixels import view_pixels
 from swarm_consensus.inference.preprocess import ImagePreprocessor
 from swarm_consensus.inference.spec import Color, InputKind, Layout, Spec
 
@@ -51,7 +52,8 @@ def as_model_input(
 
 def rgb(y: int, cb: int, cr: int) -> list[float]:
     """Convert YCbCr to RGB according to ITU-R BT.601, studio range."""
-    bright = 255 / 219 * (y - 16)
+    # OpenCV treats a luma below the range as black.
+    bright = 255 / 219 * max(y - 16, 0)
     red = bright + 255 / 224 * 1.402 * (cr - 128)
     green = bright - 255 / 224 * (0.344136 * (cb - 128) + 0.714136 * (cr - 128))
     blue = bright + 255 / 224 * 1.772 * (cb - 128)
@@ -156,4 +158,4 @@ def test_raw_formats_are_resized_like_other_images():
             )
         )
         results.append(preprocessor.buffer)
-    assert np.allclose(*results)
+    assert np.array_equal(*results)

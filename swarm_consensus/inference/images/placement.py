@@ -1,0 +1,114 @@
+"""The region of an image that a model sees, and where that region lies in the model's input."""
+
+from __future__ import annotations
+
+from swarm_consensus.core.base.values import value
+from swarm_consensus.inference.spec import Fit, ModelTask, Spec
+
+# Left, top, right and bottom, in pixels.
+Box = tuple[float, float, float, float]
+
+
+@value
+class Placement:
+    """
+    A region of an image and the region of the model input that it fills, in pixels.
+
+    :param top: top of the image region; `left`, `rows` and `columns` complete it.
+    :param to_top: top of the input region; `to_left`, `to_rows` and `to_columns` complete it.
+    """
+
+    top: int
+    left: int
+    rows: int
+    columns: int
+    to_top: int
+    to_left: int
+    to_rows: int
+    to_columns: int
+
+    @property
+    def box(self) -> Box:
+        """Return the image region."""
+        return self.left, self.top, self.left + self.columns, self.top + self.rows
+
+
+def place(spec: Spec, rows: int, columns: int, height: int, width: int) -> Placement:
+    """
+    Return where an image is placed in the model input, in whole pixels.
+
+    :param rows: image height; `columns` is its width, and `height` and `width` are the input size.
+    """
+    window = _crop_window(spec, rows, columns, height, width)
+    if spec.fit not in (Fit.LETTERBOX, Fit.LETTERBOX_CORNER):
+        return Placement(*window, 0, 0, height, width)
+    factor = min(height / window[2], width / window[3])
+    to_rows = min(height, max(1, round(window[2] * factor)))
+    to_columns = min(width, max(1, round(window[3] * factor)))
+    centred = spec.fit is Fit.LETTERBOX
+    to_top = (height - to_rows) // 2 if centred else 0
+    to_left = (width - to_columns) // 2 if centred else 0
+    return Placement(*window, to_top, to_left, to_rows, to_columns)
+
+
+def library_crop(spec: Spec, rows: int, columns: int, height: int, width: int) -> Box | None:
+    """
+    Return the part that a classifier's library keeps; None if the region is chosen otherwise.
+
+    The library resizes the image first and then crops whole pixels, so the bounds in the original
+    are fractional.
+    """
+    is_whole = spec.task is ModelTask.CLASSIFICATION and not spec.crop
+    if not is_whole or spec.fit not in (Fit.CROP, Fit.STRETCH):
+        return None
+    centre = spec.centre_crop
+    down = height / rows / centre.fraction
+    across = width / columns / centre.fraction
+    if spec.fit is Fit.CROP:
+        down = max(down, across)
+        across = down
+    # The addend keeps 234.99999 from becoming 234.
+    resized_rows = int(rows * down + 1e-6)
+    resized_columns = int(columns * across + 1e-6)
+    margins = resized_rows - height, resized_columns - width
+    top, left = (margin // 2 if centre.rounds_down else round(margin / 2) for margin in margins)
+    return (
+        left * columns / resized_columns,
+        top * rows / resized_rows,
+        (left + width) * columns / resized_columns,
+        (top + height) * rows / resized_rows,
+    )
+
+
+def _crop_window(
+    spec: Spec, rows: int, columns: int, height: int, width: int
+) -> tuple[int, int, int, int]:
+    """
+    Return the image region that the model sees, in whole pixels and never empty.
+
+    :return: top, left, rows, columns.
+    """
+    top = 0
+    left = 0
+    bottom = rows
+    right = columns
+    if spec.crop:
+        left, right = _span(columns, spec.crop[0], spec.crop[2])
+        top, bottom = _span(rows, spec.crop[1], spec.crop[3])
+    rows = bottom - top
+    columns = right - left
+    kept_rows = float(rows)
+    kept_columns = float(columns)
+    if spec.fit is Fit.CROP:
+        kept_rows = min(rows, columns * height / width)
+        kept_columns = min(columns, rows * width / height)
+    fitting_rows = max(1, round(kept_rows * spec.centre_crop.fraction))
+    fitting_columns = max(1, round(kept_columns * spec.centre_crop.fraction))
+    top += (rows - fitting_rows) // 2
+    left += (columns - fitting_columns) // 2
+    return top, left, fitting_rows, fitting_columns
+
+
+def _span(size: int, low: float, high: float) -> tuple[int, int]:
+    first = min(round(size * low), size - 1)
+    return first, max(first + 1, round(size * high))
