@@ -26,6 +26,7 @@ from swarm_consensus.core.settings.yaml_tree import Fields, Text, Tree, YamlFiel
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.labels import distinct, read_label_file
 from swarm_consensus.inference.manifest import INFERENCE_NODE
+from swarm_consensus.inference.model_files import read_graph_file
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
 
 KEY = 'labels_file'
@@ -222,7 +223,8 @@ def _model_entries(swarm: Swarm, robot: Robot) -> Values:
     Return the names under which robots compare their models.
 
     Two robots have the same model if the file gives both the same path or the same entry. The
-    second finds a path that was changed in the files of only some robots.
+    second finds a path that was changed in the files of only some robots. Each weight file has
+    names of its own, so that the hash of the graph stays comparable with earlier releases.
     """
     drafts = (each for each in swarm.source.robots if text(each.name) == robot.name)
     nodes = next(drafts, swarm.source.common).nodes[INFERENCE.key]
@@ -230,12 +232,25 @@ def _model_entries(swarm: Swarm, robot: Robot) -> Values:
     files = {}
     for node in robot.inference:
         if (setting := written.get(node.name)) is not None:
-            files[text(setting)] = str(node.parameters['model'])
+            model = str(node.parameters['model'])
+            entries = [text(setting)]
             if not setting.path.startswith('robots['):
-                files[setting.path] = str(node.parameters['model'])
+                entries.append(setting.path)
+            weight_files = _weight_files(Path(model))
+            for entry in entries:
+                files[entry] = model
+                files |= {f'{entry} ({x})': str(Path(model).parent / x) for x in weight_files}
     if not files:
         return {}
     return {'model_entries': list(files), 'model_entry_files': list(files.values())}
+
+
+def _weight_files(model: Path) -> tuple[str, ...]:
+    try:
+        return read_graph_file(model).weight_files
+    except ModelError:
+        # The file is on another computer, or its node reports the problem.
+        return ()
 
 
 _TABLE = ParameterTable(

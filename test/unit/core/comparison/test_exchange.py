@@ -11,7 +11,10 @@ from random import Random
 import subprocess
 import sys
 
+import numpy as np
+import onnx
 import pytest
+from swarm_testing.onnx_models import linear_model
 from swarm_testing.released import FIFTH_RELEASE, sources_of
 from swarm_testing.seeds import seeds
 from swarm_testing.virtual_swarm import VirtualSwarm, policy
@@ -187,6 +190,18 @@ def test_model_hash_mismatch_is_reported(tmp_path, name, entry) -> None:
     assert found.code == 'models-differ'
     hashes = 'sha256:3e23e8160039, on r1 sha256:ca978112ca1b'
     assert found.text == f'the models of r3 differ ({entry} is {hashes})'
+
+
+def test_other_external_weights_are_reported(tmp_path) -> None:
+    configs = []
+    for robot, gain in (('r1', 1), ('r2', 1), ('r3', 2)):
+        (tmp_path / robot).mkdir()
+        weights = np.full((200, 2), gain, np.float32)
+        path = str(linear_model(tmp_path / robot / 'eye.onnx', [1, 200], weights))
+        onnx.save(onnx.load(path), path, save_as_external_data=True, location='eye.data')
+        configs.append(config_of(tmp_path, robot, WITH_MODEL))
+    (found,) = findings(started(configs))
+    assert found.text.startswith('the models of r3 differ (eye.onnx (eye.data) is sha256:')
 
 
 @pytest.mark.slow
