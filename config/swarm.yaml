@@ -793,7 +793,8 @@ inference:
   # 10000. Can be changed while the node runs.
   #detections_max: 100
   # Meaning of a classifier's outputs. `scores`: an independent number between 0 and 1 for each
-  # label, as from a Sigmoid. `auto`: from the model's metadata, otherwise `logits`. One of auto,
+  # label, as from a Sigmoid. A single output is about the second of two labels. `auto`: from the
+  # model's metadata, or `probabilities` for a single Sigmoid, otherwise `logits`. One of auto,
   # logits, probabilities, log_probabilities, scores.
   #output_kind: auto
   # Divisor of the logits. Set it above 1 if the model is overconfident. Between 0.01 and 100. Can
@@ -830,6 +831,9 @@ inference:
   # Region of the image to use, as fractions: left, top, right, bottom. Empty: the whole image.
   # Between 0 and 1.
   #crop: []
+  # Fraction of each side that a classifier keeps, around the centre, after `crop` and `fit`; timm
+  # calls it `crop_pct`. 0: from the model's metadata, otherwise 1. Between 0 and 1.
+  #crop_fraction: 0.0
   # Factor for each value, before `mean` and `std`. 0: 1/255 for 8-bit and 1/65535 for 16-bit
   # pixels, otherwise 1. Between -1000000000 and 1000000000.
   #scale: 0.0
@@ -839,6 +843,9 @@ inference:
   # Divisor after `mean`: one number for all channels, or one for each. Empty: 1, or from the
   # model's metadata if `scale` and `mean` are not set either. At least 1e-09.
   #std: []
+  # Marks `scale`, `mean` and `std` as a guess of `swarm init`, of which `swarm check` and the node
+  # warn. Remove it when you have compared them with the training.
+  #normalisation_assumed: false
   # Stretch the values of a 16-bit or float gray image, such as a thermal one, to the range of an
   # 8-bit image, before `scale`, `mean` and `std`.
   #stretch_range: false

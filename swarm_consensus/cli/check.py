@@ -78,7 +78,8 @@ def run(arguments: argparse.Namespace) -> int:
     world = simulated(swarm)[:1] if swarm.simulation else []
     nodes = validate_nodes(swarm, [*specs, *world])
     models = try_models(nodes.valid, picture)
-    for doubt in (*(_shown(swarm, each) for each in nodes.warnings), *models.doubtful):
+    doubts = [_shown(swarm, each) for each in nodes.warnings] + models.doubtful + models.assumed
+    for doubt in doubts:
         print(doubt, file=sys.stderr)
     wrong = [_shown(swarm, each) for each in nodes.errors] + models.wrong
     wrong += [f'{swarm.file.name}: {each}' for each in mistaken_settings(swarm)]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+from collections.abc import Mapping
 from contextlib import ExitStack
 from dataclasses import replace
 import math
@@ -25,6 +26,7 @@ from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import load_swarm, parse_swarm
+from swarm_consensus.core.settings.swarm_paths import missing, resolve
 from swarm_consensus.core.transport.dealing import deal
 from swarm_consensus.core.transport.errors import KeysError
 from swarm_consensus.core.transport.key_files import KEY_SUFFIX, write_keys, write_own_key
@@ -32,8 +34,16 @@ from swarm_consensus.core.transport.signing import SEED_BYTES, Signer
 from swarm_consensus.features.site.checks import site_settings
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.site.shape import RobotShape, footprint_from, shape_from
+from swarm_consensus.inference.errors import ModelError
+from swarm_consensus.inference.labels import distinct, read_label_file
 from swarm_consensus.operations.setup.from_robot.snapshot import RobotUnreadableError
 from swarm_consensus.operations.setup.from_robot.survey import with_robot
+from swarm_consensus.operations.setup.model_settings import (
+    DESCRIPTIONS,
+    Normalisation,
+    examine_model,
+    is_detector,
+)
 from swarm_consensus.operations.setup.new_swarm import (
     DEFAULT_TOPIC,
     KEYS_FOLDER,
@@ -50,8 +60,9 @@ _ROBOTS = '3'
 _TIMEOUT_S = 15.0
 _LABELS_INLINE_MAX = 20
 _LABELS_FILE = 'swarm_labels.txt'
-_MODEL_HINT = 'give the labels of the model with --labels, and add --detector if it is a detector'
-_MODEL_OPTIONS = ('detector', 'subject', 'labels', 'topic')
+_LABELS_SUFFIXES = ('.txt', '.json', '.names')
+_LABELS_HINT = 'give the labels of the model with --labels, as a list or a file'
+_MODEL_OPTIONS = ('detector', 'subject', 'labels', 'normalisation', 'topic')
 _SITE_OPTIONS = ('map', 'radius', 'footprint')
 _ROBOT_OPTIONS = ('namespace', 'timeout')
 _OPTIONS = (
@@ -88,11 +99,22 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument('--model', type=file_name, metavar='FILE', help='ONNX model for images')
     parser.add_argument(
-        '--detector', action='store_true', help='the model is an object detector, not a classifier'
+        '--detector',
+        action='store_true',
+        help='the model is an object detector (default: found from its outputs)',
     )
     parser.add_argument('--subject', help=f'what the classifier decides (default: {SUBJECT})')
     parser.add_argument(
-        '--labels', help="comma-separated labels of the model's outputs (default: its own)"
+        '--labels',
+        help="labels of the model's outputs, comma-separated or in a .txt, .names or .json file "
+        '(default: its own)',
+    )
+    parser.add_argument(
+        '--normalisation',
+        choices=[choice.value for choice in Normalisation],
+        help='the input of the classifier, if its files do not state it: '
+        + '; '.join(f'{choice.value}: {text}' for choice, text in DESCRIPTIONS.items())
+        + ' (default: ask on a terminal, otherwise name an assumption)',
     )
     parser.add_argument('--topic', help=f'topic of the images (default: {DEFAULT_TOPIC})')
     parser.add_argument('--nav2', action='store_true', help='drive to tasks with Nav2')
@@ -130,9 +152,12 @@ def run(arguments: argparse.Namespace) -> int:
         file /= 'swarm.yaml'
     try:
         _require_free(file)
-        if sys.stdin.isatty() and all(vars(arguments)[name] in (None, False) for name in _OPTIONS):
-            _ask(arguments, _default_name(file))
-        new = _chosen(arguments, file)
+        has_options = any(vars(arguments)[name] not in (None, False) for name in _OPTIONS)
+        if sys.stdin.isatty() and not has_options:
+            _ask(arguments, file)
+        # A script that captures the output would hide the question.
+        can_ask = sys.stdin.isatty() and (sys.stdout.isatty() or not has_options)
+        new, notes = _with_model(_chosen(arguments, file), arguments, file, can_ask)
         if arguments.from_robot:
             new = _from_robot(new, arguments, file)
         new, swarm = _write(new, file)
@@ -141,14 +166,16 @@ def run(arguments: argparse.Namespace) -> int:
         return 2
     except SwarmFileError as error:
         reason = '\n'.join(problem.message for problem in error.problems)
-        return _refuse(f'{reason}\n{_MODEL_HINT}' if '.labels' in reason else reason, 2)
-    except ValueError as error:
+        return _refuse(f'{reason}\n{_LABELS_HINT}' if '.labels' in reason else reason, 2)
+    except (ModelError, ValueError) as error:
         return _refuse(str(error), 2)
     except (KeysError, RobotUnreadableError) as error:
         return _refuse(str(error), 1)
     except OSError as error:
         return _refuse(f'{error.filename or file} cannot be written: {error.strerror}', 1)
     print(f'Wrote {file}' + (f', and the keys in {KEYS_FOLDER}/.' if new.network else ''))
+    for note in notes:
+        print(note)
     if file.parent != Path.cwd():
         print(f'Go to its directory:\n  cd {shlex.quote(str(file.parent))}')
     print('\n'.join(next_steps(new, swarm)))
@@ -169,19 +196,19 @@ def _default_name(file: Path) -> str:
     return 'team' if name_problem(NameKind.SWARM, file.parent.name, '') else file.parent.name
 
 
-def _ask(arguments: argparse.Namespace, name: str) -> None:
+def _ask(arguments: argparse.Namespace, file: Path) -> None:
     """Fill in the options from the user's answers."""
-    arguments.name = _answer('Name of the swarm', name, NameKind.SWARM)
+    arguments.name = _answer('Name of the swarm', _default_name(file), NameKind.SWARM)
     arguments.robots = _answer('Number of robots, or their names with commas', _ROBOTS)
     arguments.network = _confirmed('Does each robot have its own computer, on a network?')
     if arguments.network:
         arguments.hosts = _answer('Their hosts with commas (empty: find them by multicast)')
     arguments.model = _answer('ONNX model for images (empty: none)')
     if arguments.model:
-        arguments.detector = _confirmed('Is it an object detector, and not a classifier?')
-        if not arguments.detector:
+        path = _model_path(_named_path(arguments.model, file.parent), file)
+        if path is None or not is_detector(path):
             arguments.subject = _answer('Subject that it decides', SUBJECT, NameKind.SUBJECT)
-        arguments.labels = _answer("Its labels with commas (empty: the model's own)")
+        arguments.labels = _answer("Its labels with commas, or their file (empty: the model's own)")
         arguments.topic = _answer('Topic of the images', DEFAULT_TOPIC, NameKind.PATH)
     arguments.nav2 = _confirmed('Do the robots drive to tasks with Nav2?')
 
@@ -193,6 +220,19 @@ def _answer(question: str, default: str = '', kind: NameKind | None = None) -> s
         if not problem:
             return answer or default
         print(problem)
+
+
+def _ask_normalisation(
+    choices: Mapping[Normalisation, str], assumed: Normalisation
+) -> Normalisation | None:
+    print('The model does not say how its images were normalised in training:')
+    for choice, text in choices.items():
+        print(f'- {choice.value}: {text}')
+    names = [choice.value for choice in choices]
+    question = f'Its normalisation (empty: unknown, assume {assumed.value})'
+    while (answer := _answer(question).lower()) not in ('', *names):
+        print(f'answer one of {", ".join(names)}, or nothing')
+    return Normalisation(answer) if answer else None
 
 
 def _confirmed(question: str) -> bool:
@@ -223,13 +263,64 @@ def _chosen(arguments: argparse.Namespace, file: Path) -> NewSwarm:
         model=_named_path(arguments.model, file.parent) if arguments.model else '',
         detector=arguments.detector,
         subject=arguments.subject or SUBJECT,
-        # The reader of the file drops invisible characters.
-        labels=_listed(normalize_text(arguments.labels or '')),
+        labels=_labels(arguments.labels or ''),
         topic=arguments.topic or DEFAULT_TOPIC,
         nav2=arguments.nav2 or bool(arguments.map) or arguments.from_robot,
         map=_named_path(arguments.map, file.parent) if arguments.map else '',
         shape=_shape(arguments),
     )
+
+
+def _is_labels_file(given: str) -> bool:
+    return given.lower().endswith(_LABELS_SUFFIXES) and (',' not in given or os.path.isfile(given))
+
+
+def _labels(given: str) -> tuple[str, ...]:
+    if _is_labels_file(given):
+        return tuple(read_label_file(Path(os.path.expanduser(given))))
+    # The reader of the file drops invisible characters.
+    return _listed(normalize_text(given))
+
+
+def _model_path(named: str, file: Path) -> Path | None:
+    """Return the file of a model, or None if the checks of swarm.yaml will report it as missing."""
+    try:
+        path = resolve(named, file.parent)
+    except ValueError:
+        return None
+    return None if missing(path) else path
+
+
+def _with_model(
+    new: NewSwarm, arguments: argparse.Namespace, file: Path, can_ask: bool
+) -> tuple[NewSwarm, list[str]]:
+    """Add what the files of the model show to the choices; also return notes for the user."""
+    path = _model_path(new.model, file) if new.model else None
+    if path is None:
+        return new, []
+    found = examine_model(
+        path,
+        new.labels,
+        detector=new.detector,
+        normalisation=Normalisation(arguments.normalisation) if arguments.normalisation else None,
+        ask=_ask_normalisation if can_ask else None,
+    )
+    if found.is_detector and arguments.subject:
+        raise ValueError(
+            'the model looks like a detector, which gets `task: detection` and has no subject: '
+            'leave out --subject'
+        )
+    labels = new.labels
+    if not found.is_detector and _is_labels_file(arguments.labels or ''):
+        labels = tuple(distinct(labels))
+    new = replace(
+        new,
+        detector=found.is_detector,
+        labels=labels,
+        model_settings=tuple(found.settings),
+        weight_files=found.weight_files,
+    )
+    return new, found.notes
 
 
 def _from_robot(new: NewSwarm, arguments: argparse.Namespace, file: Path) -> NewSwarm:
@@ -307,8 +398,11 @@ def _checked(new: NewSwarm, file: Path) -> NewSwarm:
     require_valid(swarm, specs)
     models = try_models(specs)
     if models.wrong:
-        raise ValueError('\n'.join([*models.wrong, _MODEL_HINT]))
-    for doubt in models.doubtful:
+        reason = '\n'.join(models.wrong)
+        lacks_labels = 'labels' in reason and not new.labels
+        raise ValueError(f'{reason}\n{_LABELS_HINT}' if lacks_labels else reason)
+    # The assumption for a classifier is among the notes on its model.
+    for doubt in models.doubtful + (models.assumed if new.detector else []):
         print(doubt, file=sys.stderr)
     labels = new.labels
     if new.model and not new.detector and not labels:

@@ -16,14 +16,19 @@ from swarm_consensus.core.base.confidence import format_confidence
 from swarm_consensus.inference.compressed import decode_file
 from swarm_consensus.inference.detection.detector import Thresholds
 from swarm_consensus.inference.errors import InvalidOutputError, ModelError, NonFiniteOutputError
+from swarm_consensus.inference.exported import describe_assumption, find_metadata
 from swarm_consensus.inference.likelihood import SUM_TOLERANCE, LikelihoodRule, as_logits
 from swarm_consensus.inference.loading import Network
 from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.preprocess import ImagePreprocessor
-from swarm_consensus.inference.spec import OutputKind
+from swarm_consensus.inference.spec import DetectorKind, OutputKind, Spec
 
 # Maximum number of classifier labels to show.
 LABELS_TOLD_MAX = 3
+# A 14-bit sensor uses at most this share of the 16-bit range.
+NARROW_SHARE = 0.25
+# A smaller `std` was chosen for images with a narrow range.
+USUAL_STD_MIN = 0.1
 
 
 def describe_results(
@@ -66,6 +71,42 @@ def describe_results(
     return lines or [f'nothing with a score above {thresholds.score_min:g}']
 
 
+def assumed_normalisation(network: Network) -> str:
+    """Return a warning if nothing states how the pixels of a model are scaled, otherwise ''."""
+    if isinstance(network, LoadedModel):
+        return network.assumption
+    # The other layouts belong to one family of networks each, which has a convention.
+    if network.layout.kind not in (DetectorKind.SSD, DetectorKind.DETR):
+        return ''
+    metadata = find_metadata(network.info.path, {}, network.spec.task, False)
+    takes_bytes = network.preprocessor.buffer.dtype == np.uint8
+    return describe_assumption(network.spec, metadata, takes_bytes)
+
+
+def narrow_range_warning(spec: Spec, picture: bytes) -> str:
+    """
+    Return a warning if a 16-bit image would reach the model almost without contrast, or ''.
+
+    :raises FrameError: the image is invalid.
+    """
+    is_scaled = spec.stretch_range or spec.scale or min(spec.std, default=1.0) < USUAL_STD_MIN
+    if is_scaled or not spec.input.is_picture:
+        return ''
+    stored = decode_file(picture, spec.image_pixels_max).stored
+    if stored.dtype != np.uint16:
+        return ''
+    # A thermal sensor has dead and hot pixels.
+    low, high = np.percentile(stored, (1, 99))
+    share = (high - low) / np.iinfo(np.uint16).max
+    if share >= NARROW_SHARE:
+        return ''
+    return (
+        f'the 16-bit image has values from {low:.0f} to {high:.0f}, {share:.1%} of its range, so '
+        'the model sees little contrast. Unless it was trained on such values, set '
+        '`stretch_range: true`; `stretch_limits` fixes the values of black and white'
+    )
+
+
 # A single output may sum to 1 by chance.
 RUNS = 3
 
@@ -92,8 +133,21 @@ def dry_run(model: LoadedModel) -> str:
         raise ModelError(f'model {spec.model}: {error}') from error
     except NonFiniteOutputError as error:
         return f'model {spec.model}: {error}, on noise between 0 and 1'
-    doubt = _output_kind_warning(np.stack(answers), spec.output_kind)
+    if model.has_single_output:
+        doubt = _single_output_warning(spec)
+    else:
+        doubt = _output_kind_warning(np.stack(answers), spec.output_kind)
     return f'model {spec.model}: {doubt}' if doubt else ''
+
+
+def _single_output_warning(spec: Spec) -> str:
+    """Return a warning if a single output is taken for a logit, but may be something else."""
+    if spec.output_kind is not OutputKind.LOGITS or 'output_kind' not in spec.auto:
+        return ''
+    return (
+        f'its single output is taken for the logit of {spec.labels[1]!r}, which is wrong for a '
+        'regression or a probability; confirm with `output_kind: logits`'
+    )
 
 
 def _output_kind_warning(answers: NDArray[Any], kind: OutputKind) -> str:

@@ -10,10 +10,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
-from swarm_consensus.inference.errors import ModelError, describe_error
+from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.hub_files import hub_directory, with_files_beside
 from swarm_consensus.inference.labels import read_label_file
-from swarm_consensus.inference.metadata import Metadata, read_metadata
+from swarm_consensus.inference.metadata import IMAGENET, Metadata, PixelRange, read_metadata
 from swarm_consensus.inference.shapes import Axis
 from swarm_consensus.inference.spec import Color, Layout, ModelTask, Spec
 
@@ -50,13 +50,9 @@ def classifier_labels(model: Path) -> tuple[str, ...]:
     :raises ModelError: the model or a file next to it is invalid.
     """
     # This import is slow, and most swarm files give the labels themselves.
-    import onnx
+    from swarm_consensus.inference.inspection.graph import ModelGraph
 
-    try:
-        entries = onnx.load(str(model), load_external_data=False).metadata_props
-    except Exception as error:
-        raise ModelError(f'{model} is not an ONNX model: {describe_error(error)}') from error
-    properties = {entry.key: entry.value for entry in entries}
+    properties = ModelGraph(model).properties
     return find_metadata(model, properties, ModelTask.CLASSIFICATION, True).labels
 
 
@@ -86,14 +82,43 @@ def with_preprocessing(spec: Spec, metadata: Metadata, takes_bytes: bool) -> Spe
         spec = replace(spec, resize=metadata.resize)
     if metadata.color is not None and 'color' in spec.auto and spec.color is Color.RGB:
         spec = replace(spec, color=metadata.color)
-    pixels = metadata.pixels
+    pixels = recorded_pixels(metadata, spec.color)
     if pixels is None or takes_bytes or spec.normalises:
         return spec
-    if spec.color is Color.GRAY and max(len(pixels.mean), len(pixels.std)) > 1:
-        return spec
-    if spec.color is Color.BGR and metadata.color is not Color.BGR:
-        return spec
     return replace(spec, mean=pixels.mean, std=pixels.std)
+
+
+def recorded_pixels(metadata: Metadata, color: Color) -> PixelRange | None:
+    """Return the normalisation that the exporter recorded, if it suits these colour channels."""
+    pixels = metadata.pixels
+    if pixels is None or not (pixels.mean or pixels.std):
+        return pixels
+    if color is Color.GRAY and max(len(pixels.mean), len(pixels.std)) > 1:
+        return None
+    if color is Color.BGR and metadata.color is not Color.BGR:
+        return None
+    return pixels
+
+
+def describe_assumption(spec: Spec, metadata: Metadata, takes_bytes: bool) -> str:
+    """Return a warning if nothing states the normalisation of an image model, otherwise ''."""
+    if spec.normalisation_assumed:
+        return (
+            'its normalisation is assumed, and a wrong one costs accuracy. Compare mean and std '
+            'with its training, then remove `normalisation_assumed`'
+        )
+    is_stated = spec.normalises or recorded_pixels(metadata, spec.color) is not None
+    if is_stated or takes_bytes or not spec.input.is_picture:
+        return ''
+    brightest = 1.0 if metadata.pixels is None else metadata.pixels.brightest
+    assumption = (
+        f'nothing states its normalisation, so it gets pixels from 0 to {brightest:g}; a wrong '
+        'one costs accuracy. Set mean and std as in training, or confirm with `mean: [0]`'
+    )
+    if spec.color is not Color.RGB:
+        return assumption
+    imagenet = f'`mean: {list(IMAGENET.mean)}` and `std: {list(IMAGENET.std)}`'
+    return f'{assumption}. Most torchvision and timm models need {imagenet}'
 
 
 def describe_sources(metadata: Metadata) -> list[str]:

@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import replace
 import json
-import math
 from pathlib import Path
 from typing import Any
 
@@ -17,7 +16,15 @@ from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.labels import config_labels
 from swarm_consensus.inference.metadata import Metadata, PixelRange
 from swarm_consensus.inference.shapes import Sides
-from swarm_consensus.inference.spec import Activation, CentreCrop, Color, Fit, ModelTask, Resize
+from swarm_consensus.inference.spec import (
+    Activation,
+    CentreCrop,
+    Color,
+    Fit,
+    ModelTask,
+    Resize,
+    exact_fraction,
+)
 
 CONFIG = 'config.json'
 PREPROCESSOR = 'preprocessor_config.json'
@@ -112,7 +119,7 @@ def _from_timm(metadata: Metadata, config: Mapping[str, Any]) -> Metadata:
         height=height,
         width=width,
         fit=_TIMM_FITS[config.get('crop_mode', 'center')],
-        centre_crop=CentreCrop(_fraction(height, config.get('crop_pct') or 0.875)),
+        centre_crop=CentreCrop(exact_fraction(height, config.get('crop_pct') or 0.875)),
         resize=_FILTERS[config.get('interpolation', 'bicubic')],
         pixels=PixelRange(1.0, tuple(map(float, config['mean'])), tuple(map(float, config['std']))),
     )
@@ -160,7 +167,7 @@ def _classifier_size(metadata: Metadata, config: Mapping[str, Any]) -> Metadata:
     if share and not crop and height >= _CONVNEXT_UNCROPPED:
         keeps_aspect = False
     elif share:
-        fraction = _fraction(height, share)
+        fraction = exact_fraction(height, share)
     fit = Fit.CROP if keeps_aspect else Fit.STRETCH
     centre = CentreCrop(fraction, rounds_down=True)
     return replace(metadata, height=height, width=width, fit=fit, centre_crop=centre)
@@ -177,13 +184,6 @@ def _side(number: Any) -> int:
     if not 0 < int(number) <= SIDE_MAX:
         raise ValueError(number)
     return int(number)
-
-
-def _fraction(side: int, share: float) -> float:
-    """Return the exact centre crop fraction; the libraries resize to whole pixels first."""
-    if share <= 0:
-        raise ValueError(share)
-    return side / max(side, math.floor(side / share))
 
 
 def _pixels(config: Mapping[str, Any]) -> PixelRange:

@@ -14,6 +14,7 @@ prod_{j != k} (1 - s_j), and thus to the odds s_k / (1 - s_k).
 from __future__ import annotations
 
 from collections.abc import Sequence
+import math
 from typing import Any
 
 import numpy as np
@@ -80,6 +81,21 @@ def as_logits(output: NDArray[Any], kind: OutputKind) -> NDArray[np.float64]:
             f"{lowest:.4g}; set output_kind to what the model gives (perhaps 'logits')"
         )
     return values
+
+
+def for_two_labels(number: float, kind: OutputKind) -> NDArray[np.float64]:
+    """
+    Expand the single output of a classifier, which is about the second label, to both labels.
+
+    :param kind: of the number and of the result; not SCORES. An invalid number stays invalid.
+    """
+    if kind is OutputKind.LOGITS:
+        return np.array([0.0, number])
+    # A Sigmoid rounds to 0 or 1, which does not rule out the other label.
+    if kind is OutputKind.LOG_PROBABILITIES:
+        rest = -math.expm1(min(number, 0.0))
+        return np.array([math.log(max(rest, SCORE_MARGIN)), number])
+    return np.maximum([1.0 - number, number], SCORE_MARGIN)
 
 
 def _log_odds(scores: NDArray[np.float64]) -> NDArray[np.float64]:

@@ -102,6 +102,7 @@ def read_metadata(properties: Mapping[str, str]) -> Metadata:
         # Ultralytics crops the centre, and exports its classifiers with the softmax.
         metadata = replace(
             metadata,
+            pixels=PixelRange(1.0),
             fit=Fit.CROP,
             resize=Resize.BILINEAR_ANTIALIAS,
             output_kind=OutputKind.PROBABILITIES,

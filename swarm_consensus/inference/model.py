@@ -16,22 +16,26 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from importlib.util import find_spec
 import math
+import os
 from pathlib import Path
 import time
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.inference.errors import ModelError, describe_error
 from swarm_consensus.inference.exported import (
+    describe_assumption,
     describe_sources,
     find_metadata,
     with_preprocessing,
     with_size,
 )
 from swarm_consensus.inference.labels import abridged, distinct
+from swarm_consensus.inference.likelihood import for_two_labels
 from swarm_consensus.inference.metadata import Metadata
 from swarm_consensus.inference.preprocess import (
     ImagePreprocessor,
@@ -40,7 +44,10 @@ from swarm_consensus.inference.preprocess import (
 )
 from swarm_consensus.inference.session import ModelInfo, OpenedModel
 from swarm_consensus.inference.shapes import check_output, format_shape, input_shape, picture_size
-from swarm_consensus.inference.spec import InputKind, Spec
+from swarm_consensus.inference.spec import InputKind, OutputKind, Spec, exact_fraction
+
+if TYPE_CHECKING:
+    from swarm_consensus.inference.inspection.graph import ModelGraph
 
 Preprocessor = ImagePreprocessor | ScanPreprocessor | TensorPreprocessor
 
@@ -56,34 +63,59 @@ class LoadedModel:
         the file.
     :raises ModelError: describes the problem and which parameter to change.
     :ivar spec: the settings, completed from the model's metadata and the files next to it.
+    :ivar has_single_output: whether it answers with one number, about the second of two labels.
+    :ivar assumption: a warning if nothing states the normalisation, otherwise ''. It is not among
+        the warnings of `info`, because many such models are right, and their nodes healthy.
     """
 
     def __init__(self, spec: Spec, content: bytes | None = None) -> None:
-        opened = OpenedModel(spec, content)
+        opened = None
+        try:
+            opened = OpenedModel(spec, content)
+            self._prepare(spec, opened)
+        except ModelError as error:
+            if refusal := _other_kind(spec, is_opened=opened is not None):
+                raise ModelError(refusal) from error
+            raise
+
+    def _prepare(self, spec: Spec, opened: OpenedModel) -> None:
         self._opened = opened
         source = opened.source
         metadata, warnings = _checked_metadata(spec, opened)
         spec = with_size(spec, source.shape, metadata)
-        spec = with_preprocessing(spec, metadata, opened.input_dtype == np.uint8)
+        takes_bytes = opened.input_dtype == np.uint8
+        spec = with_preprocessing(spec, metadata, takes_bytes)
+        self.assumption = describe_assumption(spec, metadata, takes_bytes)
         if metadata.output_kind is not None and 'output_kind' in spec.auto:
             spec = replace(spec, output_kind=metadata.output_kind)
+        shape = input_shape(spec, source.name, source.shape)
+        if spec.crop_fraction and spec.input.is_picture:
+            fraction = exact_fraction(picture_size(spec, shape)[0], spec.crop_fraction)
+            spec = replace(spec, centre_crop=replace(spec.centre_crop, fraction=fraction))
         self.spec = spec
         self._metadata = metadata
-        shape = input_shape(spec, source.name, source.shape)
         output = _choose_output(spec, opened.path, self._opened.session.get_outputs())
         check_output(spec, output.name, output.shape)
         self.preprocessor = _make_preprocessor(spec, shape, opened.input_dtype, metadata)
         self._output_names = [output.name]
         self._feed = {source.name: self.preprocessor.buffer}
         self._info = opened.info(shape, output.name, self._warm_up(), warnings)
+        if self.has_single_output:
+            self.spec = replace(spec, output_kind=self._single_kind())
 
     def run(self) -> NDArray[Any]:
         """
         Run the model on the preprocessor's buffer; the GIL is released meanwhile.
 
-        :return: raw model output, shape (labels,).
+        :return: model output of the kind `spec.output_kind`, shape (labels,).
         :raises Exception: any onnxruntime error; see `describe_error`.
         """
+        output = self._raw_output()
+        if self.has_single_output and output.size == 1:
+            return for_two_labels(float(output[0]), self.spec.output_kind)
+        return output
+
+    def _raw_output(self) -> NDArray[Any]:
         # onnxruntime reads a contiguous array in place, so the input is not copied.
         (output,) = self._opened.run(self._output_names, self._feed)
         return np.asarray(output).reshape(-1)
@@ -103,10 +135,39 @@ class LoadedModel:
         """Return a short description of how the model is interpreted."""
         spec = self.spec
         parts = [f'{len(spec.labels)} labels']
+        if self.has_single_output:
+            meaning = 'logit' if spec.output_kind is OutputKind.LOGITS else 'probability'
+            parts.append(f'one output for the {meaning} of {spec.labels[1]}')
         if self.has_metadata:
             height, width = picture_size(spec, self._info.input_shape)
             parts.append(f'{width}x{height} {spec.color.value} by {spec.fit.value}')
         return ', '.join([*parts, *describe_sources(self._metadata)])
+
+    def _single_kind(self) -> OutputKind:
+        """Return the meaning of a single output for two labels."""
+        kind = self.spec.output_kind
+        if kind is OutputKind.SCORES and self.spec.prior:
+            raise ModelError(
+                "output_kind is 'scores', but the model has one output and a prior: set "
+                "output_kind to 'probabilities'"
+            )
+        if kind is OutputKind.LOGITS:
+            # A probability that is taken for a logit would favour the second label on every frame.
+            graph = _graph(self._opened.path)
+            found = graph.output_kind(self._output_names[0]) if graph else None
+            is_auto = 'output_kind' in self.spec.auto
+            if graph is None and is_auto:
+                raise ModelError(
+                    "the model has a single output: set output_kind to 'probabilities' if it ends "
+                    "in a Sigmoid, otherwise to 'logits'"
+                )
+            if found is OutputKind.SCORES and not is_auto:
+                raise ModelError(
+                    "output_kind is 'logits', but the single output comes from a Sigmoid: set "
+                    "output_kind to 'probabilities'"
+                )
+            kind = OutputKind.PROBABILITIES if found is OutputKind.SCORES else kind
+        return OutputKind.PROBABILITIES if kind is OutputKind.SCORES else kind
 
     def _warm_up(self) -> float:
         """Run on zeros to warm up memory and kernels before the first frame."""
@@ -114,20 +175,45 @@ class LoadedModel:
         for _ in range(max(1, self.spec.warm_up_runs)):
             begun = time.perf_counter()
             try:
-                output = self.run()
+                output = self._raw_output()
             except Exception as error:
                 raise ModelError(
                     f'model {self.spec.model} fails on an all-zero test input of shape '
                     f'{list(self.preprocessor.buffer.shape)}: {describe_error(error)}'
                 ) from error
             quickest = float(np.fmin(quickest, time.perf_counter() - begun))
-            if output.size != len(self.spec.labels):
+            self.has_single_output = (output.size, len(self.spec.labels)) == (1, 2)
+            if output.size != len(self.spec.labels) and not self.has_single_output:
                 raise ModelError(
                     f'labels has {len(self.spec.labels)} entries, but the model answered with '
                     f'{output.size} numbers: give {output.size} labels, in the order of the '
                     'classes that it was trained on'
                 )
         return quickest
+
+
+def _other_kind(spec: Spec, is_opened: bool) -> str:
+    """Return the message for a model that failed to load if it is no classifier, otherwise ''."""
+    graph = _graph(Path(spec.model).expanduser())
+    # Unless its inputs are the cause, a model that does not open has a more basic problem.
+    if graph is None or (not is_opened and graph.has_one_sensor):
+        return ''
+    guess = graph.guess(len(spec.labels), spec.input.is_picture, spec.output)
+    return guess.refusal(f'model {spec.model}') if guess else ''
+
+
+def _graph(path: Path) -> ModelGraph | None:
+    """Return the graph of a file, or None if it cannot be read as ONNX."""
+    if find_spec('onnx') is None:
+        return None
+    # Imported late, because most nodes never need the package onnx.
+    from swarm_consensus.inference.inspection.graph import ModelGraph
+
+    try:
+        # Reading from a pipe would block forever.
+        return ModelGraph(path) if os.path.isfile(path) else None
+    except ModelError:
+        return None
 
 
 def _checked_metadata(spec: Spec, opened: OpenedModel) -> tuple[Metadata, tuple[str, ...]]:

@@ -81,7 +81,8 @@ class InferenceSettings(SettingsGroup):
     """Maximum number of detections published per image; the highest scores are kept."""
     output_kind: Literal['auto', 'logits', 'probabilities', 'log_probabilities', 'scores'] = 'auto'
     """Meaning of a classifier's outputs. `scores`: an independent number between 0 and 1 for each
-    label, as from a Sigmoid. `auto`: from the model's metadata, otherwise `logits`."""
+    label, as from a Sigmoid. A single output is about the second of two labels. `auto`: from the
+    model's metadata, or `probabilities` for a single Sigmoid, otherwise `logits`."""
     temperature: Annotated[float, Option(0.01, 100.0, tunable=True)] = 1.0
     """Divisor of the logits. Set it above 1 if the model is overconfident."""
     prior: Annotated[tuple[float, ...], Option(0.0)] = ()
@@ -114,6 +115,9 @@ class InferenceSettings(SettingsGroup):
     crop: Annotated[tuple[float, ...], Option(0.0, 1.0)] = ()
     """Region of the image to use, as fractions: left, top, right, bottom. Empty: the whole
     image."""
+    crop_fraction: Annotated[float, Option(0.0, 1.0)] = 0.0
+    """Fraction of each side that a classifier keeps, around the centre, after `crop` and `fit`;
+    timm calls it `crop_pct`. 0: from the model's metadata, otherwise 1."""
     scale: Annotated[float, Option(-1e9, 1e9)] = 0.0
     """Factor for each value, before `mean` and `std`. 0: 1/255 for 8-bit and 1/65535 for 16-bit
     pixels, otherwise 1."""
@@ -123,6 +127,9 @@ class InferenceSettings(SettingsGroup):
     std: Annotated[tuple[float, ...], Option(1e-9)] = ()
     """Divisor after `mean`: one number for all channels, or one for each. Empty: 1, or from the
     model's metadata if `scale` and `mean` are not set either."""
+    normalisation_assumed: bool = False
+    """Marks `scale`, `mean` and `std` as a guess of `swarm init`, of which `swarm check` and the
+    node warn. Remove it when you have compared them with the training."""
     stretch_range: bool = False
     """Stretch the values of a 16-bit or float gray image, such as a thermal one, to the range of an
     8-bit image, before `scale`, `mean` and `std`."""

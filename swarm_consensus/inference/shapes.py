@@ -63,7 +63,7 @@ def picture_size(spec: Spec, shape: Sequence[int]) -> tuple[int, int]:
 
 def check_output(spec: Spec, name: str, declared: Sequence[Axis]) -> None:
     """
-    Check that an output can hold one number for each label.
+    Check that an output can hold one number for each label, or a single one for two labels.
 
     :raises ModelError: the output's fixed size does not match the labels.
     """
@@ -71,7 +71,7 @@ def check_output(spec: Spec, name: str, declared: Sequence[Axis]) -> None:
     known = [axis for axis in declared if isinstance(axis, int) and axis != 1]
     free = sum(not isinstance(axis, int) for axis in declared)
     # If both axes of [batch, labels] are free, the warm-up run checks the size.
-    if known != [count] and not (not known and free):
+    if known != [count] and not (not known and (free or count == 2)):
         raise ModelError(
             f'labels has {count} entries, but output {name!r} of the model has shape '
             f'{format_shape(declared)}: {_output_advice(spec, known, count)}'
@@ -92,13 +92,15 @@ def _output_advice(spec: Spec, known: list[int], count: int) -> str:
             'a batch of 1 or a free batch axis'
         )
     if not known:
-        return f'export the model with one number for each label (batch 1, {count} numbers)'
+        return (
+            'a single number decides between two labels; for more, export the model with one '
+            f'number for each label (batch 1, {count} numbers)'
+        )
     if not spec.output:
         # The model has only this output.
         return (
-            'this looks like a detector, not a classifier. Take a model that '
-            f'answers with {count} numbers, one for each label, or run this one in a node of your '
-            'own that publishes swarm_consensus/msg/Belief on `belief`'
+            f'a classifier answers with {count} numbers, one for each label. If this is a '
+            'detector, not a classifier, set `task: detection` in place of `subject`'
         )
     return (
         'give the name of an output with one number for each label in `output` '

@@ -19,6 +19,7 @@ from swarm_consensus.inference.labels import distinct
 
 # Lets the model determine a value: the default here, or the convention of its detector family.
 AUTO = 'auto'
+CROP_FRACTION_MIN = 0.05
 
 
 class ModelTask(Enum):
@@ -133,13 +134,20 @@ class CentreCrop:
     rounds_down: bool = False
 
 
+def exact_fraction(side: int, share: float) -> float:
+    """Return the centre crop fraction of a library, which resizes to whole pixels first."""
+    if share <= 0:
+        raise ValueError(share)
+    return side / max(side, math.floor(side / share))
+
+
 @value
 class Spec:
     """
     The settings of one model; `InferenceSettings` describes the fields.
 
     :param activation: None infers it from the model.
-    :param centre_crop: taken from the model's files; not a parameter.
+    :param centre_crop: from `crop_fraction` or the model's files; not a parameter.
     :param auto: names of the fields that the user leaves to the model.
     """
 
@@ -178,6 +186,8 @@ class Spec:
     classes: tuple[str, ...] = ()
     provider_options: tuple[str, ...] = ()
     engine_timeout: float = 3600.0
+    crop_fraction: float = 0.0
+    normalisation_assumed: bool = False
     centre_crop: CentreCrop = CentreCrop()
     auto: tuple[str, ...] = ()
 
@@ -196,6 +206,12 @@ class Spec:
             raise ModelError(
                 f'input is {self.input.value!r}, but a detector needs images: set it to '
                 "'image' or 'compressed_image'"
+            )
+        elif self.crop_fraction:
+            raise ModelError('crop_fraction is for classifiers: remove it, or use crop')
+        if 0 < self.crop_fraction < CROP_FRACTION_MIN:
+            raise ModelError(
+                f'crop_fraction is {self.crop_fraction:g}: give at least {CROP_FRACTION_MIN:g}'
             )
         if self.model_hash and not _is_sha256(self.model_hash):
             raise ModelError(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from contextlib import suppress
 from dataclasses import replace
 import functools
 from pathlib import Path
@@ -24,11 +25,13 @@ class ModelFindings:
 
     :param wrong: errors about models that cannot run.
     :param doubtful: warnings about suspicious models.
+    :param assumed: warnings about models whose normalisation is not stated.
     :param told: descriptions of the models and of what they detect in an image.
     """
 
     wrong: list[str]
     doubtful: list[str]
+    assumed: list[str]
     told: list[str]
 
 
@@ -40,10 +43,15 @@ def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> Model
     """
     nodes = [spec for spec in specs if spec.executable == INFERENCE_NODE]
     if not nodes:
-        return ModelFindings([], [], [])
+        return ModelFindings([], [], [], [])
     try:
         from swarm_consensus.inference.detection.detector import Detector, Thresholds
-        from swarm_consensus.inference.dry_run import describe_results, dry_run
+        from swarm_consensus.inference.dry_run import (
+            assumed_normalisation,
+            describe_results,
+            dry_run,
+            narrow_range_warning,
+        )
         from swarm_consensus.inference.errors import (
             FrameError,
             InvalidOutputError,
@@ -57,7 +65,7 @@ def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> Model
         if error.name != 'onnxruntime':
             raise
         missing = 'the models were not tried, as onnxruntime is missing: pip install onnxruntime'
-        return ModelFindings([], [missing], [])
+        return ModelFindings([], [missing], [], [])
 
     @functools.cache
     def tried(spec: Spec) -> tuple[bool, str, Network | None]:
@@ -66,19 +74,21 @@ def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> Model
             doubt = '' if isinstance(network, Detector) else dry_run(network)
         except ModelError as error:
             return True, with_model(error, spec.model), None
-        warnings = filter(None, (network.info.fallback, *network.info.warnings))
-        lines = [doubt, *(f'model {spec.model}: {warning}' for warning in warnings)]
+        warnings = [network.info.fallback, *network.info.warnings]
+        if picture is not None:
+            # `told` reports an invalid image.
+            with suppress(FrameError):
+                warnings.append(narrow_range_warning(network.spec, picture))
+        lines = [doubt, *(f'model {spec.model}: {warning}' for warning in warnings if warning)]
         return False, '\n    '.join(filter(None, lines)), network
 
     @functools.cache
     def told(spec: Spec, temperature: float, thresholds: Thresholds) -> str:
-        """Describe a model and its results in several lines; '' if there is nothing to report."""
+        """Describe a model and its results in several lines."""
         _, _, network = tried(spec)
         assert network is not None
-        plain = not isinstance(network, Detector) and not network.has_metadata
-        if plain and picture is None and spec.providers == (CPU,):
-            return ''
         lines = [f'{Path(spec.model).name}: {network.description}']
+        lines.append(f'model_hash: {network.info.sha256}')
         if spec.providers != (CPU,):
             lines.append(f'runs on {network.info.providers[0]}')
         if isinstance(network, Detector):
@@ -91,22 +101,26 @@ def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> Model
                 lines.append(f'sees nothing: {error}')
         return '\n    '.join(lines)
 
-    findings: tuple[dict[str, list[str]], ...] = ({}, {}, {})
-    wrong, doubtful, about = findings
+    findings: tuple[dict[str, list[str]], ...] = ({}, {}, {}, {})
+    wrong, doubtful, assumed, about = findings
     defaults = {each.name: each.default for each in INFERENCE_PARAMETERS}
     for node in nodes:
         values: dict[str, Any] = {**defaults, **node.parameters}
         limits = Thresholds(values['score_min'], values['overlap_max'], values['detections_max'])
         try:
             spec = spec_from(values)
-            fails, text, _ = tried(spec)
+            fails, text, network = tried(spec)
         except ModelError as error:
             fails = True
+            network = None
             text = str(error)
         if text:
             (wrong if fails else doubtful).setdefault(text, []).append(node.label)
-        if not fails and (lines := told(spec, values['temperature'], limits)):
-            about.setdefault(lines, []).append(node.label)
+        if network is None:
+            continue
+        if assumption := assumed_normalisation(network):
+            assumed.setdefault(f'model {spec.model}: {assumption}', []).append(node.label)
+        about.setdefault(told(spec, values['temperature'], limits), []).append(node.label)
     return ModelFindings(*map(_listed, findings))
 
 

@@ -31,6 +31,7 @@ from swarm_consensus.inference.detection.heads import (
     as_single,
 )
 from swarm_consensus.inference.errors import ModelError
+from swarm_consensus.inference.inspection.kinds import Kind, Port, guess_by_outputs
 from swarm_consensus.inference.labels import background_classes
 from swarm_consensus.inference.metadata import TURNED_TASK, Metadata
 from swarm_consensus.inference.shapes import format_shape
@@ -213,7 +214,8 @@ def recognise(
             return _table(
                 fit, output, labels=len(labels), metadata=metadata, height=height, width=width
             )
-    raise ModelError(_no_layout(outputs, wanted, labels, known))
+    other_kind = _other_kind(outputs, metadata, height, width)
+    raise ModelError(other_kind or _no_layout(outputs, wanted, labels, known))
 
 
 def _fits(shape: Sequence[int], height: int, width: int, longer: bool) -> Iterator[_Fit]:
@@ -425,6 +427,20 @@ def _scored(
         imagenet=raw and (spare or rfdetr or head.activation is Activation.SOFTMAX),
         guess=guess,
     )
+
+
+def _other_kind(outputs: Sequence[Output], metadata: Metadata, height: int, width: int) -> str:
+    """Return the message for a model without a known layout if it is no detector, otherwise ''."""
+    ports = [Port(output.name, output.answer.shape) for output in outputs]
+    guess = guess_by_outputs(ports, 0, metadata.task, (height, width))
+    if guess is not None:
+        return '' if guess.kind is Kind.DETECTOR else guess.refusal('the model')
+    if len(ports) == 1 and len(ports[0].shape) <= 2 and ports[0].length:
+        return (
+            f'the model looks like a classifier (output {ports[0]}), not a detector: set '
+            '`subject` in place of `task: detection`'
+        )
+    return ''
 
 
 def _no_layout(

@@ -13,6 +13,7 @@ from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.transport.hashes import labels_hash
 from swarm_consensus.inference.likelihood import LikelihoodRule
 from swarm_consensus.inference.loading import Network
+from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.node.output import ActiveModel, Arrival
 from swarm_consensus.msg import Belief
 
@@ -35,6 +36,7 @@ class BeliefOutput:
         self._node = node
         self._numbers = numbers
         self._belief = Belief(robot=robot)
+        self._assumption = ''
         self.set_model(model)
         self._publisher = node.create_lifecycle_publisher(
             Belief,
@@ -51,6 +53,11 @@ class BeliefOutput:
         self._rule = LikelihoodRule(spec.output_kind, prior=spec.prior)
         self._labels = list(spec.labels)
         self._belief.labels_hash = labels_hash(spec.labels)
+        assert isinstance(model, LoadedModel)
+        # New parameters for the same graph would repeat the warning.
+        if model.assumption not in ('', self._assumption):
+            self._node.get_logger().warning(f'model {spec.model}: {model.assumption}')
+        self._assumption = model.assumption
 
     def on_inference_start(self, arrival: Arrival) -> None:
         """Do nothing; the result depends only on the image."""

@@ -18,6 +18,7 @@ from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.transport.key_files import PUBLIC_FILE, key_file
 from swarm_consensus.features.site.shape import RobotShape
 from swarm_consensus.operations.network_findings import cyclone_setting
+from swarm_consensus.operations.setup.model_settings import ModelSetting
 
 KEYS_FOLDER = 'keys'
 OPERATOR = 'operator'
@@ -61,6 +62,8 @@ class NewSwarm:
     :param robots: their number, or their names.
     :param hosts: the host of each robot, if known; `robots` then has their names.
     :param model: as swarm.yaml names it; '' for none.
+    :param model_settings: further lines of its entry.
+    :param weight_files: its external weights, relative to its directory.
     :param labels_file: replaces `labels` if there are many.
     :param map: the site's map as swarm.yaml names it; '' for none.
     :param shape: of the robots; needed with a map.
@@ -73,6 +76,8 @@ class NewSwarm:
     network: bool = False
     hosts: tuple[str, ...] = ()
     model: str = ''
+    model_settings: tuple[ModelSetting, ...] = ()
+    weight_files: tuple[str, ...] = ()
     detector: bool = False
     subject: str = SUBJECT
     labels: tuple[str, ...] = ()
@@ -167,12 +172,14 @@ def _model(new: NewSwarm) -> list[str]:
     labels = _line(f'    labels: {_list(new.labels)}', "in the order of the model's outputs")
     if new.labels_file:
         labels = _line(f'    labels_file: {_scalar(new.labels_file)}', 'one label per line')
+    settings = [_model_line(setting) for setting in new.model_settings]
     if new.detector:
         task = _line('    task: detection', 'publishes the objects on `detections`')
-        return [*inference, task, *([labels] if new.labels else [])]
+        return [*inference, task, *([labels] if new.labels else []), *settings]
     return [
         *inference,
         _line(f'    subject: {_scalar(new.subject)}', 'the question that the model answers'),
+        *settings,
         'subjects:',
         f'  {_scalar(new.subject)}:',
         *([labels] if new.labels else []),
@@ -183,6 +190,15 @@ def _model(new: NewSwarm) -> list[str]:
         _line('    evidence_age_max: 3.0', 's; enough for a model that takes up to 1.3 s'),
         _line('    expires_after: 5.0', 's; UNDECIDED if no evidence supports it for so long'),
     ]
+
+
+def _model_line(setting: ModelSetting) -> str:
+    if not setting.key:
+        return f'    # {setting.comment}'
+    value = setting.value
+    text = _scalar(value) if isinstance(value, str) else json.dumps(value)
+    line = f'    {"#" if setting.is_offer else ""}{setting.key}: {text}'
+    return _line(line, setting.comment) if setting.comment else line
 
 
 def _nav2(robot: RobotValues | None) -> list[str]:
@@ -238,7 +254,8 @@ def _line(text: str, comment: str) -> str:
 
 def _scalar(text: str) -> str:
     plain = re.fullmatch(r'[A-Za-z/][A-Za-z0-9_./-]*', text) and yaml.safe_load(text) == text
-    return text if plain else json.dumps(text, ensure_ascii=False)
+    # YAML would read U+0085 as a line break, and fold it into a space.
+    return text if plain else json.dumps(text, ensure_ascii=False).replace('\x85', r'\x85')
 
 
 def _list(texts: tuple[str, ...]) -> str:
@@ -273,7 +290,9 @@ def next_steps(new: NewSwarm, swarm: Swarm) -> list[str]:
     unpack = shlex.quote(f'mkdir -p {directory} && tar -xkf - -C {directory}')
     has_model = bool(new.model) and '://' not in new.model
     copied_model = new.model if has_model and not Path(new.model).is_absolute() else ''
-    common = [swarm.file.name, copied_model, new.labels_file, f'{KEYS_FOLDER}/{PUBLIC_FILE}']
+    weights = [str(Path(new.model).parent / name) for name in new.weight_files]
+    common = [swarm.file.name, copied_model, *(weights if copied_model else ()), new.labels_file]
+    common.append(f'{KEYS_FOLDER}/{PUBLIC_FILE}')
     files = ' '.join(_word(each) for each in common + saved_map if each)
     where = '' if new.hosts else ' (put its host name after ssh)'
     steps = [f'Copy the common files and its own key to each robot{where}:']
@@ -284,7 +303,7 @@ def next_steps(new: NewSwarm, swarm: Swarm) -> list[str]:
     if len(names) > len(hosts):
         steps.append(f'Do the same for the other {len(names) - len(hosts)}.')
     if has_model and not copied_model:
-        steps.append(f'Each robot also needs the model at {new.model}.')
+        steps.append(f'Each robot also needs the model at {" and ".join([new.model, *weights])}.')
     if has_model:
         steps.append('If the model came with other files, such as config.json, copy these too.')
     if new.robot:

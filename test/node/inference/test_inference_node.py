@@ -22,7 +22,7 @@ from sensor_msgs.msg import CompressedImage, Image, LaserScan
 from std_msgs.msg import Float32MultiArray, String
 from swarm_testing.idleness import assert_idle, threads_of
 from swarm_testing.node_probe import NodeProbe
-from swarm_testing.onnx_models import mean_colour_model, passing_model
+from swarm_testing.onnx_models import linear_model, mean_colour_model, passing_model
 from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import Process, ProcessGroup
 
@@ -171,6 +171,17 @@ def test_image_yields_a_belief_with_correct_log_likelihoods(processes, probe, mo
     second = sensor.beliefs[-1]
     assert int(np.argmax(second.log_likelihood)) == LABELS.index('blue')
     assert [each.sequence for each in sensor.beliefs] == [*range(1, len(sensor.beliefs) + 1)]
+
+
+def test_single_output_yields_a_belief_and_the_log_names_the_assumption(processes, probe, tmp_path):
+    path = linear_model(tmp_path / 'door.onnx', [1, 3, 1, 1], np.float32([[3], [-3], [0]]))
+    node = start(processes, model=str(path), labels=['closed', 'open'])
+    node.wait_for_output(READY)
+    assert 'nothing states its normalisation' in node.output
+    sensor = Sensor(probe, Image)
+    sensor.ready()
+    belief = sensor.answer(image(solid(255, 0, 0)))
+    assert np.allclose(belief.log_likelihood, log_softmax([0.0, 3.0]), atol=1e-4)
 
 
 def test_compressed_image_is_classified_with_labels_from_a_file(processes, probe, model, tmp_path):

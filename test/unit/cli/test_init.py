@@ -54,7 +54,7 @@ def files() -> set[str]:
 def test_init_output_passes_check_for_every_option_combination(robots, model, nav2) -> None:
     assert main(['init', *robots, *model, *nav2]) == 0
     assert main(['check', 'swarm.yaml']) == 0
-    assert len(Path('swarm.yaml').read_text().splitlines()) <= 35
+    assert len(Path('swarm.yaml').read_text().splitlines()) <= 38
     swarm = load_swarm('swarm.yaml')
     assert (swarm.network.link == 'private') == bool(swarm.keys_folder) == bool(robots)
 
@@ -69,12 +69,15 @@ def test_generated_swarm_file_loads_without_the_model_file(monkeypatch: pytest.M
 
 
 def test_questions_are_repeated_until_the_answer_is_valid(monkeypatch: pytest.MonkeyPatch) -> None:
-    answers = ['my team', 'red', 'a,b,c', 'maybe', 'Y', '', 'objects.onnx', '', 'kind', 'a,b,c,d']
-    monkeypatch.setattr(sys, 'stdin', Keyboard('\n'.join([*answers, '', 'y', ''])))
+    answers = ['my team', 'red', 'a,b,c', 'maybe', 'Y', '', 'objects.onnx', 'kind', 'a,b,c,d']
+    monkeypatch.setattr(
+        sys, 'stdin', Keyboard('\n'.join([*answers, '', 'y', 'caffe', 'symmetric', '']))
+    )
     assert main(['init']) == 0
     swarm = load_swarm('swarm.yaml')
     assert (swarm.name, swarm.network.link, list(swarm.subjects)) == ('red', 'private', ['kind'])
     assert 'worker: nav2' in swarm.file.read_text()
+    assert swarm.robots[0].inference[0].parameters['mean'] == [0.5]
 
 
 def test_unanswered_questions_write_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -95,7 +98,11 @@ def test_unanswered_questions_write_nothing(monkeypatch: pytest.MonkeyPatch) -> 
         (['--model', 'missing.onnx'], 'there is no file'),
         (['--model', 'objects.onnx'], '--labels'),
         (['--model', 'objects.onnx', '--labels', 'a,b'], 'labels has 2 entries'),
-        (DETECTOR[:2], '--detector'),
+        (['--model', 'objects.onnx', '--labels', 'missing.txt'], 'there is no file'),
+        (['--normalisation', 'unit'], 'needs --model'),
+        ([*CLASSIFIER, '--detector'], 'looks like a classifier'),
+        ([*DETECTOR[:2], '--subject', 'kind'], 'leave out --subject'),
+        ([*DETECTOR[:2], '--normalisation', 'unit'], 'is for a classifier'),
     ],
 )
 def test_init_rejects_invalid_input_with_a_reason(
@@ -130,7 +137,7 @@ def test_failed_init_leaves_no_partial_files(step, error, monkeypatch: pytest.Mo
         st.text(st.characters(codec='utf-8', exclude_characters=',\0')), min_size=4, max_size=4
     )
 )
-@example(['a', 'b', 'c\xa0d', 'e \xad'])
+@example(['a', 'b\x85c', 'c\xa0d', 'e \xad'])
 def test_labels_are_written_as_given_or_refused(labels: list[str]) -> None:
     with tempfile.TemporaryDirectory() as folder:
         file = Path(folder, 'swarm.yaml')

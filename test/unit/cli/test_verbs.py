@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from hashlib import sha256
 import io
 import os
 from pathlib import Path
@@ -206,6 +207,7 @@ def test_check_describes_a_detector_and_its_detections(
     assert capsys.readouterr().out.splitlines()[3:-1] == [
         '  a/inference_node, b/inference_node: things.onnx: end_to_end, 2 labels, 32x32 rgb by '
         'letterbox, 1 candidates by corners',
+        f'    model_hash: {sha256((good.parent / "things.onnx").read_bytes()).hexdigest()}',
         '    finds ball, cone',
         '    sees 0.90 cone, pixels 16, 16 to 48, 32',
     ]

@@ -10,7 +10,7 @@ import pytest
 from swarm_testing.seeds import seeds
 
 from swarm_consensus.inference.errors import InvalidOutputError, NonFiniteOutputError
-from swarm_consensus.inference.likelihood import LikelihoodRule
+from swarm_consensus.inference.likelihood import LikelihoodRule, as_logits, for_two_labels
 from swarm_consensus.inference.spec import OutputKind
 
 
@@ -124,3 +124,26 @@ def test_scores_of_0_and_1_give_bounded_log_likelihoods():
     got = LikelihoodRule(OutputKind.SCORES).apply(np.array([1.0, 1.0, 0.0]))
     assert np.allclose(np.exp(got), [0.5, 0.5, 0.0], atol=1e-5)
     assert got[2] > -35
+
+
+@pytest.mark.parametrize(
+    ('number', 'kind', 'logit'),
+    [
+        (0.2, OutputKind.PROBABILITIES, np.log(0.25)),
+        (np.log(0.2), OutputKind.LOG_PROBABILITIES, np.log(0.25)),
+        (-3.0, OutputKind.LOGITS, -3.0),
+        # A saturated Sigmoid is as sure as single precision can show, in both directions.
+        (1.0, OutputKind.PROBABILITIES, np.log(1e7)),
+        (0.0, OutputKind.PROBABILITIES, -np.log(1e7)),
+    ],
+)
+def test_single_output_is_about_the_second_label(number, kind, logit):
+    first, second = as_logits(for_two_labels(number, kind), kind)
+    assert second - first == pytest.approx(logit)
+
+
+@pytest.mark.parametrize('kind', [OutputKind.PROBABILITIES, OutputKind.LOG_PROBABILITIES])
+@pytest.mark.parametrize('number', [1.5, np.nan, np.inf])
+def test_invalid_single_output_stays_invalid(number, kind):
+    with pytest.raises((InvalidOutputError, NonFiniteOutputError)):
+        as_logits(for_two_labels(number, kind), kind)
