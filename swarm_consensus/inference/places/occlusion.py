@@ -9,6 +9,7 @@ gives the distance, and the others increase its variance.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 import math
 from typing import TypeVar
 
@@ -103,43 +104,75 @@ def examine(
     return DepthReading(best, doubt, scene.covered_width_share(best), scene.occluded_edges(best))
 
 
+class _Bands:
+    """
+    A band along each edge of a box: left, top, right and bottom.
+
+    :param members: for each band, which measurements lie in it.
+    """
+
+    def __init__(self, members: Sequence[Flags]) -> None:
+        self._members = members
+        self._sizes = [np.count_nonzero(band) for band in members]
+
+    def present(self, surface: Flags, share: float = PRESENT) -> Flags:
+        """Return the bands in which a surface exceeds a fraction of the measurements."""
+        # Counting is several times faster without an axis.
+        bands = zip(self._members, self._sizes, strict=True)
+        return np.array([np.count_nonzero(band & surface) > share * size for band, size in bands])
+
+
 class _Scene:
-    """The measurements in and around a box. Arrays of shape (4, n) have a row for each edge."""
+    """The measurements in and around a box."""
 
     def __init__(self, samples: Samples, box: Floats, focal: float, error_px: float) -> None:
         x = samples.x
         y = samples.y
         distance = samples.distance
-        sides = np.tile(box[2:] - box[:2], 2)[:, None]
-        beyond = np.stack([box[0] - x, box[1] - y, x - box[2], y - box[3]])
-        within = beyond < 0
-        alongside = np.roll(within, 1, axis=0) & np.roll(within, -1, axis=0)
-        self._inside = within.all(axis=0)
-        # Relative to the outermost measurement, because the rays of a lidar are far apart.
-        outermost = beyond[:, self._inside].max(axis=1, initial=-np.inf, keepdims=True)
-        self._inner = self._inside & (beyond >= outermost - np.maximum(INSIDE * sides, error_px))
-        self._outer = alongside & (beyond > np.maximum(EDGE_ERROR * sides, error_px))
+        left, top, right, bottom = box.tolist()
+        width = right - left
+        height = bottom - top
+        in_columns = (x > left) & (x < right)
+        in_rows = (y > top) & (y < bottom)
+        self._inside = in_columns & in_rows
+        inner = []
+        outer = []
+        for beyond, side, alongside in (
+            (left - x, width, in_rows),
+            (top - y, height, in_columns),
+            (x - right, width, in_rows),
+            (y - bottom, height, in_columns),
+        ):
+            # Relative to the outermost measurement, because the rays of a lidar are far apart.
+            outermost = beyond[self._inside].max(initial=-np.inf)
+            inner.append(self._inside & (beyond >= outermost - max(INSIDE * side, error_px)))
+            outer.append(alongside & (beyond > max(EDGE_ERROR * side, error_px)))
+        self._inner = _Bands(inner)
+        self._outer = _Bands(outer)
         self._distance = distance
-        self._across, self._down = -beyond[:2] / sides[:2]
-        self._half_width = float(sides[0, 0]) / focal / 2
+        self._floor = FLOOR_M + FLOOR_SHARE * distance
+        self._above_support: dict[float, Flags] = {}
+        self._across = (x - left) / width
+        self._down = (y - top) / height
+        self._half_width = width / focal / 2
         self._standing = np.ones(distance.shape, np.bool_)
         self._edges = np.array([True, False, True, False])
         self._height = samples.height
         if self._height is not None and distance.size:
             self._edges[:] = True
-            self._standing = self._height > _lowest(self._height) + _floor(distance)
+            self._standing = self._height > _lowest(self._height) + self._floor
 
     def surface_likelihood(self, near: float) -> float:
         """Return the likelihood, at most 1, that the surface at a distance is the object."""
         offset = self._distance - near
         gap = _gap(near)
-        body = self._standing & (offset > -gap) & (offset < gap + self._half_width * near)
         surface = self._samples_above_support(near) & (np.abs(offset) < gap)
-        continues = _present(self._outer, surface)[self._edges]
+        continues = self._outer.present(surface)[self._edges]
         if continues.sum() >= min(3, continues.size):
             return 0.0  # the background
-        reaches = _present(self._inner, body)[self._edges]
-        covered = _present(self._inner, self._standing & (offset <= -gap), HIDING)[self._edges]
+        body = self._standing & (offset > -gap) & (offset < gap + self._half_width * near)
+        reaches = self._inner.present(body)[self._edges]
+        covered = self._inner.present(self._standing & (offset <= -gap), HIDING)[self._edges]
         short = np.where(reaches, 1.0, np.where(covered, COVERED, TOO_SHORT))
         return float(np.where(continues, CONTINUES, short).prod())
 
@@ -180,20 +213,18 @@ class _Scene:
     def occluded_edges(self, near: float) -> Flags:
         """Return the edges that have something closer than `near` just outside them."""
         nearer = self._samples_above_support(near) & (self._distance < near - _gap(near))
-        return np.asarray(self._edges & _present(self._outer, nearer, HIDING))
+        return np.asarray(self._edges & self._outer.present(nearer, HIDING))
 
     def _samples_above_support(self, near: float) -> Flags:
         """Return the measurements that are not on the floor or on the object's support."""
-        itself = self._inside & (np.abs(self._distance - near) < _gap(near))
-        if self._height is None or not itself.any():
-            return self._standing
-        foot = _lowest(self._height[itself])
-        return np.asarray(self._standing & (np.abs(self._height - foot) > _floor(self._distance)))
-
-
-def _present(bands: Flags, surface: Flags, share: float = PRESENT) -> Flags:
-    """Return the bands in which a surface exceeds a fraction of the measurements."""
-    return np.asarray((bands & surface).sum(axis=1) > share * bands.sum(axis=1))
+        if near not in self._above_support:
+            above = self._standing
+            itself = self._inside & (np.abs(self._distance - near) < _gap(near))
+            if self._height is not None and itself.any():
+                foot = _lowest(self._height[itself])
+                above = above & (np.abs(self._height - foot) > self._floor)
+            self._above_support[near] = above
+        return self._above_support[near]
 
 
 def _lowest(heights: Floats) -> float:
@@ -204,7 +235,3 @@ def _lowest(heights: Floats) -> float:
 
 def _gap(distance: Distance) -> Distance:
     return GAP_M + GAP_SHARE * distance
-
-
-def _floor(distance: Floats) -> Floats:
-    return FLOOR_M + FLOOR_SHARE * distance

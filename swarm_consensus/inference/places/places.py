@@ -349,7 +349,7 @@ def _check_box(view: CameraView, box: Floats) -> None:
 
 def _at_border(view: CameraView, boxes: Floats) -> Flags:
     """Return the edges of boxes (..., 4) beyond which the image ends."""
-    size = np.tile([view.camera.width, view.camera.height], 2)
+    size = np.array([view.camera.width, view.camera.height] * 2)
     return np.asarray(np.minimum(boxes, size - boxes) < BORDER_PX)
 
 
@@ -360,10 +360,10 @@ def _check_not_a_strip(view: CameraView, box: Floats) -> None:
     A strip does not show how large the rest is. It would be located at the rim of the object, with
     the small error of a small object, and become a second track.
     """
-    shares = (box[2:] - box[:2]) / (view.camera.width, view.camera.height)
-    cut = _at_border(view, box).reshape(2, 2).any(axis=0)
-    if (cut & (shares < STRIP_SHARE)).any():
-        raise PerceptionError('cut_off', 'only a narrow strip of the object is in the image')
+    left, top, right, bottom = box.tolist()
+    for low, high, size in ((left, right, view.camera.width), (top, bottom, view.camera.height)):
+        if min(low, size - high) < BORDER_PX and (high - low) / size < STRIP_SHARE:
+            raise PerceptionError('cut_off', 'only a narrow strip of the object is in the image')
 
 
 def _vary(

@@ -132,10 +132,9 @@ def depth_in(picture: DepthPicture, box: Floats, before: Sequence[Surface] = ())
         x = _inner(box[0], box[2], width, share)
         y = _inner(box[1], box[3], height, share)
         found = picture.items[y, x].astype(np.float64) * picture.unit
-        down, across = np.mgrid[y, x] + 0.5
-        found = found[_left(across, down, found, before)]
-        measured = found[np.isfinite(found) & (found > 0)]
-        if measured.size >= (SLIVER if before else MEASURED_MIN) * down.size:
+        left = _left(_centres(x), _centres(y)[:, None], found, before)
+        measured = found[left & np.isfinite(found) & (found > 0)]
+        if measured.size >= (SLIVER if before else MEASURED_MIN) * found.size:
             return nearest_surface(measured)
     if before:
         raise PerceptionError('hidden', 'a nearer object occludes this one')
@@ -148,7 +147,10 @@ def samples_in(picture: DepthPicture, box: Floats) -> Samples:
     x = _inner(max(box[0], 0), box[2], width, 1.0, SAMPLES_AROUND)
     y = _inner(max(box[1], 0), box[3], height, 1.0, SAMPLES_AROUND)
     found = picture.items[y, x].astype(np.float64) * picture.unit
-    down, across = np.mgrid[y, x] + 0.5
+    across = np.empty(found.shape)
+    down = np.empty(found.shape)
+    across[:] = _centres(x)
+    down[:] = _centres(y)[:, None]
     measured = np.isfinite(found) & (found > 0)
     return Samples(across[measured], down[measured], found[measured])
 
@@ -219,7 +221,7 @@ def distance_in_scan(
 def nearest_surface(distances: Floats) -> float:
     """Return the median of the nearest significant cluster of distances."""
     ordered = np.sort(distances)
-    gaps = np.flatnonzero(np.diff(ordered) > GAP_M + GAP_SHARE * ordered[:-1]) + 1
+    gaps = np.flatnonzero(ordered[1:] - ordered[:-1] > GAP_M + GAP_SHARE * ordered[:-1]) + 1
     ends = [0, *gaps.tolist(), ordered.size]
     parts = [(last - first, first) for first, last in pairwise(ends)]
     size, first = next((part for part in parts if part[0] >= SLIVER * ordered.size), max(parts))
@@ -241,6 +243,10 @@ def _left(x: Floats, y: Floats, distances: Floats, before: Sequence[Surface]) ->
             & (distances < each.far + gap)
         )
     return left
+
+
+def _centres(pixels: slice) -> Floats:
+    return np.arange(pixels.start + 0.5, pixels.stop, pixels.step, dtype=np.float64)
 
 
 def _inner(low: float, high: float, size: int, share: float, count: int = SAMPLES) -> slice:
