@@ -100,7 +100,7 @@ def _samples(pixels: Pixels) -> NDArray[Any]:
     shape = pixels.geometry
     centres = (np.arange(SAMPLES) + 0.5) / SAMPLES / shape.reduction
     rows = pixels.rows((centres * shape.height).astype(np.intp))
-    return rows[:, (centres * shape.width).astype(np.intp), : shape.color.channels]
+    return rows.take((centres * shape.width).astype(np.intp), axis=1)[..., : shape.color.channels]
 
 
 def _exposure_fault(luma: NDArray[np.float32]) -> CameraFault | None:

@@ -196,6 +196,8 @@ class Detector:
         classes = candidates.classes
         written = candidates.boxes
         rows = candidates.rows
+        if not len(scores):
+            return Boxes(np.empty((0, 4)), scores, classes)
         # Drop unwanted classes first, so that they do not count against the limits. Keep unlabelled
         # classes, which are reported below.
         unnamed = (classes < 0) | (classes >= len(self._is_published))

@@ -12,7 +12,8 @@ from PIL import Image, ImageDraw, ImageFont
 
 from swarm_consensus.core.base.confidence import format_confidence
 from swarm_consensus.inference.detection.detector import Boxes
-from swarm_consensus.inference.pixels import Pixels
+from swarm_consensus.inference.images.stretch import automatic_limits, can_stretch, stretch
+from swarm_consensus.inference.pixels import Pixels, pixels_of
 from swarm_consensus.inference.preprocess import ImagePreprocessor
 from swarm_consensus.inference.spec import Color, InputKind, Layout, ModelTask, Spec
 
@@ -22,6 +23,11 @@ HUE_STEP = 0.618
 
 def draw(pixels: Pixels, boxes: Boxes, labels: Sequence[str]) -> NDArray[np.uint8]:
     """Return an image with boxes, labels and scores, as RGB [height, width, 3]."""
+    if can_stretch(pixels.geometry):
+        # A thermal image would look uniform.
+        values = pixels.rows()[..., 0]
+        black, white = automatic_limits(values)
+        pixels = pixels_of(stretch(values, black, white, nan_value=black), Color.GRAY)
     image = Image.fromarray(as_rgb(pixels))
     pen = ImageDraw.Draw(image)
     line = max(1, round(min(image.size) / 140))

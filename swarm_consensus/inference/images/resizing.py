@@ -8,6 +8,7 @@ gets it, and a JPEG may be decoded at a reduced scale. The last two change pixel
 
 from __future__ import annotations
 
+from functools import lru_cache
 import math
 from typing import Any
 
@@ -73,26 +74,36 @@ def _bilinear(pixels: Pixels, placement: Placement) -> Items:
         return _bilinear_between_pixels(pixels.rows(), box, size)
     left, top, right, bottom = map(int, box)
     if pixels.raw is not None:
-        converted = 2 * placement.to_rows * pixels.raw.rows_converted
-        if converted <= (1 - SAVED_ROWS_MIN) * placement.rows:
-            return _bilinear_from_chosen_rows(pixels, placement)
+        wanted, weights = _rows_read(placement)
+        if len(wanted) * pixels.raw.rows_converted <= (1 - SAVED_ROWS_MIN) * placement.rows:
+            return _bilinear_from_rows(pixels.rows(wanted)[:, left:right], weights, size)
     region = pixels.rows(slice(top, bottom))[:, left:right]
     return region if region.shape[1::-1] == size else np.asarray(cv2.resize(region, size))
 
 
-def _bilinear_from_chosen_rows(pixels: Pixels, placement: Placement) -> Items:
-    """Shrink by a factor above 2, and convert only the two rows around each row of the result."""
-    count = placement.to_rows
-    centres = placement.top + (np.arange(count) + 0.5) * placement.rows / count - 0.5
+@lru_cache(4)
+def _rows_read(placement: Placement) -> tuple[NDArray[np.intp], Items | None]:
+    """
+    Return the one or two rows around each row of a shrunk image, and the lower one's weight.
+
+    There are no weights for a whole factor: an odd one reads one row, and an even one averages two.
+    """
+    factor, remainder = divmod(placement.rows, placement.to_rows)
+    centres = (np.arange(placement.to_rows) + 0.5) * placement.rows / placement.to_rows - 0.5
     above = centres.astype(np.intp)
-    rows = pixels.rows(np.concatenate([above, above + 1]))
-    region = rows[:, placement.left : placement.left + placement.columns]
-    narrow = opencv().resize(region, (placement.to_columns, 2 * count))
-    upper, lower = narrow.astype(np.float32).reshape(2, count, -1)
-    lower -= upper
-    lower *= (centres - above).astype(np.float32)[:, None]
-    lower += upper
-    return np.asarray(lower)
+    weights = (centres - above).astype(np.float32)[:, None] if remainder else None
+    offsets = (0, 1) if remainder or factor % 2 == 0 else (0,)
+    return placement.top + (above[:, None] + offsets).reshape(-1), weights
+
+
+def _bilinear_from_rows(rows: Items, weights: Items | None, size: tuple[int, int]) -> Items:
+    """Resize the rows that `_rows_read` has chosen."""
+    cv2 = opencv()
+    if weights is None:
+        return np.asarray(cv2.resize(rows, size))
+    narrow = cv2.resize(rows, (size[0], len(rows))).reshape(len(rows), -1)
+    upper = narrow[::2].astype(np.float32)
+    return np.asarray(upper + (narrow[1::2] - upper) * weights)
 
 
 def _bilinear_between_pixels(image: Items, box: Box, size: tuple[int, int]) -> Items:

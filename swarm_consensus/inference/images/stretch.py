@@ -39,14 +39,16 @@ def automatic_limits(values: Items) -> tuple[float, float]:
     :param values: shape (height, width); those that are not finite are ignored.
     """
     down, across = (max(1, side // SAMPLES) for side in values.shape)
-    grid = values[::down, ::across].astype(np.float64)
+    # A float image may contain any value, even a signalling NaN.
+    with np.errstate(invalid='ignore'):
+        grid = values[::down, ::across].astype(np.float64)
+        right_neighbours = values[::down, 1::across]
+        steps = np.abs(right_neighbours - grid[:, : right_neighbours.shape[1]])
     known = grid[np.isfinite(grid)]
     if not known.size:
         return 0.0, 1.0
     low, high = np.quantile(known, (OUTLIER_SHARE, 1 - OUTLIER_SHARE)).tolist()
     middle = (low + high) / 2
-    with np.errstate(invalid='ignore'):
-        steps = np.abs(values[::down, 1::across] - grid[:, : len(values[0, 1::across])])
     steps = steps[np.isfinite(steps)]
     noise = float(np.median(steps)) if steps.size else 0.0
     resolution = abs(middle) * FLOAT_RESOLUTION if values.dtype.kind == 'f' else 1.0
@@ -61,11 +63,11 @@ def stretch(values: Items, black: float, white: float, nan_value: float) -> NDAr
     :param nan_value: replaces values that are not finite, before the mapping.
     """
     levels = values.astype(np.float32)
-    if values.dtype.kind == 'f':
-        levels[~np.isfinite(levels)] = nan_value
     # Extreme floats may overflow, and are then clipped like any other.
-    with np.errstate(over='ignore'):
+    with np.errstate(over='ignore', invalid='ignore'):
+        if values.dtype.kind == 'f':
+            levels[~np.isfinite(levels)] = nan_value
         levels -= np.float32(black)
         levels *= np.float32(min(255 / (white - black), float(np.finfo(np.float32).max)))
-    np.clip(levels, 0, 255, out=levels)
-    return np.asarray(np.rint(levels, out=levels).astype(np.uint8))
+        np.clip(levels, 0, 255, out=levels)
+        return np.asarray(np.rint(levels, out=levels).astype(np.uint8))

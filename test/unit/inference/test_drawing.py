@@ -47,3 +47,10 @@ def test_boxes_are_drawn_at_their_detected_positions():
     assert drawn[24, 10:30].any(axis=1).all() and not drawn[25, 10:30].any()
     assert (drawn[24, 20] == drawn[5, 29]).all() and drawn[24, 20].argmax() == 0
     assert drawn[29, 0].any()
+
+
+def test_thermal_image_is_drawn_with_its_range_stretched():
+    counts = np.tile(7000 + 20 * np.arange(WIDTH, dtype=np.uint16), (HEIGHT, 1))
+    nothing = Boxes(np.empty((0, 4)), np.empty(0), np.empty(0, np.intp))
+    drawn = draw(picture('mono16', counts), nothing, ('a',))
+    assert (drawn[:, 0] == 0).all() and (drawn[:, -1] == 255).all()

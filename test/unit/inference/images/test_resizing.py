@@ -93,6 +93,16 @@ def test_cropped_letterbox_of_raw_colours_is_within_one_level_of_opencv(encoding
     assert np.abs(got - wanted).mean() <= 0.3
 
 
+@pytest.mark.parametrize('factor', [1, 2, 3, 4, 5, 6, 18])
+@pytest.mark.parametrize('encoding', ['yuyv', 'nv21'])
+def test_shrinking_raw_colours_by_a_whole_factor_equals_opencv(encoding, factor):
+    pixels = raw_image(encoding, 360, 360)
+    full = cv2.cvtColor(np.ascontiguousarray(pixels.stored), CODES[encoding])
+    preprocessor = preprocessor_for(180 // factor, 100, crop=(0.0, 0.25, 1.0, 0.75))
+    wanted = cv2.resize(full[90:270], (100, 180 // factor))
+    np.testing.assert_array_equal(written(preprocessor, pixels), wanted)
+
+
 def test_bilinear_equals_opencv():
     image = photograph(721, 1283)
     got = written(preprocessor_for(180, 320), pixels_of(image, Color.RGB))
