@@ -72,6 +72,11 @@ class FrameLoss:
         self._window.append(counts)
 
     @property
+    def has_enough_reports(self) -> bool:
+        """Return whether the window is long enough to show a lasting loss."""
+        return len(self._window) >= LOSSY_REPORTS_MIN
+
+    @property
     def loses_most(self) -> bool:
         """Return whether DDS has reported most frames as lost, for some time."""
         lossy_reports = sum(each.lost > 0 for each in self._window)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 from typing import Any
 
 from rclpy.callback_groups import CallbackGroup
@@ -41,6 +42,7 @@ class SensorInput:
         self._loss = FrameLoss()
         self._totals = FrameCounts()
         self._silent_topics = SilentTopics(node)
+        self._absence: Finding | None = None
         self._can_use_udp = shared_memory.can_switch_to_udp()
         values: Any = settings.values
         self.reader = SensorReader(node.context, receive, node.raise_in_executor)
@@ -70,17 +72,23 @@ class SensorInput:
         self._subscription.follow_publishers()
         if not self._subscription.has_publisher:
             self._loss = FrameLoss()
-            return self._silent_topics.finding(self.topic_name) if is_silent else None
+            self._absence = self._silent_topics.finding(self.topic_name) if is_silent else None
+            return self._absence
         self._count(received)
+        if not self._loss.has_enough_reports:
+            # A new publisher gets some time for its first frame.
+            return self._absence if is_silent else None
         if not is_silent and not self._loss.loses_most:
             return None
         path = self._path()
-        if self._loss.is_cured_by_udp(path):
+        finding = self._loss.finding(path, is_silent=is_silent)
+        if finding is not None and self._loss.is_cured_by_udp(path):
             self._can_use_udp = False
             assert self._node.executor is not None
             # The restart destroys the entities that the caller still uses.
             self._node.executor.create_task(self._restart_with_udp)
-        return self._loss.finding(path, is_silent=is_silent)
+            return replace(finding, fix='wait while this node restarts with UDP')
+        return finding
 
     def destroy(self) -> None:
         """Unsubscribe."""
@@ -121,6 +129,6 @@ class SensorInput:
             self._node.get_logger().warning(f'the switch to UDP failed: {error}')
             return
         self._node.restart_process(
-            f'most frames on {self.topic_name} are lost: this node restarts with UDP, whose buffer '
-            'is larger than the shared memory of a driver with default settings'
+            'the shared memory of a driver with default settings is too small for large frames: '
+            'this node restarts with UDP'
         )

@@ -20,12 +20,14 @@ import pytest
 from rclpy.qos import DurabilityPolicy, QoSProfile, qos_profile_sensor_data
 from sensor_msgs.msg import CompressedImage, Image, LaserScan
 from std_msgs.msg import Float32MultiArray, String
+from swarm_testing.finding_codes import produces
 from swarm_testing.idleness import assert_idle, threads_of
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.onnx_models import linear_model, mean_colour_model, passing_model
 from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import Process, ProcessGroup
 
+from swarm_consensus.core.health.finding import findings_from_text
 from swarm_consensus.core.ros.inference_status import update_from_message
 from swarm_consensus.core.ros.managed import EXIT_CONFIGURATION, StartError
 from swarm_consensus.core.ros.qos import latched_qos
@@ -444,6 +446,7 @@ def test_silent_sensor_is_reported_as_stale(processes, probe, model):
     assert status.hardware_id == 'robot_1'
 
 
+@produces('provider-fallback')
 def test_execution_provider_fallback_raises_a_warning(processes, probe, model):
     node = start(
         processes,
@@ -456,6 +459,8 @@ def test_execution_provider_fallback_raises_a_warning(processes, probe, model):
     probe.wait_for(lambda: diagnostics)
     assert diagnostics[0].status[0].level == DiagnosticStatus.WARN
     assert 'CUDAExecutionProvider' in counters(diagnostics)['fallback']
+    (finding,) = findings_from_text(counters(diagnostics)['findings'])
+    assert 'mean.onnx is running on CPUExecutionProvider: CUDAExecutionProvider' in finding.text
 
 
 # -- parameters -----------------------------------------------------------------------------------
