@@ -21,6 +21,7 @@ from typing import Any
 MODULES = {
     'detection': 'bench.detection',
     'detector_worlds': 'bench.detector_worlds',
+    'frames': 'bench.frames.cost',
     'tracking': 'bench.features.objects.tracking',
     'objects': 'bench.features.objects.objects',
     'calibration': 'bench.features.objects.calibration',
