@@ -17,7 +17,11 @@ import onnxruntime
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.processes.progress import PROGRESS
-from swarm_consensus.inference.accelerators.engine import BUILD_IN_PROCESS, Engine, NoCacheError
+from swarm_consensus.inference.accelerators.engine import (
+    BUILD_IN_PROCESS,
+    NoCacheError,
+    TensorRtEngine,
+)
 from swarm_consensus.inference.accelerators.providers import (
     CPU,
     TENSORRT,
@@ -75,7 +79,7 @@ class ProviderChain:
         )
         self._options = parse_options(spec.provider_options, spec.providers)
         self._lock = threading.Lock()
-        self._engine: Engine | None = None
+        self._engine: TensorRtEngine | None = None
         self._cpu_session: onnxruntime.InferenceSession | None = None
         self.unused: dict[str, str] = {}
         self.warnings: tuple[str, ...] = ()
@@ -125,7 +129,7 @@ class ProviderChain:
 
     def _find_engine(self, content: bytes | None) -> None:
         try:
-            engine = Engine(self._spec, self._sha256, content, self._options[TENSORRT])
+            engine = TensorRtEngine(self._spec, self._sha256, content, self._options[TENSORRT])
         except NoCacheError as error:
             self.warnings = (
                 f'TensorRT has no cache ({error}), so each load of the model builds its engine, '

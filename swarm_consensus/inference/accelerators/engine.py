@@ -1,9 +1,8 @@
 """
 Builds the TensorRT engine of a model in a child process, once.
 
-A build can take 20 minutes, and onnxruntime before 1.31 holds the GIL meanwhile. The child loads
-and runs the model as a node does, since a graph with free axes is built in its first run. It holds
-the lock and writes the record itself, so its work is not lost if the node is killed.
+A build can take 20 minutes, and onnxruntime before 1.31 holds the GIL meanwhile. The child is
+engine_child.py.
 """
 
 from __future__ import annotations
@@ -11,7 +10,6 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from pathlib import Path
-import sys
 import tempfile
 import time
 
@@ -19,11 +17,7 @@ import msgspec
 import onnxruntime
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.processes.expendable import (
-    become_expendable,
-    describe_crash,
-    run_expendable,
-)
+from swarm_consensus.core.processes.expendable import describe_crash, run_expendable
 from swarm_consensus.inference.accelerators.engine_cache import (
     BuildRecord,
     BuildState,
@@ -40,6 +34,7 @@ CACHE_ENABLE = 'trt_engine_cache_enable'
 CACHE_PATH = 'trt_engine_cache_path'
 # The `engine_timeout` of the child, which users cannot set: it loads the model without a child.
 BUILD_IN_PROCESS = 0.0
+_CHILD = 'swarm_consensus.inference.accelerators.engine_child'
 
 
 class NoCacheError(Exception):
@@ -47,13 +42,15 @@ class NoCacheError(Exception):
 
 
 @value
-class _Job:
+class BuildJob:
+    """The input of the child: the arguments of `load`, and the directory for its record."""
+
     spec: Spec
     content: bytes | None
     directory: str
 
 
-class Engine:
+class TensorRtEngine:
     """
     The engine of one model on this computer.
 
@@ -136,58 +133,33 @@ class Engine:
         began_s = time.monotonic()
         timeout_s = self._spec.engine_timeout
         self._directory.write_record(BuildRecord(BuildState.BUILDING))
-        job = _Job(self._spec, self._content, str(self._directory.path))
+        job = BuildJob(self._spec, self._content, str(self._directory.path))
         with tempfile.NamedTemporaryFile(prefix='swarm_engine_') as file:
             file.write(msgspec.msgpack.encode(job))
             file.flush()
-            code = run_expendable(__name__, file.name, timeout_s, is_wanted, [lock])
+            code = run_expendable(_CHILD, file.name, timeout_s, is_wanted, [lock])
         if code == 0 or not is_wanted():
             return
         if code is None:
             error = f'built no engine within engine_timeout, which is {timeout_s:g} s'
         else:
             error = f'built no engine, since it {describe_crash(code)}'
-        self._directory.write_record(_failure(error, began_s))
+        self._directory.write_record(failure_record(error, began_s))
 
 
-def missing_engine(spec: Spec) -> Engine | None:
+def missing_engine(spec: Spec) -> TensorRtEngine | None:
     """Return the TensorRT engine that a model file needs and lacks; raise ModelError."""
     if TENSORRT not in spec.providers or TENSORRT not in onnxruntime.get_available_providers():
         return None
     options = parse_options(spec.provider_options, spec.providers)[TENSORRT]
     try:
-        engine = Engine(spec, hash_model(Path(spec.model).expanduser()), None, options)
+        engine = TensorRtEngine(spec, hash_model(Path(spec.model).expanduser()), None, options)
     except NoCacheError:
         # Loading the model warns of this.
         return None
     return engine if engine.needs_build else None
 
 
-def _failure(error: str, began_s: float) -> BuildRecord:
+def failure_record(error: str, began_s: float) -> BuildRecord:
+    """Return the record of a build that began at a monotonic time, and has just failed."""
     return BuildRecord(BuildState.FAILED, error, time.time(), time.monotonic() - began_s)
-
-
-def _build(job: _Job) -> BuildRecord:
-    # Imported late, because loading a model needs this module.
-    from swarm_consensus.inference.loading import load
-
-    began_s = time.monotonic()
-    try:
-        chain = load(replace(job.spec, engine_timeout=BUILD_IN_PROCESS), job.content).info.chain
-    except ModelError as error:
-        # The fault is in the settings. The engine is kept for when they have been corrected.
-        return BuildRecord(BuildState.UNTESTED, f'cannot load the model: {error}')
-    assert chain is not None
-    if error_text := chain.unused.get(TENSORRT):
-        return _failure(error_text, began_s)
-    return BuildRecord(BuildState.READY)
-
-
-def _main(job_file: Path) -> None:
-    job = msgspec.msgpack.decode(job_file.read_bytes(), type=_Job)
-    become_expendable(job.spec.engine_timeout)
-    EngineDirectory(Path(job.directory)).write_record(_build(job))
-
-
-if __name__ == '__main__':
-    _main(Path(sys.argv[1]))
