@@ -9,7 +9,7 @@ are hashed with different prefix bytes (RFC 6962, 2.1), so neither can pass for 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 import hashlib
 from typing import Annotated
 
@@ -25,6 +25,8 @@ BLOB_BYTES_MAX = 64 << 20
 Hash = Annotated[bytes, Bounds(length_max=HASH_BYTES)]
 # Callback that returns a stored chunk's bytes, or None if it is missing.
 Read = Callable[[bytes], bytes | None]
+# Callback that takes the hash and the bytes of a chunk.
+Keep = Callable[[bytes, bytes], object]
 
 
 @value
@@ -111,34 +113,58 @@ def cut(data: bytes) -> tuple[Blob, dict[bytes, bytes]]:
     chunks: dict[bytes, bytes] = {}
     if not data or len(data) > BLOB_BYTES_MAX:
         raise ParametersError(f'the blob has {len(data)} bytes; a blob holds 1 to {BLOB_BYTES_MAX}')
-    level = data
-    leaf = True
-    while True:
-        hashes = []
-        for at in range(0, len(level), CHUNK_BYTES):
-            chunk = level[at : at + CHUNK_BYTES]
-            hashes.append(chunk_hash(chunk, leaf=leaf))
-            chunks[hashes[-1]] = chunk
-        if len(hashes) == 1:
-            return Blob(len(data), hashes[0]), chunks
-        level = b''.join(hashes)
-        leaf = False
+    return cut_leaves(_pieces(data), chunks.__setitem__, chunks.__setitem__), chunks
 
 
-def join(blob: Blob, read: Read) -> bytes | None:
-    """Reassemble and verify a blob; return None if a chunk is missing or corrupt."""
+def cut_leaves(leaves: Iterable[bytes], keep_leaf: Keep, keep_node: Keep) -> Blob:
+    """
+    Return the blob of a stream, of which only the hashes are held.
+
+    :param leaves: at least one; all but the last have `CHUNK_BYTES`.
+    :raises ParametersError: the stream is too large for a blob.
+    """
+    size = 0
+    hashes = []
+    for leaf in leaves:
+        size += len(leaf)
+        hashes.append(chunk_hash(leaf, leaf=True))
+        keep_leaf(hashes[-1], leaf)
+    while len(hashes) > 1:
+        nodes = list(_pieces(b''.join(hashes)))
+        hashes = [chunk_hash(node, leaf=False) for node in nodes]
+        for chunk, node in zip(hashes, nodes, strict=True):
+            keep_node(chunk, node)
+    return Blob(size, hashes[0])
+
+
+def _pieces(data: bytes) -> Iterator[bytes]:
+    return (data[at : at + CHUNK_BYTES] for at in range(0, len(data), CHUNK_BYTES))
+
+
+class BadChunkError(ValueError):
+    """A chunk is missing, corrupt, or does not fit its place in a blob."""
+
+
+def leaves_of(blob: Blob, read: Read) -> Iterator[bytes]:
+    """Yield the verified content of a blob, chunk by chunk; raise BadChunkError at a bad one."""
     parts = [blob.root_part]
-    found = bytearray()
     while parts:
         part = parts.pop()
         data = read(part.hash)
         if data is None or len(data) != part.chunk_bytes or not part.matches_hash(data):
-            return None
+            raise BadChunkError(f'chunk {part.hash.hex()} is missing or invalid')
         if part.height:
             parts.extend(reversed(list(part.children(data))))
         else:
-            found += data
-    return bytes(found)
+            yield data
+
+
+def join(blob: Blob, read: Read) -> bytes | None:
+    """Reassemble and verify a blob; return None if a chunk is missing or corrupt."""
+    try:
+        return b''.join(leaves_of(blob, read))
+    except BadChunkError:
+        return None
 
 
 def chunks_of(blob: Blob, read: Read) -> Iterator[bytes]:

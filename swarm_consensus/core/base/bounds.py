@@ -28,7 +28,8 @@ class Bounds:
     :param maximum: largest number allowed.
     :param length_max: maximum number of characters in a str, bytes in a bytes, or items in a tuple.
     :param allow_nul: whether a str may contain a NUL.
-    :param omit_zero: for a last field that a later format has added: 0 is not encoded.
+    :param omit_zero: for a last field that a later format has added: its default, which is 0,
+        None or empty, is not encoded.
     """
 
     minimum: int | None = None

@@ -68,6 +68,9 @@ FORMER_TEXTS = {
     ', blocked=None)': ')',
     # Release 0.5 had no such field in `EvidenceNotification`.
     ', tuned_policy=None)': ')',
+    # Nor these in `PushedFile` and `PushFile`.
+    ', extension=None)': ')',
+    ', holds=False)': ')',
     'told how it fares, and does no longer': 'no longer publishes on inference_status',
     'none has come since this robot': 'none has come on the topic belief since this robot',
     'is no voter that is heard': 'is not a reachable voter',

@@ -49,6 +49,8 @@ _SHARED = {
     LIVE_FORMAT: ('core', 'agreed'),
     GATHER_FORMAT: ('core',),
     PLACEMENT_FORMAT: ('core',),
+    # Adds fields to a command of format 28.
+    33: ('rollout',),
 }
 
 

@@ -118,7 +118,7 @@ class SchemaBuilder:
         flatten = _flatten_fields(names, [column.flatten for column in columns])
         marks = get_args(hints[names[-1]]) if names else ()
         if any(isinstance(mark, Bounds) and mark.omit_zero for mark in marks):
-            self._columns[cls][-1] += (0,)
+            self._columns[cls][-1] += (fields(cls)[-1].default,)
             flatten = _without_last_zero(flatten)
         struct = msgspec.defstruct(
             cls.__name__,

@@ -8,6 +8,7 @@ again. Nothing is synced to disk, since peers can supply lost chunks. All method
 from __future__ import annotations
 
 from collections.abc import Collection
+import os
 from pathlib import Path
 import threading
 import time
@@ -71,19 +72,23 @@ class FolderChunks:
         self._folder = folder
         self._bytes_max = bytes_max
         self._lock = threading.Lock()
+        # By the first byte of the hash, so that a long `collect` does not block `keep`.
+        self._file_locks = [threading.Lock() for _ in range(256)]
         self._sizes: dict[bytes, int] = {}
         self._came: dict[bytes, float] = {}
         folder.mkdir(parents=True, exist_ok=True)
-        for path in folder.iterdir():
-            try:
-                chunk = bytes.fromhex(path.name)
-            except ValueError:
-                chunk = b''
-            if len(chunk) == HASH_BYTES:
-                self._sizes[chunk] = path.stat().st_size
-            elif path.suffix == UNFINISHED:
-                # Left over from a write interrupted by a power failure.
-                path.unlink()
+        # There may be 50,000 chunks, for which pathlib is several times slower.
+        with os.scandir(folder) as entries:
+            for entry in entries:
+                try:
+                    chunk = bytes.fromhex(entry.name)
+                except ValueError:
+                    chunk = b''
+                if len(chunk) == HASH_BYTES:
+                    self._sizes[chunk] = entry.stat().st_size
+                elif entry.name.endswith(UNFINISHED):
+                    # Left over from a write interrupted by a power failure.
+                    os.unlink(entry)
         self._bytes = sum(self._sizes.values())
 
     def held(self, chunk: bytes) -> bool:
@@ -97,13 +102,13 @@ class FolderChunks:
                 data = file.read(CHUNK_BYTES + 1)
         except FileNotFoundError:
             data = b''
-        if chunk in (chunk_hash(data, leaf=True), chunk_hash(data, leaf=False)):
+        if chunk == chunk_hash(data, leaf=True) or chunk == chunk_hash(data, leaf=False):
             return data
         self._remove(chunk)
         return None
 
     def keep(self, chunk: bytes, data: bytes) -> bool:
-        with self._lock:
+        with self._file_locks[chunk[0]], self._lock:
             if chunk in self._sizes:
                 return True
             if self._bytes + len(data) > self._bytes_max:
@@ -129,8 +134,9 @@ class FolderChunks:
         return len(gone)
 
     def _remove(self, chunk: bytes) -> None:
-        with self._lock:
-            self._bytes -= self._sizes.pop(chunk, 0)
+        with self._file_locks[chunk[0]]:
+            with self._lock:
+                self._bytes -= self._sizes.pop(chunk, 0)
             self._path(chunk).unlink(missing_ok=True)
 
     def _path(self, chunk: bytes) -> Path:

@@ -1,76 +1,100 @@
-"""Reads a model file for a push, with its labels and the files beside it."""
+"""Reads a model for a push: its graph, its weight files, its labels and the files beside it."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import islice
 import json
 from pathlib import Path
 import re
 
-import onnx
-
-from swarm_consensus.core.base.blobs import BLOB_BYTES_MAX, CHUNK_BYTES, chunk_hash, cut
+from swarm_consensus.core.base.blobs import Blob
+from swarm_consensus.features.rollout.content import cut_files, read_leaves
 from swarm_consensus.features.rollout.messages import UPLOAD_CHUNKS_MAX
-from swarm_consensus.features.rollout.protocol.values import SIDE_FILES, PushedFile
+from swarm_consensus.features.rollout.protocol.values import (
+    PUSH_BYTES_MAX,
+    SIDE_FILES,
+    WEIGHT_FILES_MAX,
+    FileExtension,
+    PushedFile,
+    WeightFile,
+)
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.exported import find_metadata
 from swarm_consensus.inference.hub_files import hub_directory
 from swarm_consensus.inference.labels import distinct
+from swarm_consensus.inference.model_files import read_graph_file, weights_path
 from swarm_consensus.inference.pushed.offers import file_settings
 from swarm_consensus.inference.spec import ModelTask
 
 STEM_CHARACTERS_MAX = 100
 
 
-def read_bundle(
-    path: Path, labels: Sequence[str], settings: Mapping[str, object], *, detects: bool
-) -> tuple[PushedFile, list[tuple[bytes, bool]]]:
+class ModelBundle:
     """
-    Return the description of a file, and `data` and `leaves` of each upload.
+    The files of one push. They are read twice, by `blobs` and by `uploads`, and never held.
 
-    :raises ValueError: the file or a setting is invalid.
+    :raises ValueError: a file or a setting is invalid.
     :raises OSError: a file cannot be read.
     """
-    text = json.dumps(file_settings(json.dumps(settings)), sort_keys=True)
-    if not path.is_file():
-        raise ValueError(f'{path} is not a file')
-    if not 0 < (size := path.stat().st_size) <= BLOB_BYTES_MAX:
-        raise ValueError(f'{path} has {size} bytes; a push takes 1 to {BLOB_BYTES_MAX}')
-    model = path.read_bytes()
-    properties = _properties(path, model)
-    try:
-        task = ModelTask.DETECTION if detects else ModelTask.CLASSIFICATION
-        labels = labels or find_metadata(path, properties, task, needs_labels=True).labels
-    except ModelError as error:
-        raise ValueError(str(error)) from None
-    config, preprocessor = (_content(hub_directory(path) / name) for name in SIDE_FILES)
-    content = model + config + preprocessor
-    blob, chunks = cut(content)
-    stem = re.sub('[^A-Za-z0-9_.-]|^[.-]', '_', path.stem)[:STEM_CHARACTERS_MAX]
-    file = PushedFile(
-        name=f'{stem}.onnx',
-        blob=blob,
-        side_sizes=(len(config), len(preprocessor)),
-        labels=tuple(labels if detects else distinct(labels)),
-        settings=text,
-    )
-    step = UPLOAD_CHUNKS_MAX * CHUNK_BYTES
-    uploads = [(content[start : start + step], True) for start in range(0, len(content), step)]
-    uploads += [
-        (data, False) for chunk, data in chunks.items() if chunk_hash(data, leaf=False) == chunk
-    ]
-    return file, uploads
+
+    def __init__(
+        self, path: Path, labels: Sequence[str], settings: Mapping[str, object], *, detects: bool
+    ) -> None:
+        self._settings = json.dumps(file_settings(json.dumps(settings)), sort_keys=True)
+        if not path.is_file():
+            raise ValueError(f'{path} is not a file')
+        try:
+            graph = read_graph_file(path)
+            weights = {name: weights_path(path, name) for name in graph.weight_files}
+            task = ModelTask.DETECTION if detects else ModelTask.CLASSIFICATION
+            labels = labels or find_metadata(path, graph.properties, task, needs_labels=True).labels
+        except ModelError as error:
+            raise ValueError(str(error)) from None
+        if len(weights) > WEIGHT_FILES_MAX:
+            raise ValueError(
+                f'{path} has {len(weights)} weight files, and a push takes {WEIGHT_FILES_MAX}: '
+                'export it with all weights in one file'
+            )
+        stem = re.sub('[^A-Za-z0-9_.-]|^[.-]', '_', path.stem)[:STEM_CHARACTERS_MAX]
+        self._name = f'{stem}.onnx'
+        self._labels = tuple(labels if detects else distinct(labels))
+        self._weights = tuple(WeightFile(name, _size(file)) for name, file in weights.items())
+        config, preprocessor = (hub_directory(path) / name for name in SIDE_FILES)
+        self._side_sizes = (_size(config), _size(preprocessor))
+        files = (path, config, preprocessor, *weights.values())
+        self._sizes = {file: size for file in files if (size := _size(file))}
+        if (size := sum(self._sizes.values())) > PUSH_BYTES_MAX:
+            raise ValueError(
+                f'{path} has {size:,} bytes with its weights and the files beside it; a push '
+                f'takes {PUSH_BYTES_MAX:,} ({PUSH_BYTES_MAX >> 20} MiB)'
+            )
+        self._nodes: dict[bytes, bytes] = {}
+
+    def blobs(self) -> Iterator[Blob]:
+        """Hash the files, and yield each blob when it is done."""
+        return cut_files(self._sizes, lambda chunk, data: None, self._nodes.__setitem__)
+
+    def describe(self, blobs: Sequence[Blob]) -> PushedFile:
+        """Return the description of the files, given all of `blobs`."""
+        is_plain = len(blobs) == 1 and not self._weights
+        return PushedFile(
+            name=self._name,
+            blob=blobs[0],
+            side_sizes=self._side_sizes,
+            labels=self._labels,
+            settings=self._settings,
+            extension=None if is_plain else FileExtension(tuple(blobs[1:]), self._weights),
+        )
+
+    def uploads(self) -> Iterator[tuple[bytes, bool]]:
+        """Yield `data` and `leaves` of each upload; call it after `blobs`."""
+        leaves = read_leaves(self._sizes)
+        while data := b''.join(islice(leaves, UPLOAD_CHUNKS_MAX)):
+            yield data, True
+        for node in self._nodes.values():
+            yield node, False
 
 
-def _content(path: Path) -> bytes:
-    return path.read_bytes() if path.is_file() else b''
-
-
-def _properties(path: Path, model: bytes) -> dict[str, str]:
-    try:
-        parsed = onnx.load_from_string(model)
-    except Exception as error:  # protobuf's errors have no stable type.
-        raise ValueError(f'{path} is truncated, or not an ONNX model: {error}') from error
-    if any(each.external_data for each in parsed.graph.initializer):
-        raise ValueError(f'{path} has its weights in another file; export it as one file')
-    return {entry.key: entry.value for entry in parsed.metadata_props}
+def _size(path: Path) -> int:
+    return path.stat().st_size if path.is_file() else 0

@@ -9,6 +9,7 @@ import math
 from operator import attrgetter
 from pathlib import Path
 import sys
+import termios
 import time
 from typing import TYPE_CHECKING, Any
 
@@ -17,7 +18,7 @@ from swarm_consensus.core.cli.arguments import Parser, seconds
 from swarm_consensus.core.cli.asking import ask, exit_code
 from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.inference.labels import read_label_file
-from swarm_consensus.inference.pushed.offers import FILE_SETTINGS
+from swarm_consensus.inference.pushed.offers import BUILDING_ENGINE, FILE_SETTINGS
 
 if TYPE_CHECKING:
     from swarm_consensus.features.rollout.client import PushProgress
@@ -36,6 +37,7 @@ HASH_SHOWN = 12
 # How long the command waits for the robots that are up to switch.
 SWITCH_S = 60.0
 POLL_S = 0.5
+_ADVICE = 'Check its preprocessing, and the order of its labels.'
 
 
 def add_arguments(parser: Parser) -> None:
@@ -77,9 +79,14 @@ def add_arguments(parser: Parser) -> None:
         '--deadline',
         used_by=['push'],
         type=seconds,
-        default=1800.0,
         metavar='SECONDS',
-        help='time for the transfer and the trials (default: %(default)s)',
+        help='time for the transfer and the trials (default: an hour, plus twice the transfer)',
+    )
+    add(
+        '--refuse-disagreement',
+        used_by=['push'],
+        action='store_true',
+        help='refuse a file with the same labels that disagrees on most live images',
     )
     add('--original', used_by=['rollback'], action='store_true', help='use the file of swarm.yaml')
 
@@ -118,11 +125,16 @@ def _state(runner: ModelRunner, found: ModelListing) -> str:
     choice = found.choice(runner.model)
     if not runner.sha256:
         return 'does not answer'
-    loading = f'fetching, {runner.fetched} %' if runner.fetched < 100 else 'trying the file'
+    fetching = f'fetching, {runner.fetched} %' if runner.fetched < 100 else ''
+    if choice.on_trial and runner.tried == choice.candidate:
+        return _verdict(runner)
     if choice.on_trial:
-        return loading if runner.tried != choice.candidate else _verdict(runner)
+        # Any other verdict is that of an earlier trial.
+        return fetching or (
+            BUILDING_ENGINE if runner.verdict == BUILDING_ENGINE else 'trying the file'
+        )
     if runner.revision != choice.revision:
-        return f'behind: {runner.problem or (loading if runner.fetched < 100 else "switching")}'
+        return f'behind: {runner.problem or fetching or "switching"}'
     return f'runs {choice.file or "the file of swarm.yaml"} ({runner.sha256[:HASH_SHOWN]})'
 
 
@@ -197,7 +209,24 @@ class _Progress:
             print(line, flush=True)
 
 
+async def _confirm(warning: str) -> bool:
+    """Ask at the terminal, while the client keeps running."""
+    loop = asyncio.get_running_loop()
+    terminal = sys.stdin.fileno()
+    # A key that was pressed during the transfer is no answer.
+    termios.tcflush(terminal, termios.TCIFLUSH)
+    print(f'WARNING: {warning}. {_ADVICE}\nSwitch to it anyway? [y/N] ', end='', flush=True)
+    has_typed = asyncio.Event()
+    loop.add_reader(terminal, has_typed.set)
+    try:
+        await has_typed.wait()
+    finally:
+        loop.remove_reader(terminal)
+    return sys.stdin.readline().strip().lower() in ('y', 'yes')
+
+
 async def _push(rollout: Any, arguments: argparse.Namespace) -> int:
+    is_terminal = sys.stdin is not None and sys.stdin.isatty() and sys.stdout.isatty()
     progress = _Progress(arguments.name)
     try:
         outcome = await rollout.push(
@@ -209,10 +238,16 @@ async def _push(rollout: Any, arguments: argparse.Namespace) -> int:
             deadline=arguments.deadline,
             timeout=arguments.timeout,
             on_progress=progress.on_push,
+            refuse_disagreement=arguments.refuse_disagreement,
+            confirm=_confirm if is_terminal else None,
         )
     except (OSError, ValueError) as error:
         print(escaped(f'REFUSED: {error}'), file=sys.stderr)
         return 1
+    if outcome.warning:
+        print(
+            f'WARNING: {outcome.warning}. `swarm models rollback` undoes the push.', file=sys.stderr
+        )
     return exit_code(outcome) or await progress.follow_switch(
         rollout, outcome.revision, arguments.timeout
     )

@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import msgspec
 
 from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
-from swarm_consensus.core.base.values import value
+from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.client.answers import Outcome
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.given import checked_text, octets
@@ -23,22 +23,43 @@ from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.same_fields import from_message
 from swarm_consensus.core.settings.size_limits import VALUE
-from swarm_consensus.features.rollout.messages import ModelListing
+from swarm_consensus.features.rollout.agreement import disagreement
+from swarm_consensus.features.rollout.messages import (
+    NEEDS_UPDATE,
+    TRIAL_S,
+    UPLOAD_INCOMPLETE,
+    ModelListing,
+    PushDescription,
+    default_deadline_s,
+)
+from swarm_consensus.features.rollout.protocol.values import ModelRunner, PushedFile
+from swarm_consensus.features.rollout.settings import BYTES_PER_SECOND
 from swarm_consensus.srv import ChangeModel, ListModels
+
+if TYPE_CHECKING:
+    from swarm_consensus.features.rollout.bundle import ModelBundle
 
 POLL_S = 0.5
 # The robots report within about two seconds of the first listing.
 REPORTS_S = 10.0
+# How a robot of release 0.5.0 refuses a `PushDescription`.
+_UNKNOWN_DESCRIPTION = 'missing required field `name`'
+_NOT_SEEN = 'its decision was not seen; list the models'
 _Request = ChangeModel.Request
 
 
 @value
 class RolloutOutcome(Outcome):
-    """Result of a change. DECIDED means that `revision` is in force; robots may still load it."""
+    """
+    Result of a change. DECIDED means that `revision` is in force; robots may still load it.
+
+    :param warning: of a push, if the adopted file disagrees with the old one on most live images.
+    """
 
     status: Status
     reason: str
     revision: int = 0
+    warning: str = ''
 
 
 @value
@@ -64,20 +85,27 @@ class RolloutMethods(ClientMethods):
         labels: Sequence[str] = (),
         settings: Mapping[str, object] | None = None,
         time_max: float = 0.0,
-        deadline: float = 1800.0,
+        deadline: float | None = None,
         timeout: float = 30.0,
         on_progress: Callable[[PushProgress], object] | None = None,
+        refuse_disagreement: bool = False,
+        confirm: Callable[[str], Awaitable[bool]] | None = None,
     ) -> PollingFuture[RolloutOutcome]:
         """
-        Upload an ONNX file, and wait until the robots have tried it and the swarm has decided.
+        Upload an ONNX model, and wait until the robots have tried it and the swarm has decided.
 
         Cancelling the call does not end the trial. The same call again waits for it.
 
         :param labels: by default those that the file records, or else those in use.
         :param settings: parameters of inference_node that differ from swarm.yaml for this file.
         :param time_max: seconds per image; 0 for twice the present time, and at least 0.1 s.
-        :param deadline: seconds in which the robots must have tried it.
+        :param deadline: seconds in which the robots must have tried it; by default an hour, plus
+            twice the time of the transfer.
         :param timeout: of each request, in s.
+        :param refuse_disagreement: refuse a file with the same labels that disagrees with the
+            running one on most live images.
+        :param confirm: awaited with the warning about such a file; returns whether to adopt it.
+            Beside older releases it is not called, and the outcome has the warning.
         :raises ValueError: when awaited, if the file or a setting is invalid.
         """
         push = _Push(
@@ -86,9 +114,11 @@ class RolloutMethods(ClientMethods):
             labels=[checked_text(each) for each in labels],
             settings=settings or {},
             time_max_s=float(time_max),
-            deadline_s=float(deadline),
+            deadline_s=None if deadline is None else float(deadline),
             timeout_s=timeout,
             on_progress=on_progress or (lambda progress: None),
+            refuses_disagreement=refuse_disagreement,
+            confirm=confirm,
         )
         return self._run_coroutine(push.run)
 
@@ -166,12 +196,17 @@ class _Push:
     labels: Sequence[str]
     settings: Mapping[str, object]
     time_max_s: float
-    deadline_s: float
+    deadline_s: float | None
     timeout_s: float
     on_progress: Callable[[PushProgress], object]
+    refuses_disagreement: bool
+    confirm: Callable[[str], Awaitable[bool]] | None
 
     async def run(self, calls: Any, loop: Loop) -> RolloutOutcome:
-        found = await _reported(calls, loop, self.timeout_s)
+        # Imported late, because it needs numpy.
+        from swarm_consensus.features.rollout.bundle import ModelBundle
+
+        found = await self._listing_after_switch(calls, loop)
         if not found.status.answered:
             return RolloutOutcome(found.status, found.reason)
         runners = [each for each in found.runners if each.model == self.model]
@@ -180,47 +215,140 @@ class _Push:
             return RolloutOutcome(
                 Status.REFUSED, f'no robot reports this model; there are: {known}'
             )
-        begun = await self._begin(calls, detects=not any(each.subject for each in runners))
-        return await self._decision(calls, loop, begun.revision) if begun.done else begun
+        detects = not any(each.subject for each in runners)
+        bundle = ModelBundle(self.path, self.labels, self.settings, detects=detects)
+        blobs = []
+        for blob in bundle.blobs():
+            blobs.append(blob)
+            await loop.sleep(0.0)
+        file = bundle.describe(blobs)
+        holds = self.refuses_disagreement or self.confirm is not None
+        begun = await self._begin(calls, bundle, file, holds=holds)
+        if holds and begun.reason == NEEDS_UPDATE and not self.refuses_disagreement:
+            holds = False
+            begun = await self._begin(calls, bundle, file, holds=False)
+        if not begun.done:
+            return begun
+        if begun.revision == found.choice(self.model).revision:
+            # The file was in force already, so its verdicts are old.
+            return begun
+        outcome = await self._decision(calls, loop, file, begun.revision, holds=holds)
+        if outcome.status is Status.UNKNOWN and outcome.warning:
+            return await self._resolve(calls, loop, bundle, file, outcome)
+        return outcome
 
-    async def _begin(self, calls: Any, *, detects: bool) -> RolloutOutcome:
-        # Imported late, because it needs onnx.
-        from swarm_consensus.features.rollout.bundle import read_bundle
+    async def _listing_after_switch(self, calls: Any, loop: Loop) -> ModelListing:
+        """Wait until a node reports the file in force, whose preprocessing the push may keep."""
+        deadline = Deadline(REPORTS_S)
+        while True:
+            found = await _reported(calls, loop, self.timeout_s)
+            revisions = {each.revision for each in self._runners_up(found)}
+            has_switched = not revisions or found.choice(self.model).revision in revisions
+            if has_switched or not deadline.remaining_s:
+                return found
+            await loop.sleep(POLL_S)
 
-        file, uploads = read_bundle(self.path, self.labels, self.settings, detects=detects)
-        change = partial(calls._change, model=self.model, timeout=self.timeout_s)
-        for number, (data, leaves) in enumerate(uploads, 1):
-            outcome = await change(_Request.UPLOAD, data=octets(data), leaves=leaves)
+    def _runners_up(self, found: ModelListing) -> list[ModelRunner]:
+        return [x for x in found.runners if x.model == self.model and x.robot not in found.away]
+
+    async def _begin(
+        self, calls: Any, bundle: ModelBundle, file: PushedFile, *, holds: bool
+    ) -> RolloutOutcome:
+        """Begin or join the trial. The files are uploaded only if the robot asks for them."""
+        described = PushDescription(file, holds, has_default_deadline=self.deadline_s is None)
+        begun = await self._request_trial(calls, described)
+        if begun.reason != UPLOAD_INCOMPLETE:
+            return begun
+        uploaded_bytes = 0
+        for data, leaves in bundle.uploads():
+            outcome: RolloutOutcome = await calls._change(
+                _Request.UPLOAD, self.model, self.timeout_s, data=octets(data), leaves=leaves
+            )
             if not outcome.done:
                 return RolloutOutcome(Status.REFUSED, f'the upload has failed: {outcome.reason}')
-            self.on_progress(PushProgress(number / len(uploads)))
-        description = msgspec.json.encode(file).decode()
-        begun: RolloutOutcome = await change(
-            _Request.PUSH,
-            description=description,
-            time_max=self.time_max_s,
-            deadline=self.deadline_s,
-        )
-        return begun
+            uploaded_bytes += len(data) if leaves else 0
+            self.on_progress(PushProgress(uploaded_bytes / file.size))
+        return await self._request_trial(calls, described)
 
-    async def _decision(self, calls: Any, loop: Loop, revision: int) -> RolloutOutcome:
-        deadline = Deadline(self.deadline_s + self.timeout_s)
+    async def _request_trial(self, calls: Any, described: PushDescription) -> RolloutOutcome:
+        request = partial(
+            calls._change,
+            _Request.PUSH,
+            self.model,
+            self.timeout_s,
+            time_max=self.time_max_s,
+            deadline=self._expected_deadline_s(described.file),
+        )
+        outcome: RolloutOutcome = await request(description=_json(described))
+        if _UNKNOWN_DESCRIPTION not in outcome.reason:
+            return outcome
+        if described.holds or described.file.extension is not None:
+            return RolloutOutcome(Status.REFUSED, NEEDS_UPDATE)
+        as_released: RolloutOutcome = await request(description=_json(described.file))
+        return as_released
+
+    def _expected_deadline_s(self, file: PushedFile) -> float:
+        if self.deadline_s is None:
+            return default_deadline_s(file, BYTES_PER_SECOND)
+        return self.deadline_s
+
+    async def _decision(
+        self, calls: Any, loop: Loop, file: PushedFile, revision: int, *, holds: bool
+    ) -> RolloutOutcome:
+        """Wait for the end of a trial. A held one is UNKNOWN, with a warning."""
+        deadline = Deadline(self._expected_deadline_s(file) + self.timeout_s)
         while deadline.remaining_s:
             found = await calls._list(self.timeout_s)
             self.on_progress(PushProgress(1.0, found))
-            choice = found.choice(self.model)
-            if choice.revision == revision:
-                return RolloutOutcome(Status.DECIDED, '', revision)
-            if choice.candidate == revision and not choice.on_trial:
-                return RolloutOutcome(
-                    Status.REFUSED, choice.refusal or 'it was rolled back', revision
-                )
-            if choice.candidate > revision:
-                break
+            if outcome := self._outcome(found, revision):
+                return outcome
+            warning = disagreement(found.runners, self.model, revision)
+            is_tried = all(each.tried == revision for each in self._runners_up(found))
+            if holds and warning and is_tried:
+                return RolloutOutcome(Status.UNKNOWN, '', revision, warning)
+            if self.deadline_s is None and found.status.answered:
+                # The robot's rate may give a later deadline, at which the leader ends the trial.
+                deadline.reset(max(deadline.remaining_s, TRIAL_S))
             await loop.sleep(POLL_S)
-        return RolloutOutcome(
-            Status.UNKNOWN, 'its decision was not seen; list the models', revision
-        )
+        return RolloutOutcome(Status.UNKNOWN, _NOT_SEEN, revision)
+
+    def _outcome(self, found: ModelListing, revision: int) -> RolloutOutcome | None:
+        """Return how a trial has ended, or None if the listing does not show its end."""
+        choice = found.choice(self.model)
+        if choice.revision == revision:
+            warning = disagreement(found.runners, self.model, revision)
+            return RolloutOutcome(Status.DECIDED, '', revision, warning)
+        if choice.candidate == revision and not choice.on_trial:
+            return RolloutOutcome(Status.REFUSED, choice.refusal or 'it was rolled back', revision)
+        if choice.candidate > revision:
+            return RolloutOutcome(Status.UNKNOWN, _NOT_SEEN, revision)
+        return None
+
+    async def _resolve(
+        self, calls: Any, loop: Loop, bundle: ModelBundle, file: PushedFile, held: RolloutOutcome
+    ) -> RolloutOutcome:
+        """Confirm or cancel a held trial."""
+        confirm = None if self.refuses_disagreement else self.confirm
+        is_confirmed = confirm is not None and await confirm(held.warning)
+        # The trial may have ended while the question was open.
+        if outcome := self._outcome(await calls._list(self.timeout_s), held.revision):
+            return outcome
+        if not is_confirmed:
+            cancelled: RolloutOutcome = await calls._change(
+                _Request.CANCEL, self.model, self.timeout_s
+            )
+            if not cancelled.done:
+                reason = f'{held.warning}, and its trial was not cancelled: {cancelled.reason}'
+                return replace(held, reason=reason, warning='')
+            return RolloutOutcome(Status.REFUSED, held.warning, held.revision)
+        begun = await self._begin(calls, bundle, file, holds=False)
+        if not begun.done:
+            return begun
+        return await self._decision(calls, loop, file, begun.revision, holds=False)
+
+
+def _json(description: PushDescription | PushedFile) -> str:
+    return msgspec.json.encode(description).decode()
 
 
 def _measure(request: ChangeModel.Request) -> Iterator[Measure]:

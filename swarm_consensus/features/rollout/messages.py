@@ -6,10 +6,43 @@ from swarm_consensus.core.base.blobs import Blob
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
-from swarm_consensus.features.rollout.protocol.values import ModelChange, ModelRow, ModelRunner
+from swarm_consensus.features.rollout.protocol.values import (
+    ModelChange,
+    ModelRow,
+    ModelRunner,
+    PushedFile,
+)
 from swarm_consensus.inference.pushed.offers import RunnerStatus
 
 UPLOAD_CHUNKS_MAX = 8
+# Two reasons for refusing a push that the client acts on. All releases use the first.
+UPLOAD_INCOMPLETE = 'the upload is incomplete; push the file again'
+NEEDS_UPDATE = (
+    'update all robots, and remove `format_max`: older releases take only a single file of up to '
+    '64 MiB, and cannot refuse one that disagrees'
+)
+# The default deadline has room for a trial that builds an engine, and for a slow transfer.
+TRIAL_S = 3600.0
+TRANSFER_MARGIN = 2.0
+
+
+def default_deadline_s(file: PushedFile, bytes_per_second: int) -> float:
+    """Return the time that the robots get to fetch and try a file."""
+    return TRIAL_S + round(TRANSFER_MARGIN * file.size / bytes_per_second)
+
+
+@value
+class PushDescription:
+    """
+    A `description` of srv/ChangeModel.srv. Older robots refuse it, and take only a `PushedFile`.
+
+    :param holds: as in `PushFile`.
+    :param has_default_deadline: the robot replaces `deadline` with the default for its own rate.
+    """
+
+    file: PushedFile
+    holds: bool = False
+    has_default_deadline: bool = False
 
 
 @value
@@ -92,7 +125,7 @@ class ChosenFiles(FeatureOutput):
 
 @value
 class MissingFiles(FeatureInput):
-    """The files of `ChosenFiles` that this robot lacks, and why it could not store one, if so."""
+    """The next blob of each file that this robot lacks, and why it could not store one, if so."""
 
     blobs: tuple[Blob, ...]
     problem: str = ''

@@ -15,6 +15,8 @@ from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.features.models.protocol.messages import CHUNK_OVERHEAD_BYTES
 from swarm_consensus.features.rollout.protocol.table import RolloutTable
 from swarm_consensus.features.rollout.protocol.values import (
+    EXTENDED_FORMAT,
+    PREPROCESSING_CHARACTERS_MAX,
     RUNNERS_MAX,
     VERDICT_CHARACTERS_MAX,
     ModelRow,
@@ -71,7 +73,15 @@ class OwnRunners:
                     runner, tried=row.candidate, accepted=False, verdict=_text(refusal)
                 )
             runners.append(runner)
-        return RunnersReport(self._core.config.robot, tuple(runners))
+        return RunnersReport(self._core.config.robot, tuple(runners), self._preprocessing())
+
+    def _preprocessing(self) -> tuple[str, ...]:
+        # A text that does not fit is left out. The trial then refuses a file that needs it.
+        texts = tuple(
+            text if text == _text(text, PREPROCESSING_CHARACTERS_MAX) else ''
+            for text in (self._statuses[node].preprocessing for node in self._models)
+        )
+        return texts if any(texts) and self._core.state.format >= EXTENDED_FORMAT else ()
 
     def _runner(self, status: RunnerStatus, fetched: int, is_silent: bool) -> ModelRunner:
         policy = self._core.coordinator.policy(status.subject)

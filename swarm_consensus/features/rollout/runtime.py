@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from swarm_consensus.core.base.blobs import CHUNK_BYTES, chunks_of
+from swarm_consensus.core.base.blobs import CHUNK_BYTES, Blob, chunks_of
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import replace
@@ -21,6 +21,7 @@ from swarm_consensus.features.models.chunks import Chunks, MemoryChunks
 from swarm_consensus.features.models.protocol.effects import MalformedBlob
 from swarm_consensus.features.models.runtime.courier import ChunkCourier
 from swarm_consensus.features.rollout import messages
+from swarm_consensus.features.rollout.agreement import disagreement
 from swarm_consensus.features.rollout.finding_kinds import MODEL_BEHIND
 from swarm_consensus.features.rollout.manifest import FORMAT
 from swarm_consensus.features.rollout.protocol.messages import FileChunks
@@ -29,6 +30,7 @@ from swarm_consensus.features.rollout.protocol.values import (
     VERDICT_CHARACTERS_MAX,
     EndTrial,
     ModelRow,
+    PushedFile,
     RolloutCommand,
     RolloutResult,
     RolloutStatus,
@@ -87,6 +89,8 @@ class RolloutFeature(Feature):
         # The rows of the last `ChosenFiles`; None if one is due.
         self._announced: Mapping[str, ModelRow] | None = None
         self._was_current = False
+        # The blobs of the last `MissingFiles`.
+        self._missing: tuple[Blob, ...] = ()
         self._disk_problem = ''
         self._disk_retry_ns = 0
         self._is_proposing = False
@@ -167,6 +171,7 @@ class RolloutFeature(Feature):
     # -- files -------------------------------------------------------------------------------------
 
     def _fetch(self, missing: messages.MissingFiles, now_ns: int) -> None:
+        self._missing = missing.blobs
         self._disk_problem = missing.problem
         self._disk_retry_ns = now_ns + DISK_RETRY_NS
         transfer = self._courier.transfer
@@ -190,13 +195,27 @@ class RolloutFeature(Feature):
             self._announced = None
 
     def _fetched(self, row: ModelRow) -> int:
-        blobs = [each.blob for each in row.needed if each.blob in self._courier.transfer.wanted]
-        if not blobs:
+        files = [each for each in row.needed if self._is_fetching(each)]
+        if not files:
             return 100
-        chunks = [chunk for blob in blobs for chunk in chunks_of(blob, self._chunks.read)]
-        held_bytes = CHUNK_BYTES * sum(map(self._chunks.held, chunks))
-        percent = min(99, 100 * held_bytes // sum(blob.size for blob in blobs))
+        held_bytes = sum(map(self._held_bytes, files))
+        percent = min(99, 100 * held_bytes // sum(file.size for file in files))
         return percent - percent % FETCHED_STEP
+
+    def _is_fetching(self, file: PushedFile) -> bool:
+        # Between two blobs of a file, the transfer wants none.
+        *earlier, last = file.blobs
+        return last in self._courier.transfer.wanted or any(x in self._missing for x in earlier)
+
+    def _held_bytes(self, file: PushedFile) -> int:
+        """Count the chunks of the blob in transit. The blobs before it are complete."""
+        earlier_bytes = 0
+        for blob in file.blobs:
+            if blob in self._missing:
+                held = sum(map(self._chunks.held, chunks_of(blob, self._chunks.read)))
+                return earlier_bytes + CHUNK_BYTES * held
+            earlier_bytes += blob.size
+        return earlier_bytes
 
     def _relabel(self, now_ns: int) -> None:
         """Give each subject the labels of its model's file, or else those of swarm.yaml."""
@@ -234,10 +253,17 @@ class RolloutFeature(Feature):
             if row.trial is None or age_ns < TRIAL_MIN_NS:
                 continue
             awaited = self._table.awaited(row, self._alive(now_ns))
-            if not awaited:
+            runners = self._table.runners(self._core.log_members.robots)
+            doubt = disagreement(runners, row.model, row.candidate) if row.trial.holds else ''
+            if not (awaited or doubt):
                 return EndTrial(row.model, row.candidate)
             if age_ns >= row.trial.deadline_s * SECOND:
-                late = f'not tried within {row.trial.deadline_s:g} s by {", ".join(awaited)}'
+                within = f'within {row.trial.deadline_s:g} s'
+                late = (
+                    f'not tried {within} by {", ".join(awaited)}'
+                    if awaited
+                    else f'not confirmed {within}: {doubt}'
+                )
                 return EndTrial(row.model, row.candidate, late[:VERDICT_CHARACTERS_MAX])
         return None
 

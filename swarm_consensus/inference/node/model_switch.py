@@ -18,8 +18,17 @@ from swarm_consensus.inference.accelerators.engine import missing_engine
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.loading import Network, load
 from swarm_consensus.inference.node.trial_process import TrialRequest, TrialResult, run_trial
-from swarm_consensus.inference.node.validation import validate_inference
-from swarm_consensus.inference.pushed.offers import FileOffer, ModelAssignment, RunnerStatus
+from swarm_consensus.inference.pushed.offers import (
+    BUILDING_ENGINE,
+    FileOffer,
+    ModelAssignment,
+    RunnerStatus,
+)
+from swarm_consensus.inference.pushed.preprocessing import (
+    FilePreprocessing,
+    spec_of,
+    unreadable_report,
+)
 
 # A trial takes the messages of this time, up to a number and a size.
 SAMPLING_S = 3.0
@@ -27,8 +36,6 @@ SAMPLES_MAX = 20
 SAMPLE_BYTES_MAX = 32 << 20
 # The pause before the file in force is tried again after a failure.
 RETRY_S = 60.0
-# The `verdict` of a node that has not tried the candidate yet, for this reason.
-BUILDING_ENGINE = 'building a TensorRT engine'
 
 
 class ModelSwitch:
@@ -37,7 +44,7 @@ class ModelSwitch:
 
     :param values: the parameters of the node.
     :param swap: called in the thread with the next model, and its offer.
-    :ivar status: the report for consensus_node, without `revision` and `sha256`.
+    :ivar status: the report for consensus_node, without the fields of the running model.
     :ivar usable_message: the newest serialized message that is valid, and was not dropped as blind.
     """
 
@@ -57,6 +64,8 @@ class ModelSwitch:
         self._running = FileOffer()
         # The accepted candidate, by revision.
         self._prepared: dict[int, Network] = {}
+        # `RunnerStatus.preprocessing` by revision, for the files that run or may run next.
+        self._preprocessing: dict[int, str] = {}
         # After a restart, the file of swarm.yaml must not stand in for one that is on the disk.
         self._is_starting = bool(assignment.current.path)
         self._changed = threading.Event()
@@ -74,6 +83,16 @@ class ModelSwitch:
         labels = self._assignment.current.labels
         is_replaced = labels != model.spec.labels if labels else bool(self._running.labels)
         return self._is_starting or is_replaced
+
+    def preprocessing_of(self, model: Network, revision: int) -> str:
+        """Return `RunnerStatus.preprocessing` for the running model."""
+        if revision == 0 and revision not in self._preprocessing:
+            try:
+                report = FilePreprocessing(self._values, FileOffer()).report(model)
+            except (ModelError, ValueError) as error:
+                report = unreadable_report(error)
+            self._preprocessing[0] = report
+        return self._preprocessing.get(revision, '')
 
     def stop(self) -> None:
         """End a trial, and join the thread."""
@@ -125,41 +144,65 @@ class ModelSwitch:
         """Return a model and its measurements, or None and why. A time limit asks to compare it."""
         model = None
         try:
-            values = {**self._values, **offer.overrides()}
-            result = (
-                self._run_trial(offer, values, time_max_s)
-                if offer.revision
-                else TrialResult(True, '')
-            )
-            text = result.text
-            if result.accepted:
-                model = load(validate_inference(values))
+            model, text = self._checked_model(offer, time_max_s)
         except (ModelError, OSError, ValueError) as error:
             text = str(error)
         if offer.path:
             text = text.replace(offer.path, Path(offer.path).name)
         return model, text
 
+    def _checked_model(self, offer: FileOffer, time_max_s: float | None) -> tuple[Network, str]:
+        file = FilePreprocessing(self._values, offer)
+        result = (
+            self._run_trial(offer, file, time_max_s) if offer.revision else TrialResult(True, '')
+        )
+        if not result.accepted:
+            raise ModelError(file.with_source(result.text))
+        model = load(spec_of(file.values))
+        if time_max_s is not None:
+            file.check_model(model, self._running_file())
+        needed = {0, self._running.revision, *self._prepared}
+        reports = {x: text for x, text in self._preprocessing.copy().items() if x in needed}
+        self._preprocessing = reports | {offer.revision: file.report(model)}
+        return model, f'{result.text}; {file.describe(model)}'
+
+    def _running_file(self) -> FilePreprocessing | None:
+        try:
+            return FilePreprocessing(self._values, self._running)
+        except (ModelError, ValueError):
+            # A broken file must not block its own replacement; the trial reports it.
+            return None
+
+    def _running_values(self) -> dict[str, Any]:
+        file = self._running_file()
+        return file.values if file else {**self._values, **self._running.overrides()}
+
     def _run_trial(
-        self, offer: FileOffer, values: dict[str, Any], time_max_s: float | None
+        self, offer: FileOffer, file: FilePreprocessing, time_max_s: float | None
     ) -> TrialResult:
         for setting in ('model_hash', 'exchange'):
             if self._values[setting]:
                 return TrialResult(False, f'`{setting}` in swarm.yaml ties this node to its file')
+        running = None
         if time_max_s is not None:
-            self._build_engine(offer, values)
+            # A node that is behind cannot tell what is in force.
+            if self._running.revision == self._assignment.current.revision:
+                file.check_kept(self._preprocessing.get(self._running.revision, offer.kept))
+            self._build_engine(offer, file.values)
+            running = self._running_values()
         request = TrialRequest(
-            new=values,
-            running=None if time_max_s is None else {**self._values, **self._running.overrides()},
+            new=file.values,
+            running=running,
             original=dict(self._values),
             messages=self._collect_samples(1 if time_max_s is None else SAMPLES_MAX),
             time_max_s=time_max_s or 0.0,
+            stated=tuple(file.stated),
         )
         return run_trial(request, lambda: self._is_wanted(offer))
 
     def _build_engine(self, offer: FileOffer, values: Mapping[str, Any]) -> None:
         """Build a candidate's engine, so that its trial measures it on TensorRT."""
-        if engine := missing_engine(validate_inference(values)):
+        if engine := missing_engine(spec_of(values)):
             self.status = replace(self.status, verdict=BUILDING_ENGINE)
             # After a failure, the trial uses the next provider, and reports the cause.
             engine.build(lambda: self._is_wanted(offer))
@@ -177,8 +220,6 @@ class ModelSwitch:
                 break
             message = self.usable_message
             if message is not None and message is not last:
-                samples.append(
-                    message
-                )
+                samples.append(message)
                 last = message
         return samples

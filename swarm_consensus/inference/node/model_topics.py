@@ -52,9 +52,12 @@ class ModelTopics:
     def report(self, loaded: ActiveModel) -> None:
         """Publish the status, given the running model."""
         if self.switch is not None:
-            # Both come from one object, because the switch changes the model in another thread.
+            # These come from one object, because the switch changes the model in another thread.
             status = replace(
-                self.switch.status, revision=loaded.revision, sha256=loaded.model.info.sha256
+                self.switch.status,
+                revision=loaded.revision,
+                sha256=loaded.model.info.sha256,
+                preprocessing=self.switch.preprocessing_of(loaded.model, loaded.revision),
             )
             self._publisher.publish(String(data=msgspec.json.encode(status).decode()))
 

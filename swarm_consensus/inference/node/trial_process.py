@@ -44,6 +44,7 @@ class TrialRequest:
     original: dict[str, Any]
     messages: list[bytes]
     time_max_s: float
+    stated: tuple[str, ...] = ()
 
 
 @value
@@ -78,7 +79,14 @@ def _result_of(request: TrialRequest) -> TrialResult:
         if request.running is None:
             checked_model(request.new, feeds)
             return TrialResult(True, '')
-        text = compare(request.new, request.running, request.original, feeds, request.time_max_s)
+        text = compare(
+            request.new,
+            request.running,
+            request.original,
+            feeds,
+            request.time_max_s,
+            request.stated,
+        )
     except (ModelError, ValueError) as error:
         return TrialResult(False, str(error))
     return TrialResult(True, text)

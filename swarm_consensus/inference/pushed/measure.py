@@ -6,7 +6,7 @@ The models are loaded one after the other, and see the same messages.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 import math
 from operator import attrgetter
 from pathlib import Path
@@ -21,7 +21,9 @@ from swarm_consensus.inference.errors import ModelError, describe_error
 from swarm_consensus.inference.likelihood import as_logits
 from swarm_consensus.inference.loading import Network, load
 from swarm_consensus.inference.model import LoadedModel
-from swarm_consensus.inference.node.validation import validate_inference
+from swarm_consensus.inference.pushed.offers import describe_agreement
+from swarm_consensus.inference.pushed.preprocessing import spec_of
+from swarm_consensus.inference.spec import OutputKind
 from swarm_consensus.inference.trial import HeldOut, load_held_out, rejection_reason, score
 
 # Without a limit from the user, a file may take this long, or SLOWER_MAX times as long as before.
@@ -37,7 +39,7 @@ _Feed = Callable[[Network], None]
 
 def checked_model(values: _Values, feeds: Sequence[_Feed]) -> tuple[Network, list[list[str]]]:
     """Return a model, and its labels for each message; raise ModelError if it fails."""
-    model = load(validate_inference(values))
+    model = load(spec_of(values))
     if isinstance(model, LoadedModel) and not feeds:
         dry_run(model)
     answers = []
@@ -51,12 +53,18 @@ def checked_model(values: _Values, feeds: Sequence[_Feed]) -> tuple[Network, lis
 
 
 def compare(
-    new: _Values, running: _Values, original: _Values, feeds: Sequence[_Feed], time_max_s: float
+    new: _Values,
+    running: _Values,
+    original: _Values,
+    feeds: Sequence[_Feed],
+    time_max_s: float,
+    stated: Collection[str] = (),
 ) -> str:
     """
     Return the measurements of a new model; raise ModelError if it must not replace the running one.
 
     :param original: the parameters of swarm.yaml, for which the held-out batch was made.
+    :param stated: the parameters that the push has set.
     """
     before_mb = _peak_mb()
     model, answers = checked_model(new, feeds)
@@ -75,7 +83,12 @@ def compare(
     if original['held_out']:
         found.append(_accuracy(model, old_model, original))
     same = sum(ours == theirs for ours, theirs in zip(answers, old_answers, strict=True))
-    found.append(f'agrees on {same} of {len(feeds)} live images' if feeds else 'no live images')
+    has_same_labels = set(model.spec.labels) == set(old_model.spec.labels)
+    found.append(describe_agreement(same, len(feeds), has_same_labels=has_same_labels))
+    if isinstance(model, LoadedModel) and isinstance(old_model, LoadedModel):
+        found.append(_temperature(new, running, stated))
+        if 'output_kind' not in stated:
+            found.append(_output_doubt(model, old_model))
     return ', '.join(filter(None, [*found, model.info.fallback, *model.info.warnings]))
 
 
@@ -86,6 +99,48 @@ def _timing(model: Network, old_s: float, time_max_s: float) -> str:
     if time_s > limit_s:
         raise ModelError(f'too slow: {timing}, and --time-max is {limit_s * MS_PER_S:.0f} ms')
     return timing
+
+
+def _temperature(new: _Values, running: _Values, stated: Collection[str]) -> str:
+    """Name a temperature that was fitted to another file, or is no longer used."""
+    if 'temperature' in stated or new['temperature'] == running['temperature'] == 1.0:
+        return ''
+    return f'temperature {new["temperature"]:g} from swarm.yaml (now {running["temperature"]:g})'
+
+
+def _output_doubt(model: LoadedModel, old_model: LoadedModel) -> str:
+    """Return a warning about `output_kind`; raise ModelError if it suited only the old file."""
+    kind = model.spec.output_kind
+    doubt = dry_run(model)
+    # The sum of the outputs shows whether they are probabilities. Nothing shows it for these.
+    is_unchecked = kind is OutputKind.SCORES or (
+        kind is OutputKind.PROBABILITIES and model.has_single_output
+    )
+    if not (doubt or is_unchecked):
+        return ''
+    ending = _graph_ending(model)
+    if (kind, ending) == (old_model.spec.output_kind, _graph_ending(old_model)):
+        return doubt
+    if doubt and ending is not None:
+        raise ModelError(f'{doubt}, with `--set output_kind=...`')
+    if is_unchecked and ending is None:
+        raise ModelError(
+            f'output_kind is {kind.value!r}, but it does not end in a Sigmoid: say what it gives, '
+            'as in `--set output_kind=logits`'
+        )
+    return doubt
+
+
+def _graph_ending(model: LoadedModel) -> OutputKind | None:
+    """Return the meaning of the output by the activation that ends the graph, if there is one."""
+    # Imported late, because most trials never need the package onnx.
+    from swarm_consensus.inference.inspection.graph import ModelGraph
+
+    try:
+        return ModelGraph(model.info.path).output_kind(model.info.output_name)
+    except ModelError:
+        # onnxruntime also loads its own format.
+        return None
 
 
 def _labels_seen(model: Network, values: _Values) -> list[str]:
@@ -102,7 +157,7 @@ def _labels_seen(model: Network, values: _Values) -> list[str]:
 
 def _accuracy(model: Network, old_model: Network, original: _Values) -> str:
     assert isinstance(model, LoadedModel) and isinstance(old_model, LoadedModel)
-    base = LoadedModel(validate_inference(original))
+    base = LoadedModel(spec_of(original))
     batch = load_held_out(Path(original['held_out']).expanduser(), base)
     names = [base.spec.labels[number] for number in batch.labels]
     scores = []

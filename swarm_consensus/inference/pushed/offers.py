@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from pathlib import PurePath
+import re
 from typing import Any
 
 import msgspec
@@ -29,12 +30,17 @@ FILE_SETTINGS = (
     'input_length',
     'resize',
     'fit',
+    'crop_fraction',
     'scale',
     'mean',
     'std',
     'stretch_range',
     'stretch_limits',
 )
+# The `verdict` of a node that has not tried the candidate yet, for this reason.
+BUILDING_ENGINE = 'building a TensorRT engine'
+# The leader reads this from the verdicts of other robots, so it is part of docs/wire.md.
+_AGREEMENT = re.compile(r'same labels, agrees on ([0-9]+) of ([0-9]+) live images')
 
 
 @value
@@ -45,12 +51,14 @@ class FileOffer:
     :param path: '' until the file has arrived.
     :param labels: () for those of swarm.yaml.
     :param settings: a JSON object with some of `FILE_SETTINGS`.
+    :param kept: the `RunnerStatus.preprocessing` of the file that it replaced.
     """
 
     revision: int = 0
     path: str = ''
     labels: tuple[str, ...] = ()
     settings: str = '{}'
+    kept: str = ''
 
     def overrides(self) -> dict[str, Any]:
         """Return the parameters that it replaces; raise ValueError if they are invalid."""
@@ -73,7 +81,12 @@ class ModelAssignment:
 
 @value
 class RunnerStatus:
-    """The report of an inference_node; the fields are those of msg/ModelRunner.msg."""
+    """
+    The report of an inference_node; most fields are those of msg/ModelRunner.msg.
+
+    :param preprocessing: the JSON of a `KeptPreprocessing` for the running file; '' if swarm.yaml
+        says all about it.
+    """
 
     node: str
     subject: str = ''
@@ -83,6 +96,20 @@ class RunnerStatus:
     tried: int = 0
     accepted: bool = False
     verdict: str = ''
+    preprocessing: str = ''
+
+
+def describe_agreement(same: int, images: int, *, has_same_labels: bool) -> str:
+    """Return the part of a verdict that compares the answers of two files."""
+    if not images:
+        return 'no live images'
+    return f'{"same labels, " if has_same_labels else ""}agrees on {same} of {images} live images'
+
+
+def read_agreement(verdict: str) -> tuple[int, int]:
+    """Return `same` and `images` of a verdict on a file with the same labels, or else zeros."""
+    found = _AGREEMENT.search(verdict)
+    return (int(found[1]), int(found[2])) if found else (0, 0)
 
 
 def model_name(values: Mapping[str, Any]) -> str:

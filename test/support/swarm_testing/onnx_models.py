@@ -118,6 +118,17 @@ def answering_model(
     return path
 
 
+def split_weights(path: Path) -> Path:
+    """Move each float tensor of a model into a file of its own, in the subdirectory `weights`."""
+    model = onnx.load(path)
+    (path.parent / 'weights').mkdir()
+    for number, tensor in enumerate(model.graph.initializer):
+        if tensor.data_type == TensorProto.FLOAT:
+            onnx.external_data_helper.set_external_data(tensor, f'weights/onnx::{number}')
+    onnx.save(model, path)
+    return path
+
+
 def with_ballast(source: Path, path: Path, *, size: int = 4, loops: int = 0) -> Path:
     """Copy a model, with `size` more bytes of weights, and a loop of that many empty rounds."""
     model = onnx.load(str(source))

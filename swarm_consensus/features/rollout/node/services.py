@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 import threading
@@ -12,17 +12,19 @@ import msgspec
 from std_msgs.msg import String
 
 from swarm_consensus import msg
-from swarm_consensus.core.base.blobs import CHUNK_BYTES, chunk_hash, chunks_of
+from swarm_consensus.core.base.blobs import CHUNK_BYTES, chunk_hash
 from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.loop.driver import Driver
 from swarm_consensus.core.node.audit import audit_change
 from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.patches.parking import YieldingFuture
 from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.features.rollout import messages
 from swarm_consensus.features.rollout.manifest import DIRECTORY
 from swarm_consensus.features.rollout.protocol.values import (
+    EXTENDED_FORMAT,
     EndTrial,
     ModelChange,
     PushedFile,
@@ -67,6 +69,8 @@ class RolloutServices(NodePart):
 
     def end(self) -> None:
         """Join the thread."""
+        if self._store is not None:
+            self._store.close()
         if self._driver is not None:
             self._thread.shutdown(cancel_futures=True)
         super().end()
@@ -104,12 +108,19 @@ class RolloutServices(NodePart):
             else:
                 store.choose(chosen)
             missing = messages.MissingFiles(store.missing())
+        except InterruptedError:
+            # The node is deactivated. Its next boot provides the files.
+            return
         except (OSError, ValueError) as error:
             missing = messages.MissingFiles((), f'a pushed file cannot be stored: {error}')
             self._node.get_logger().warning(missing.problem)
         self._assignments.publish(String(data=msgspec.json.encode(store.assignments()).decode()))
         if (driver := self._driver) is not None:
             driver.put(missing)
+        try:
+            store.collect()
+        except OSError as error:
+            self._node.get_logger().warning(f'an unused model file cannot be deleted: {error}')
 
     def on_status(self, message: String) -> None:
         """Handle a message on `model_status`."""
@@ -147,6 +158,8 @@ class RolloutServices(NodePart):
                 self._keep(bytes(request.data), request.leaves)
                 return to_message(response, own_answer(Status.DECIDED, ''))
             operation = self._operation(request)
+            if isinstance(operation, PushFile) and await self._needs_upload(operation.file):
+                raise ValueError(messages.UPLOAD_INCOMPLETE)
         except (OSError, ValueError, msgspec.DecodeError, RecursionError) as error:
             return to_message(response, own_answer(Status.REFUSED, str(error)))
         timeout_ns = duration_ns(request.timeout)
@@ -180,8 +193,34 @@ class RolloutServices(NodePart):
             raise ValueError(f'unknown operation {request.operation}')
         if not (0 <= request.time_max <= DEADLINE_S_MAX and 0 < request.deadline <= DEADLINE_S_MAX):
             raise ValueError(f'time_max and deadline must be from 0 to {DEADLINE_S_MAX:g} s')
-        file = msgspec.json.decode(request.description, type=PushedFile)
-        chunks = self.open_store().chunks
-        if not all(map(chunks.held, chunks_of(file.blob, chunks.read))):
-            raise ValueError('the upload is incomplete; push the file again')
-        return PushFile(request.model, file, request.time_max, request.deadline)
+        described = _read_description(request.description)
+        deadline_s = request.deadline
+        if described.has_default_deadline:
+            rate = self._context.config.of(RolloutSettings).push_bytes_per_second
+            deadline_s = messages.default_deadline_s(described.file, rate)
+        push = PushFile(
+            request.model, described.file, request.time_max, deadline_s, described.holds
+        )
+        if push.is_extended and self._context.format_in_force() < EXTENDED_FORMAT:
+            raise ValueError(messages.NEEDS_UPDATE)
+        return push
+
+    async def _needs_upload(self, file: PushedFile) -> bool:
+        """Run `FileStore.prepare_upload` in the thread, since a file may have 16,000 chunks."""
+        store = self.open_store()
+        ended: YieldingFuture[Future[bool]] = YieldingFuture()
+        try:
+            job = self._thread.submit(store.prepare_upload, file)
+        except RuntimeError:
+            raise ValueError(INACTIVE) from None
+        job.add_done_callback(partial(self._requests.call_in_order, ended.set_result))
+        await ended
+        if job.cancelled():
+            raise ValueError(INACTIVE)
+        return job.result()
+
+
+def _read_description(text: str) -> messages.PushDescription:
+    if 'file' in msgspec.json.decode(text, type=dict[str, msgspec.Raw]):
+        return msgspec.json.decode(text, type=messages.PushDescription)
+    return messages.PushDescription(msgspec.json.decode(text, type=PushedFile))

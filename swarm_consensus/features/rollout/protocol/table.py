@@ -7,7 +7,9 @@ file only if no report refuses it, so that a refusal in flight cannot be overrul
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from itertools import chain, repeat
 from typing import Self
 
 from swarm_consensus.core.base.images import ImageError
@@ -89,15 +91,33 @@ class RolloutTable(ReplicatedType):
         if push.model not in self.models and len(self.models) >= MODELS_MAX:
             return RolloutResult(RolloutStatus.FULL)
         row = self.models.get(push.model, ModelRow(push.model))
-        file = replace(push.file, labels=push.file.labels or row.current.labels)
+        file = replace(push.file, labels=push.file.labels or row.current.labels).keeping('')
         if row.trial is not None:
-            # The same push again joins its trial.
-            status = RolloutStatus.DONE if row.trial.file == file else RolloutStatus.ON_TRIAL
-            return RolloutResult(status, row.candidate)
-        if file == row.current.file:
+            if file != row.trial.file.keeping(''):
+                return RolloutResult(RolloutStatus.ON_TRIAL, row.candidate)
+            # The same push again joins its trial, and can confirm it.
+            if push.holds != row.trial.holds:
+                self._put(replace(row, trial=replace(row.trial, holds=push.holds)))
+            return RolloutResult(RolloutStatus.DONE, row.candidate)
+        if row.current.file is not None and file == row.current.file.keeping(''):
             return RolloutResult(RolloutStatus.DONE, row.current.revision)
+        file = file.keeping(self._preprocessing_in_force(row))
         self._put(replace(row, candidate=index, trial=replace(push, file=file), refusal=''))
         return RolloutResult(RolloutStatus.DONE, index)
+
+    def _preprocessing_in_force(self, row: ModelRow) -> str:
+        """Return the most common preprocessing of a model's nodes, preferring up-to-date ones."""
+        reported = [
+            (runner.revision, text)
+            for report in self.reports.values()
+            for runner, text in zip(
+                report.runners, chain(report.preprocessing, repeat('')), strict=False
+            )
+            if runner.model == row.model and runner.sha256
+        ]
+        current = [text for revision, text in reported if revision == row.current.revision]
+        counts = Counter(current or [text for _, text in reported])
+        return max(counts, key=lambda text: (counts[text], text), default='')
 
     def _end_trial(self, end: EndTrial) -> RolloutResult:
         row = self.models.get(end.model)

@@ -9,7 +9,7 @@ import pytest
 from std_msgs.msg import Float32MultiArray
 from swarm_testing.commands import swarm as command
 from swarm_testing.node_probe import NodeProbe
-from swarm_testing.onnx_models import linear_model, with_ballast
+from swarm_testing.onnx_models import linear_model, split_weights, with_ballast
 from swarm_testing.patience import WAIT_S
 from swarm_testing.polling import wait_until
 from swarm_testing.smoke_swarms import ready_swarm, run_command
@@ -17,6 +17,7 @@ from swarm_testing.smoke_swarms import ready_swarm, run_command
 from swarm_consensus.client.swarm_client import SwarmClient
 from swarm_consensus.core.ros.qos import latched_qos
 from swarm_consensus.core.transport.hashes import labels_hash
+from swarm_consensus.inference.model_files import hash_model
 from swarm_consensus.msg import Belief, Decision
 
 SWARM = """
@@ -133,6 +134,45 @@ def test_new_labels_reach_a_robot_that_was_off_outlast_a_power_cut_and_roll_back
     assert first.revision == repeated.revision > 0
     wait_for_choice('halt')
     assert models('rollback signs --original').count('runs the file of swarm.yaml') == 3
+
+
+@pytest.mark.every_third_run
+def test_split_model_keeps_the_preprocessing_and_disagreement_needs_consent(
+    swarm, beliefs, tmp_path
+):
+    """With a mean of [2] and a scale of -1, the sensor's [1, 0] becomes [-3, -2]: `go`."""
+    first = classifier(tmp_path / 'first.onnx', [[2, 0], [0, 2]])
+    questions = []
+
+    async def confirm(warning):
+        questions.append(warning)
+        return len(questions) > 1
+
+    async def decline_and_confirm():
+        async with SwarmClient.connect('robot_2') as client:
+            settings = {'scale': -1.0, 'mean': [2.0]}
+            push = partial(client.rollout.push, 'signs', first, settings=settings, timeout=WAIT_S)
+            return [await push(confirm=confirm), await push(confirm=confirm)]
+
+    declined, confirmed = asyncio.run(decline_and_confirm())
+    assert not declined.done and declined.reason == questions[0] and 'disagrees' in questions[0]
+    assert confirmed.done and confirmed.warning == questions[1]
+
+    split = split_weights(classifier(tmp_path / 'split.onnx', [[3, 0], [0, 3]]))
+    switch_off_robot_3(swarm)
+    output = models(f'push signs {split} --refuse-disagreement')
+    assert 'scale -1, mean 2 kept from --set for first.onnx' in output
+    swarm.start('robot_3')
+
+    def all_run(path, margin):
+        wait_until(lambda: all(x[-1].model_hash == hash_model(path) for x in beliefs.values()))
+        for seen in beliefs.values():
+            assert np.diff(seen[-1].log_likelihood) == pytest.approx(margin)
+
+    all_run(split, 3.0)
+    models('rollback')
+    all_run(first, 2.0)
+    models('rollback signs --original')
 
 
 @pytest.mark.every_third_run

@@ -1,30 +1,40 @@
 """The swarm's side of a push, in virtual time. The test plays the inference nodes."""
 
+import pytest
 from swarm_testing.depot import MAP, TIMEOUT_NS, Depot
 from swarm_testing.finding_codes import produces
 
-from swarm_consensus.core.base.blobs import cut
+from swarm_consensus.core.base.blobs import BLOB_BYTES_MAX, Blob, cut
 from swarm_consensus.core.subjects.messages import BeliefSeen
 from swarm_consensus.core.transport.hashes import labels_hash
 from swarm_consensus.features.rollout.manifest import FORMAT
 from swarm_consensus.features.rollout.messages import (
+    MissingFiles,
     ModelChangeRequest,
     ModelListRequest,
     RunnerUpdate,
 )
+from swarm_consensus.features.rollout.protocol.table import RolloutTable
 from swarm_consensus.features.rollout.protocol.values import (
+    EXTENDED_FORMAT,
     EndTrial,
+    FileExtension,
     PushedFile,
     PushFile,
     RollBack,
+    WeightFile,
 )
 from swarm_consensus.features.tuning.messages import TuningRequest
 from swarm_consensus.features.tuning.protocol import TuningAction
-from swarm_consensus.inference.pushed.offers import RunnerStatus
+from swarm_consensus.inference.pushed.offers import RunnerStatus, describe_agreement
 
 OLD = ('stop', 'go')
 NEW = ('go', 'stop')
 ROBOTS = ('robot_1', 'robot_2', 'robot_3')
+BLOBS = tuple(Blob(BLOB_BYTES_MAX, bytes([number]) * 32) for number in range(4))
+LARGE = PushedFile(
+    'large.onnx', BLOBS[0], extension=FileExtension(BLOBS[1:], (WeightFile('a/b', 200 << 20),))
+)
 
 
 def fleet(policy='', **settings):
@@ -34,17 +44,27 @@ subjects: {{sign: {{labels: [stop, go], evidence_age_max: 0, deadline: 1 h, {pol
     return Depot(3, more=more, **settings)
 
 
-def push(depot, deadline_s=600.0):
-    blob, _ = cut(b'model')
-    operation = PushFile('signs', PushedFile('new.onnx', blob, labels=NEW), 0.0, deadline_s)
+def push(depot, deadline_s=600.0, file=None, holds=False):
+    file = file or PushedFile('new.onnx', cut(b'model')[0], labels=NEW)
+    operation = PushFile('signs', file, 0.0, deadline_s, holds)
     return depot.ask(ModelChangeRequest, operation, '', TIMEOUT_NS)
 
 
-def report(depot, robots, revision, accepted=True):
-    status = RunnerStatus('inference_node', 'sign', 0, 'ab', '', revision, accepted, 'measured')
+def report(depot, robots, revision, accepted=True, verdict='measured', runs=0, preprocessing=''):
+    status = RunnerStatus(
+        'inference_node', 'sign', runs, 'ab', '', revision, accepted, verdict, preprocessing
+    )
     for robot in robots:
         depot.swarm.put(robot, RunnerUpdate(status))
     depot.run(8)
+
+
+def agreeing_on(images, has_same_labels=True):
+    return describe_agreement(images, 20, has_same_labels=has_same_labels)
+
+
+def row(depot):
+    return depot.state.of(RolloutTable).models['signs']
 
 
 def choice(depot):
@@ -130,3 +150,61 @@ def test_new_labels_and_a_tuned_policy_hold_together():
 
 def test_push_is_refused_beside_an_older_release():
     assert 'older release' in push(fleet(consensus=f'format_max: {FORMAT - 1}')).reason
+
+
+def test_older_release_takes_a_single_file_but_nothing_of_the_newer_format():
+    depot = fleet(consensus=f'format_max: {EXTENDED_FORMAT - 1}')
+    report(depot, ROBOTS, 0, preprocessing='mean')
+    assert 'older release' in push(depot, file=LARGE).reason
+    assert 'older release' in push(depot, holds=True).reason
+    revision = push(depot).revision
+    report(depot, ROBOTS, revision, preprocessing='mean')
+    assert row(depot).current.revision == revision and row(depot).current.file.extension is None
+
+
+def test_held_file_that_disagrees_waits_for_a_confirmation_or_its_deadline():
+    depot = fleet()
+    report(depot, ROBOTS, push(depot, 12.0, holds=True).revision, verdict=agreeing_on(9))
+    assert choice(depot).on_trial
+    assert depot.run(10, lambda: not choice(depot).on_trial)
+    assert choice(depot).refusal.startswith('not confirmed within 12 s')
+    assert '33 of 60' in choice(depot).refusal and choice(depot).revision == 0
+
+    revision = push(depot, holds=True).revision
+    report(depot, ROBOTS, revision, verdict=agreeing_on(0))
+    depot.fleet.power_off(depot.swarm.leader)
+    depot.run(20)
+    assert choice(depot).on_trial and push(depot).revision == revision
+    assert depot.run(5, lambda: choice(depot).revision == revision)
+
+
+@pytest.mark.parametrize('verdict', [agreeing_on(15), agreeing_on(0, has_same_labels=False)])
+def test_held_file_is_adopted_unless_most_images_of_the_swarm_disagree(verdict):
+    depot = fleet()
+    revision = push(depot, holds=True).revision
+    report(depot, ROBOTS[:2], revision, verdict=verdict)
+    report(depot, ROBOTS[2:], revision, verdict=agreeing_on(0, 'same' in verdict))
+    assert choice(depot).revision == revision
+
+
+def test_large_file_reports_its_progress_and_keeps_the_preprocessing_through_a_restore():
+    depot = fleet()
+    choice(depot)
+    report(depot, ROBOTS[:1], 0, preprocessing='rare')
+    report(depot, ROBOTS[1:], 0, preprocessing='common')
+    revision = push(depot, file=LARGE).revision
+    depot.swarm.put('robot_2', MissingFiles((BLOBS[2],)))
+    depot.run(2)
+    assert [x.fetched for x in depot.ask(ModelListRequest).listing.runners] == [100, 50, 100]
+    depot.swarm.put('robot_2', MissingFiles(()))
+    report(depot, ROBOTS, revision, preprocessing='common')
+    depot.restore(depot.backup())
+    depot.run(20)
+    assert row(depot).current.file == LARGE.keeping('common')
+    assert push(depot, file=LARGE).revision == revision and not choice(depot).on_trial
+
+    # Only a node that runs the file in force knows its preprocessing.
+    report(depot, ROBOTS[1:], revision, preprocessing='outdated')
+    report(depot, ROBOTS[:1], revision, runs=revision, preprocessing='in force')
+    push(depot)
+    assert row(depot).trial.file.kept == 'in force'
