@@ -111,3 +111,10 @@ def test_push_replays_as_release_0_5_recorded_it():
     file = f"PushedFile(name='a.onnx', blob={blob}, side_sizes=(0, 0), labels=(), settings='{{}}')"
     recorded = f"PushFile(model='m', file={file}, time_max_s=0.0, deadline_s=1.0)"
     assert same_output(recorded, repr(PushFile('m', PushedFile('a.onnx', blob), 0.0, 1.0)))
+
+
+def test_kept_preprocessing_outlasts_a_power_cut(tmp_path):
+    blob, _ = stored(tmp_path, index=4)
+    file = PushedFile('new.onnx', blob, (2, 0)).keeping('kept')
+    FileStore(tmp_path, ['m']).choose(ChosenFiles(5, (ModelRow('m', FileRevision(5, file)),)))
+    assert rebooted(tmp_path).assignments()['m'].current.kept == 'kept'
