@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Container
 import socket
 
 from swarm_consensus.core.base.udp_sockets import receive_queue, set_receive_buffer, udp_sockets
 from swarm_consensus.core.patches.catalog import RECEIVE_BUFFERS
-from swarm_consensus.core.processes.domains import dds_ports
 
 # Linux doubles the size, which then holds a raw 4K image. Only queued datagrams use memory.
 IMAGE_BUFFER_BYTES = 16 << 20
@@ -20,9 +20,8 @@ def granted_buffer_bytes() -> int:
         return receive_queue(probe.fileno()).buffer_bytes
 
 
-def relieve_sockets(domain_id: int) -> int:
-    """Enlarge the sockets of DDS that have dropped datagrams; return the number dropped so far."""
-    ports = dds_ports(domain_id)
+def relieve_sockets(ports: Container[int]) -> int:
+    """Enlarge the sockets on these ports that have dropped datagrams; return how many so far."""
     dropped = 0
     for descriptor, port in udp_sockets():
         if port not in ports or not (queue := receive_queue(descriptor)).dropped:

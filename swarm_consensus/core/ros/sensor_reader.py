@@ -19,7 +19,7 @@ from rclpy.context import Context
 from rclpy.event_handler import QoSSubscriptionEventType, UnsupportedEventTypeError
 from rclpy.guard_condition import GuardCondition
 from rclpy.impl.implementation_singleton import rclpy_implementation as _rclpy
-from rclpy.qos import HistoryPolicy
+from rclpy.qos import HistoryPolicy, ReliabilityPolicy
 from rclpy.subscription import Subscription
 
 from swarm_consensus.core.base.values import value
@@ -32,7 +32,7 @@ PAUSE_S_MAX = 0.9
 
 
 @value
-class Delivery:
+class TakenMessage:
     """
     One serialized message.
 
@@ -45,6 +45,73 @@ class Delivery:
     skipped: int
 
 
+class SequenceGaps:
+    """
+    Divides the gaps in a publisher's sequence numbers into lost and skipped messages.
+
+    All times are system times, as in the message info of DDS.
+
+    :ivar lost: the number of lost messages so far.
+    """
+
+    def __init__(self) -> None:
+        self.lost = 0
+        # Of the last message; None if the next one cannot be compared with it.
+        self._sequence: int | None = None
+        self._received_ns = 0
+        # When the queue was first found empty after the last message.
+        self._empty_ns: int | None = None
+        # Reported losses for which no gap has been seen yet.
+        self._unmatched_losses = 0
+
+    def restart(self) -> None:
+        """Forget the last message, since the next one belongs to another subscription."""
+        self._sequence = None
+
+    def on_reported_loss(self, count: int) -> None:
+        """Count the messages of a message-lost event."""
+        self.lost += count
+        self._unmatched_losses += count
+
+    def on_empty_queue(self, now_ns: int) -> None:
+        """Note that the reader waits for a message."""
+        if self._empty_ns is None:
+            self._empty_ns = now_ns
+
+    def on_message(self, sequence: int | None, received_ns: int, *, is_repaired: bool) -> int:
+        """
+        Return how many messages before this one arrived, but were not taken.
+
+        :param is_repaired: whether the messages have fragments, which DDS repeats if they are lost.
+        """
+        skipped = 0
+        if sequence is None or self._sequence is None or sequence <= self._sequence:
+            self._unmatched_losses = 0
+        else:
+            gap = sequence - self._sequence - 1
+            reported = min(gap, self._unmatched_losses)
+            self._unmatched_losses -= reported
+            unfinished = int((gap - reported + 1) * self._waiting_share(received_ns))
+            unfinished = min(unfinished, gap - reported) if is_repaired else 0
+            self.lost += unfinished
+            skipped = gap - reported - unfinished
+        self._sequence = sequence
+        self._received_ns = received_ns
+        self._empty_ns = None
+        return skipped
+
+    def _waiting_share(self, received_ns: int) -> float:
+        """
+        Return for which part of the time since the last message the reader has waited.
+
+        Fast DDS replaces a message whose fragments are still being repeated, and reports no loss.
+        A whole message would have ended the wait, so this part of a gap is taken as lost.
+        """
+        if self._empty_ns is None or not self._received_ns < self._empty_ns < received_ns:
+            return 0.0
+        return (received_ns - self._empty_ns) / (received_ns - self._received_ns)
+
+
 class SensorReader:
     """
     Reads one subscription at a time, from `start` to `stop`.
@@ -53,18 +120,16 @@ class SensorReader:
         whether the consumer needs no further message until it calls `resume`.
     :param failed: called with an exception that ends the thread.
     :ivar pause_s: a message is taken after this time even without `resume`.
-    :ivar lost: the number of messages that DDS has reported as lost, in all subscriptions.
     :ivar message_bytes: the size of the last message; 0 before the first.
     """
 
     def __init__(
         self,
         context: Context,
-        receive: Callable[[Delivery], bool],
+        receive: Callable[[TakenMessage], bool],
         failed: Callable[[Exception], None],
     ) -> None:
         self.pause_s = PAUSE_S_MAX
-        self.lost = 0
         self.message_bytes = 0
         self._context = context
         self._receive = receive
@@ -74,23 +139,22 @@ class SensorReader:
         # Guards the fields below, and each call of `receive`.
         self._condition = threading.Condition()
         self._subscription: Subscription | None = None
-        self._keeps_only_newest = False
         self._loss_event: Any = None
         self._paused_until_s = 0.0
-        # Of the last message; None if the next one cannot be compared with it.
-        self._sequence: int | None = None
-        # Reported losses for which no gap in the sequence numbers has been seen yet.
-        self._unmatched_losses = 0
+        self._gaps = SequenceGaps()
+
+    @property
+    def lost(self) -> int:
+        """Return the number of lost messages, in all subscriptions."""
+        return self._gaps.lost
 
     def start(self, subscription: Subscription) -> None:
         """Read a subscription that the executor does not read."""
         kind = QoSSubscriptionEventType.RCL_SUBSCRIPTION_MESSAGE_LOST
-        qos = subscription.qos_profile
         with self._condition:
             self._subscription = subscription
-            self._keeps_only_newest = (qos.history, qos.depth) == (HistoryPolicy.KEEP_LAST, 1)
             self._paused_until_s = 0.0
-            self._sequence = None
+            self._gaps.restart()
             # EventsExecutor crashes if a subscription is destroyed while it receives such events,
             # so they are polled. Not every middleware has them.
             with suppress(UnsupportedEventTypeError):
@@ -149,36 +213,25 @@ class SensorReader:
         if self._subscription is None:
             return
         handle = self._subscription.handle
+        qos = self._subscription.qos_profile
         taken = handle.take_message(self._subscription.msg_type, True)
         # With Fast DDS, a loss ends each wait until it is read.
-        self._count_losses()
+        if self._loss_event is not None and (status := self._loss_event.take_event()) is not None:
+            self._gaps.on_reported_loss(status.total_count_change)
         if taken is None:
+            self._gaps.on_empty_queue(time.time_ns())
             return
         data, info = taken
         self.message_bytes = len(data)
-        is_single = handle.get_publisher_count() <= 1
-        skipped = self._count_skipped(info['publication_sequence_number'] if is_single else None)
+        is_large = len(data) >= LARGE_BYTES
         received_ns = info['received_timestamp']
+        sequence = info['publication_sequence_number']
+        if handle.get_publisher_count() > 1:
+            sequence = None
+        is_reliable = qos.reliability == ReliabilityPolicy.RELIABLE
+        skipped = self._gaps.on_message(sequence, received_ns, is_repaired=is_reliable and is_large)
         age_ns = max(0, time.time_ns() - received_ns) if received_ns else 0
-        is_satisfied = self._receive(Delivery(data, age_ns, skipped))
-        may_skip = self._keeps_only_newest and self._sequence is not None
-        pauses = is_satisfied and may_skip and len(data) >= LARGE_BYTES
+        is_satisfied = self._receive(TakenMessage(data, age_ns, skipped))
+        keeps_only_newest = qos.history == HistoryPolicy.KEEP_LAST and qos.depth == 1
+        pauses = is_satisfied and is_large and keeps_only_newest and sequence is not None
         self._paused_until_s = time.monotonic() + self.pause_s if pauses else 0.0
-
-    def _count_losses(self) -> None:
-        status = None if self._loss_event is None else self._loss_event.take_event()
-        if status is not None:
-            self.lost += status.total_count_change
-            self._unmatched_losses += status.total_count_change
-
-    def _count_skipped(self, sequence: int | None) -> int:
-        """Return how many messages before this one were neither taken nor lost."""
-        previous = self._sequence
-        self._sequence = sequence
-        if sequence is None or previous is None or sequence <= previous:
-            self._unmatched_losses = 0
-            return 0
-        gap = sequence - previous - 1
-        lost = min(gap, self._unmatched_losses)
-        self._unmatched_losses -= lost
-        return gap - lost

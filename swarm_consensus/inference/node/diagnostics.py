@@ -117,7 +117,7 @@ def fallback_findings(info: ModelInfo) -> list[Finding]:
     if not info.fallback:
         return []
     fix = 'correct the cause and restart the node, or remove the provider from `providers`'
-    return [PROVIDER_FALLBACK.finding(f'{info.path.name} is {info.fallback}', fix)]
+    return [PROVIDER_FALLBACK.finding(f'{info.fallback} (model {info.path.name})', fix)]
 
 
 def status_values(report: InferenceReport) -> list[KeyValue]:

@@ -1,9 +1,9 @@
 """
 Decides whether most frames of a sensor are lost, where, and what the user can do. It needs no ROS.
 
-DDS sends a large message as a burst of fragments, and best effort repeats none of them. A driver
-with Fast DDS overwrites its 0.5 MB of shared memory before they are read, and a UDP socket drops
-what exceeds its receive buffer.
+DDS sends a large message as a burst of fragments. A driver with Fast DDS overwrites its 0.5 MB of
+shared memory before they are read, and a UDP socket drops what exceeds its receive buffer. Best
+effort repeats no fragment, and a reliable publisher has time only until its next message.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ class FrameCounts:
     What happened between two reports, or since the start.
 
     :param received: frames that arrived, including those that a newer one replaced.
-    :param lost: frames that DDS reports as lost.
+    :param lost: frames that were lost on the way.
     :param dropped_datagrams: by the UDP sockets of this process, for any topic.
     """
 
@@ -78,7 +78,7 @@ class FrameLoss:
 
     @property
     def loses_most(self) -> bool:
-        """Return whether DDS has reported most frames as lost, for some time."""
+        """Return whether most frames have been lost, for some time."""
         lossy_reports = sum(each.lost > 0 for each in self._window)
         return lossy_reports >= LOSSY_REPORTS_MIN and self._lost > self._received
 
@@ -124,10 +124,9 @@ class FrameLoss:
 
 def _suits_udp(path: SensorPath, buffer_bytes: int) -> bool:
     """Return whether UDP with this buffer would carry frames that shared memory loses."""
-    is_exposed = path.has_shared_memory and not path.is_subscription_reliable
     # Linux doubles the size of a buffer.
     fits = buffer_bytes >= max(RECEIVE_BUFFER_BYTES, path.frame_bytes // 2)
-    return is_exposed and path.can_use_udp and fits
+    return path.has_shared_memory and path.can_use_udp and fits
 
 
 def _silence(path: SensorPath) -> Finding:

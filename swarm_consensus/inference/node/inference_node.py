@@ -26,7 +26,7 @@ from swarm_consensus.core.ros.executor import node_main
 from swarm_consensus.core.ros.host_addresses import AddressWatch
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
-from swarm_consensus.core.ros.sensor_reader import Delivery
+from swarm_consensus.core.ros.sensor_reader import TakenMessage
 from swarm_consensus.inference.adoption import AdoptionAttempt
 from swarm_consensus.inference.errors import (
     FrameError,
@@ -97,16 +97,16 @@ class InferenceNode(ManagedNode):
 
     # -- from a frame to a result ------------------------------------------------------------------
 
-    def _on_frame(self, delivery: Delivery) -> bool:
+    def _on_frame(self, taken: TakenMessage) -> bool:
         """Queue a sensor message for the worker, and return whether it was queued."""
         worker = self._worker
         if worker is None or not worker.running:
             return False
         self._frames.restart_input_timeout()
-        self._frames.counters.received += 1 + delivery.skipped
-        self._frames.skipped += delivery.skipped
+        self._frames.counters.received += 1 + taken.skipped
+        self._frames.skipped += taken.skipped
         try:
-            message = view_message(self._in_use.sensor.message_type, delivery.data)
+            message = view_message(self._in_use.sensor.message_type, taken.data)
         except FrameError as error:
             self._frames.counters.malformed += 1
             self._frames.warn(f'frame dropped: {error}')
@@ -114,7 +114,7 @@ class InferenceNode(ManagedNode):
         stamp, frame_id = stamp_and_frame(message)
         if stamp is None:
             self._frames.counters.unstamped += 1
-            arrival_ns = self.get_clock().now().nanoseconds - delivery.age_ns
+            arrival_ns = self.get_clock().now().nanoseconds - taken.age_ns
             stamp = Time(nanoseconds=max(0, arrival_ns)).to_msg()
         stamp_ns = stamp.sec * 1_000_000_000 + stamp.nanosec
         subject = self._subject
@@ -127,7 +127,7 @@ class InferenceNode(ManagedNode):
                     f'{TEXT_CHARACTERS_MAX} are allowed'
                 )
                 return False
-        worker.put(subject, Arrival(message, stamp, stamp_ns, frame_id, subject, delivery.data))
+        worker.put(subject, Arrival(message, stamp, stamp_ns, frame_id, subject, taken.data))
         return True
 
     def _resume_reading(self) -> None:

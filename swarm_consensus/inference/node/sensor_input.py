@@ -11,9 +11,10 @@ from rclpy.callback_groups import CallbackGroup
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.patches.receive_buffers import granted_buffer_bytes, relieve_sockets
 from swarm_consensus.core.processes import shared_memory
+from swarm_consensus.core.processes.domains import dds_ports
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.ros.parameters import NodeParameters
-from swarm_consensus.core.ros.sensor_reader import PAUSE_S_MAX, Delivery, SensorReader
+from swarm_consensus.core.ros.sensor_reader import PAUSE_S_MAX, SensorReader, TakenMessage
 from swarm_consensus.core.ros.sensor_subscription import SensorSubscription
 from swarm_consensus.core.ros.silent_topics import SilentTopics
 from swarm_consensus.inference.node.frame_loss import FrameCounts, FrameLoss, SensorPath
@@ -31,7 +32,7 @@ class SensorInput:
         node: ManagedNode,
         message_type: type,
         topic: str,
-        receive: Callable[[Delivery], bool],
+        receive: Callable[[TakenMessage], bool],
         *,
         depth: int,
         settings: NodeParameters,
@@ -100,7 +101,7 @@ class SensorInput:
         dropped = before.dropped_datagrams
         # A healthy sensor does not pay for the search for the sockets.
         if lost > before.lost or received == before.received:
-            dropped = relieve_sockets(self._node.context.get_domain_id())
+            dropped = relieve_sockets(dds_ports(self._node.context.get_domain_id()))
         self._totals = FrameCounts(received, lost, dropped)
         self._loss.add(
             FrameCounts(

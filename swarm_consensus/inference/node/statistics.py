@@ -17,7 +17,7 @@ class Counters:
     `invalid` and `published`.
 
     :param received: frames that arrived, including those that were replaced in DDS.
-    :param lost: frames that DDS reports as lost.
+    :param lost: frames that were lost on the way (see `SequenceGaps`).
     :param superseded: frames replaced by a newer one before the model was free.
     :param malformed: frames that could not be decoded or do not fit the model.
     :param failed: frames for which onnxruntime raised an error.

@@ -460,7 +460,7 @@ def test_execution_provider_fallback_raises_a_warning(processes, probe, model):
     assert diagnostics[0].status[0].level == DiagnosticStatus.WARN
     assert 'CUDAExecutionProvider' in counters(diagnostics)['fallback']
     (finding,) = findings_from_text(counters(diagnostics)['findings'])
-    assert 'mean.onnx is running on CPUExecutionProvider: CUDAExecutionProvider' in finding.text
+    assert finding.text.startswith('running on CPUExecutionProvider: CUDAExecutionProvider')
 
 
 # -- parameters -----------------------------------------------------------------------------------

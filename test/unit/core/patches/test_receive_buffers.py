@@ -7,7 +7,6 @@ import socket
 import pytest
 
 from swarm_consensus.core.base.udp_sockets import receive_queue, set_receive_buffer
-from swarm_consensus.core.patches import receive_buffers
 from swarm_consensus.core.patches.catalog import OFF_VARIABLE
 from swarm_consensus.core.patches.receive_buffers import granted_buffer_bytes, relieve_sockets
 from swarm_consensus.core.processes.middleware import builtin_udp_variables
@@ -21,14 +20,14 @@ def test_drops_are_counted_and_only_they_enlarge_the_buffer(monkeypatch, off):
     with socket.socket(type=socket.SOCK_DGRAM) as receiver:
         receiver.bind(('127.0.0.1', 0))
         address = receiver.getsockname()
-        monkeypatch.setattr(receive_buffers, 'dds_ports', lambda _: [address[1]])
         set_receive_buffer(receiver.fileno(), SMALL_BYTES)
-        assert relieve_sockets(0) == 0
+        assert relieve_sockets([address[1]]) == 0
         assert receive_queue(receiver.fileno()) == (SMALL_BYTES, 0)
         for _ in range(10):
             receiver.sendto(bytes(SMALL_BYTES), address)
 
-        assert 5 <= relieve_sockets(0) < 10
+        assert relieve_sockets([]) == 0
+        assert 5 <= relieve_sockets([address[1]]) < 10
         size = receiver.getsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF) // 2
     assert size == (SMALL_BYTES if off else granted_buffer_bytes())
     assert granted_buffer_bytes() > SMALL_BYTES

@@ -94,6 +94,5 @@ def test_node_moves_to_udp_only_if_the_frames_would_arrive_there():
         {'frame_bytes': 3840 * 2160 * 3},
         {'has_shared_memory': False},
         {'can_use_udp': False},
-        {'is_subscription_reliable': True},
     ):
         assert not loss.is_cured_by_udp(replace(LARGE_BUFFER, **changes)), changes

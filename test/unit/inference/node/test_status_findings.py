@@ -67,4 +67,4 @@ def test_provider_that_fails_in_a_later_run_is_logged_once():
     for fallback in ('', FALLBACK, FALLBACK):
         topics.publish(report(fallback))
     (call,) = node.get_logger().warning.call_args_list
-    assert call.args[0].startswith(f'm.onnx is {FALLBACK}: ')
+    assert call.args[0].startswith(f'{FALLBACK} (model m.onnx): ')
