@@ -106,7 +106,7 @@ class Diagnostics:
             # The views show the message of a status only if it has no findings.
             findings.insert(0, node_problem_finding(self._short_name, self._work, message))
             if level == DiagnosticStatus.WARN:
-                message = '; '.join((message, *texts))
+                message = '; '.join((*texts, message))
         name = f'{self._node}: {self._work}'
         status = DiagnosticStatus(level=level, name=name, message=message, hardware_id=self._robot)
         return InferenceStatus(status, tuple(findings))
