@@ -102,6 +102,8 @@ class Behaviour:
     """A very large swarm sends fewer heartbeats, reports and appends; learners answer in turns."""
     marks_new_stops: bool = True
     """A robot of a large swarm sends its new stop in a marked traffic class, and repeats that."""
+    limits_stop_floods: bool = True
+    """In a large swarm, only the first few stops are broadcast, and robots take turns to poll."""
     announces_format_to_new_leader: bool = True
     """A robot announces its format as soon as it has a new leader, unless the format is in use."""
     elects_early: bool = True
@@ -145,6 +147,7 @@ RELEASE_0_5 = replace(
     paces_agreement=False,
     paces_evidence=False,
     marks_new_stops=False,
+    limits_stop_floods=False,
     spares_crowded_radio=False,
     announces_format_to_new_leader=False,
     elects_early=False,

@@ -14,11 +14,17 @@ from swarm_consensus.core.client.discovery import SETTLED_S, discovered_namespac
 from swarm_consensus.core.client.errors import SwarmClientError
 from swarm_consensus.core.patches.polling_future import PollingFuture
 from swarm_consensus.features.stop.client import Fleet
+from swarm_consensus.features.stop.protocol.messages import FLOODING_ROBOTS_MAX
 
 T = TypeVar('T')
 
 _SEARCH_S = 0.05
 _SPIN_S = 0.005
+# A robot that is asked broadcasts, unless it has heard two others do so. So a large swarm gets its
+# requests in growing waves, with time for those broadcasts between them.
+FIRST_WAVE_ROBOTS = 2
+WAVE_GROWTH = 4
+WAVE_S = 0.25
 
 
 class _Domain(Generic[T]):
@@ -35,17 +41,31 @@ class _Domain(Generic[T]):
         self._stack = stack
         self._question = question
         self._search_until = time.monotonic() + find_s
+        self._wave_due_s = 0.0
         self._requests: dict[str, PollingFuture[T]] = {}
 
     def search(self, named: Sequence[str], expected: Collection[str]) -> None:
-        """Send the request to each robot that is new."""
-        for namespace in named or discovered_namespaces(self._node):
-            if namespace not in self._requests:
-                client = BaseClient(self._node, namespace=namespace)
-                self._stack.callback(client.close)
-                self._requests[namespace] = self._question(methods_of(client, Fleet))
-                complete = named or (expected and self._requests.keys() >= set(expected))
-                self._search_until = 0.0 if complete else time.monotonic() + SETTLED_S
+        """Send the request to the robots that are new."""
+        namespaces = dict.fromkeys(named or discovered_namespaces(self._node))
+        new = [namespace for namespace in namespaces if namespace not in self._requests]
+        if new and len(namespaces) > FLOODING_ROBOTS_MAX:
+            new = self._next_wave(new)
+        for namespace in new:
+            client = BaseClient(self._node, namespace=namespace)
+            self._stack.callback(client.close)
+            self._requests[namespace] = self._question(methods_of(client, Fleet))
+            awaited = {*namespaces, *(() if named else expected)}
+            complete = (named or expected) and self._requests.keys() >= awaited
+            self._search_until = 0.0 if complete else time.monotonic() + SETTLED_S
+
+    def _next_wave(self, waiting: list[str]) -> list[str]:
+        now_s = time.monotonic()
+        if now_s < self._wave_due_s:
+            # Robots that were found meanwhile must still be asked.
+            self._search_until = now_s + SETTLED_S
+            return []
+        self._wave_due_s = now_s + WAVE_S
+        return waiting[: max(FIRST_WAVE_ROBOTS, (WAVE_GROWTH - 1) * len(self._requests))]
 
     def results(self) -> dict[str, T | SwarmClientError] | None:
         """Return the result or error of each request, or None if more may come."""

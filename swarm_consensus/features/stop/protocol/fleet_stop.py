@@ -107,6 +107,8 @@ class FleetStop:
     :ivar hold_number: counts the holds of this boot. The gate echoes it, which exposes a report
         about an earlier hold.
     :ivar is_polling: whether a caller is waiting for the motion state of all robots.
+    :ivar may_poll: False while the questions for a caller must wait for their turn.
+    :ivar poll_stretch: factor for the interval of those questions.
     """
 
     def __init__(
@@ -117,6 +119,8 @@ class FleetStop:
         self.active = ActiveStops(saved)
         self._survey = Survey(config.robot, config.incarnation, config.valid_ticks)
         self.is_polling = False
+        self.may_poll = True
+        self.poll_stretch = 1
         self._now = 0
         # Peers may still rely on a report from the previous boot.
         self._rest_until = config.grace_ticks
@@ -407,13 +411,18 @@ class FleetStop:
         self._must_broadcast = True
         self._repeat_ticks.reset()
 
-    def on_peer_reconnected(self) -> None:
-        """Resend the active stops because a robot has reconnected."""
+    def resend_stops(self) -> None:
+        """Send the active stops with the next message."""
         self._must_broadcast = self._must_broadcast or bool(self.active.by_robot)
 
     def poll_motion(self) -> int:
-        """Poll all robots for their motion state and return the question number."""
-        self._poll_at = self._now + self._config.ask_ticks
+        """Poll all robots, now or when `may_poll`, and return the question number."""
+        if not self.may_poll:
+            return self._survey.last_question + 1
+        return self._ask(self.poll_stretch)
+
+    def _ask(self, stretch: int) -> int:
+        self._poll_at = self._now + self._config.ask_ticks * stretch
         return self._survey.queue_question(self._now)
 
     def take_news(self, ticked: bool) -> StopNews | None:
@@ -424,9 +433,9 @@ class FleetStop:
         """
         survey = self._survey
         if ticked:
-            needs_answers = self.is_polling or self._awaits_majority
-            if needs_answers and self._now >= self._poll_at:
-                self.poll_motion()
+            polls = self.is_polling and self.may_poll
+            if (polls or self._awaits_majority) and self._now >= self._poll_at:
+                self._ask(self.poll_stretch if polls else 1)
             if self.active.by_robot and self._now >= self._repeat_at:
                 self._must_broadcast = True
         must_answer = survey.must_answer

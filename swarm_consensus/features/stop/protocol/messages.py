@@ -10,6 +10,8 @@ from swarm_consensus.core.base.values import value
 
 # Maximum number of robots whose stops are tracked; a robot at this limit is already stopped.
 STOPS_MAX = 256
+# Up to this many robots may all broadcast a stop and questions at the same time.
+FLOODING_ROBOTS_MAX = 10
 # The reason for a hold other than a stop starts with HELD and is truncated to REASON_MAX
 # characters.
 HELD = 'held'

@@ -58,6 +58,8 @@ from swarm_consensus.features.stop.settings import StopSettings
 VALID_NS = SECOND
 GRACE_NS = 3 * SECOND // 2
 ASK_NS = SECOND // 5
+# A caller's questions to a crowded swarm are this much rarer, since each costs 3 packets a robot.
+CROWDED_POLL_STRETCH = 2
 REPEAT_NS_MAX = SECOND
 LISTEN_NS = 3 * SECOND
 GATE_NS = SECOND // 2
@@ -145,7 +147,9 @@ class StopFeature(Feature):
         self._disk_full = False
         self._defers_save = False
         self._behaviour = core.behaviour
-        self._routes = StopRoutes(config.robot)
+        self._routes = StopRoutes(
+            config.robot, core.sender.overlay, may_limit_floods=core.behaviour.limits_stop_floods
+        )
         self._ping_ns = 0
         self._broadcast_stops: tuple[Stop, ...] = ()
         # Times of the remaining repeats of that broadcast, earliest first.
@@ -175,6 +179,7 @@ class StopFeature(Feature):
             if request.stop and not self._is_duplicate_request(request.request_id):
                 stop = self.fleet.request_stop()
                 self._log_new_stop(f'stopping all robots: {stop.name}', outputs)
+            self._pace_polls(now_ns)
             first = self.fleet.poll_motion()
             since = first if request.stop else 0
             self._waiting[request.key] = now_ns + request.timeout_ns, since
@@ -299,7 +304,7 @@ class StopFeature(Feature):
         known = self.fleet.stops
         news = message.news if isinstance(message, HoldNews) else message
         members = self._members
-        self._routes.record_paths(receipt.sender, news, receipt.direct, members)
+        self._routes.record_paths(receipt.sender, news, receipt.direct, members, now_ns)
         self.fleet.receive(message, members)
         for stop in self.fleet.stops if self.fleet.active.has_unsaved_changes else ():
             if stop not in known:
@@ -312,7 +317,7 @@ class StopFeature(Feature):
 
     def on_peer_reconnected(self) -> None:
         """Resend the active stops because a robot has reconnected."""
-        self.fleet.on_peer_reconnected()
+        self.fleet.resend_stops()
 
     # -- effects -----------------------------------------------------------------------------------
 
@@ -362,8 +367,7 @@ class StopFeature(Feature):
             self._applied_releases = releases.changes
             for stop in fleet.apply_releases(releases.ended):
                 outputs.append(Notice(f'the stop {stop.name} was released'))
-            if not fleet.stops:
-                self._rebroadcasts_ns.clear()
+            self._on_release()
         elif not (fleet.has_urgent_news or ticked and not self._is_idle):
             return
         for key, (_, since) in tuple(self._waiting.items()):
@@ -375,6 +379,8 @@ class StopFeature(Feature):
         if ticked and fleet.active.has_unsaved_changes and not defers_save and self._saves_stops:
             self._save_stops(outputs)
         if (fleet.has_urgent_news or ticked) and self._all_support_stops:
+            if fleet.is_polling:
+                self._pace_polls(now_ns)
             news = fleet.take_news(ticked)
             if news is not None:
                 self._send_news(news, now_ns)
@@ -382,45 +388,68 @@ class StopFeature(Feature):
             self._repeat_broadcast()
         self._notify_gate(outputs)
 
+    def _on_release(self) -> None:
+        if not self.fleet.stops:
+            self._rebroadcasts_ns.clear()
+        self._routes.on_release()
+        if self._routes.limits_floods:
+            self.fleet.resend_stops()
+
+    def _pace_polls(self, now_ns: int) -> None:
+        self.fleet.may_poll = self._routes.may_ask_all(now_ns)
+        self.fleet.poll_stretch = CROWDED_POLL_STRETCH if self._sender.overlay.is_crowded else 1
+
     def _send_news(self, news: StopNews, now_ns: int) -> None:
         parts: Iterable[tuple[StopNews, tuple[str, ...]]] = ((news, ()),)
-        if neighbours := self._sender.overlay.audience:
+        if self._sender.overlay.audience:
+            if news.stops and self._routes.repeats_with_heartbeat(news.stops):
+                self._sender.gossip_with_heartbeat(StopNews(news.stops, (), ()))
             parts = self._routes.split(
                 news,
-                neighbours,
                 self._raft.membership.voters,
-                asking=self.fleet.is_polling,
+                asking=self.fleet.is_polling and self.fleet.may_poll,
                 leader=self._raft.leader if self._raft.has_quorum else '',
+                now_ns=now_ns,
             )
         holds_known = self._state.format >= KINDS[HoldNews].format
         for part, to in parts:
             message = self.fleet.attach_hold_reasons(part) if holds_known else part
-            if not to:
-                self._reinforce_new_stop(part, message, now_ns)
-            self._sender.offer(message, to, urgent=True)
+            if to:
+                self._sender.offer(message, to, urgent=True)
+            else:
+                self._broadcast(message, part.stops, now_ns)
 
-    def _reinforce_new_stop(
-        self, news: StopNews, message: StopNews | HoldNews, now_ns: int
+    def _broadcast(
+        self, message: StopNews | HoldNews, stops: tuple[Stop, ...], now_ns: int
     ) -> None:
-        """
-        Give a new stop of this robot priority on Wi-Fi, and plan the repeats of its broadcast.
-
-        A learner of a large swarm marks only the class LOG (core/transport/marks.py).
-        """
-        own = tuple(stop for stop in news.stops if stop.robot == self._config.robot)
-        is_new = bool(own) and own != self._broadcast_stops
+        """Send a message to all robots, with priority on Wi-Fi."""
+        own = tuple(stop for stop in stops if stop.robot == self._config.robot)
+        is_new = bool(own) and own != self._broadcast_stops and not self._routes.are_many(stops)
         self._broadcast_stops = own
-        if not (is_new and self._behaviour.marks_new_stops):
-            return
-        if not dscp_by_class(self._config.robot, self._config.robots)[TrafficClass.ELECTION]:
+        if is_new and self._behaviour.marks_new_stops:
+            if not self._marks_elections:
+                self._sender.offer(message, in_class=TrafficClass.LOG)
+            if self._routes.limits_floods:
+                self._rebroadcasts_ns = [now_ns + delay_ns for delay_ns in REBROADCAST_AFTER_NS]
+        elif self._routes.limits_floods and not self._marks_elections:
+            # Robots that heard the questions late would take the turn to ask.
             self._sender.offer(message, in_class=TrafficClass.LOG)
-        if self._sender.overlay.audience:
-            self._rebroadcasts_ns = [now_ns + delay_ns for delay_ns in REBROADCAST_AFTER_NS]
+            return
+        self._sender.offer(message, urgent=True)
+
+    @property
+    def _marks_elections(self) -> bool:
+        """False for a learner of a large swarm, which marks only the class LOG (marks.py)."""
+        return bool(dscp_by_class(self._config.robot, self._config.robots)[TrafficClass.ELECTION])
 
     def _repeat_broadcast(self) -> None:
         """Send the active stops to all robots, without a question that each would answer."""
         del self._rebroadcasts_ns[0]
-        self._sender.offer(StopNews(self.fleet.stops, (), ()), in_class=TrafficClass.LOG)
+        stops = self.fleet.stops
+        if self._routes.are_many(stops):
+            # Several origins have broadcast, and their repeats would fill the channel.
+            return
+        self._sender.offer(StopNews(stops, (), ()), in_class=TrafficClass.LOG)
         self._sender.skip_linger(TrafficClass.LOG)
 
     def _save_stops(self, outputs: list[Output]) -> None:

@@ -4,42 +4,93 @@ Routing of stop messages in a large swarm (overlay.py).
 The origin of a stop or question broadcasts it, and the other robots relay it to their neighbours. A
 report follows the reverse path of its question. A robot that only needs to learn the active stops
 asks the voters.
+
+A message that every robot relays costs about ten packets a robot. So a question that came from its
+origin is usually not relayed, and a crowded swarm repeats its stops only with the heartbeats.
+
+`swarm stop` makes every robot the origin of a stop and of questions. So only the first two stops
+are urgent, and the robots take turns to ask.
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 from dataclasses import replace
+import heapq
 from typing import NamedTuple
+import zlib
 
-from swarm_consensus.features.stop.protocol.messages import MotionQuery, MotionReport, StopNews
+from swarm_consensus.core.base.units import MILLISECOND
+from swarm_consensus.core.membership.overlay import Overlay
+from swarm_consensus.features.stop.protocol.messages import (
+    FLOODING_ROBOTS_MAX,
+    MotionQuery,
+    MotionReport,
+    Stop,
+    StopNews,
+)
 
 # Every FLOOD_EVERY-th question to the voters is broadcast, in case links to the voters are missing.
 FLOOD_EVERY = 10
+# A robot that keeps asking may lack a link. So the third question of a series is relayed, and then
+# every fifth.
+RELAY_FIRST = 3
+RELAY_EVERY = 5
+# Further stops are passed on with the heartbeats, since the fleet is already halted.
+URGENT_STOPS_MAX = 2
+# This many robots may ask all others at a time. One counts for ASKING_NS after its last question.
+ASKING_ROBOTS_MAX = 2
+ASKING_NS = 600 * MILLISECOND
+# Waiting robots begin in one of these slots, so that each can hear the previous one.
+TURN_SLOTS = 25
+TURN_SLOT_NS = 20 * MILLISECOND
 
 # A message and its receivers; () means all robots.
 _Addressed = tuple[StopNews, tuple[str, ...]]
 
 
 class _Route(NamedTuple):
-    """A robot's latest question, the peer that delivered it, and whether it is flooded."""
+    """
+    A robot's latest question, the peer that delivered it, and whether it is flooded.
+
+    :param in_series: counts the flooded questions since that robot's last pause.
+    """
 
     question: MotionQuery
     hop: str
     for_all: bool
+    heard_ns: int
+    in_series: int
 
 
 class StopRoutes:
-    """Splits a robot's stop messages by receiver."""
+    """
+    Splits a robot's stop messages by receiver.
 
-    def __init__(self, robot: str) -> None:
+    :param may_limit_floods: False only in the replay of an earlier release.
+    """
+
+    def __init__(self, robot: str, overlay: Overlay, *, may_limit_floods: bool) -> None:
         self._robot = robot
+        self._overlay = overlay
+        self._may_limit_floods = may_limit_floods
+        self._turn_ns = zlib.crc32(robot.encode()) % TURN_SLOTS * TURN_SLOT_NS
+        self._asked_all_ns = -ASKING_NS
         self._routes: dict[str, _Route] = {}
         # This robot's own stops at its last broadcast.
-        self._announced: tuple[object, ...] = ()
+        self._announced: tuple[Stop, ...] = ()
+        # Whether the neighbours were sent a stop since the last release.
+        self._has_relayed = False
+
+    @property
+    def limits_floods(self) -> bool:
+        """Whether the swarm is too large for every robot to broadcast."""
+        overlay = self._overlay
+        is_large = bool(overlay.audience) and overlay.channel_robots > FLOODING_ROBOTS_MAX
+        return is_large and self._may_limit_floods
 
     def record_paths(
-        self, sender: str, news: StopNews, direct: bool, members: Collection[str]
+        self, sender: str, news: StopNews, direct: bool, members: Collection[str], now_ns: int
     ) -> None:
         """Record the paths by which new questions arrived."""
         for question in news.questions:
@@ -48,16 +99,35 @@ class StopRoutes:
                 continue
             if known is None or _order(question) > _order(known.question):
                 for_all = not direct or sender != question.robot
-                self._routes[question.robot] = _Route(question, sender, for_all)
+                in_series = 1
+                if known is not None and known.for_all and now_ns - known.heard_ns < ASKING_NS:
+                    in_series += known.in_series
+                self._routes[question.robot] = _Route(question, sender, for_all, now_ns, in_series)
+
+    def may_ask_all(self, now_ns: int) -> bool:
+        """Return whether it is this robot's turn; of too many, the first by name continue."""
+        is_asking = now_ns - self._asked_all_ns < ASKING_NS
+        since_ns = now_ns - ASKING_NS - (0 if is_asking else self._turn_ns)
+        others = sum(
+            route.for_all and route.heard_ns > since_ns and (robot < self._robot or not is_asking)
+            for robot, route in self._routes.items()
+        )
+        return others < ASKING_ROBOTS_MAX or not self.limits_floods
+
+    def repeats_with_heartbeat(self, stops: Collection[Stop]) -> bool:
+        """Return whether `split` leaves the repeats of these stops to the caller."""
+        return self._overlay.is_crowded or self.are_many(stops)
+
+    def are_many(self, stops: Collection[Stop]) -> bool:
+        """Return whether so many stops are active that a further one is not urgent."""
+        return self.limits_floods and len(stops) > URGENT_STOPS_MAX
+
+    def on_release(self) -> None:
+        """Relay the remaining stops at once, since other robots may not know them yet."""
+        self._has_relayed = False
 
     def split(
-        self,
-        news: StopNews,
-        neighbours: tuple[str, ...],
-        voters: Collection[str],
-        *,
-        asking: bool,
-        leader: str,
+        self, news: StopNews, voters: Collection[str], *, asking: bool, leader: str, now_ns: int
     ) -> Iterator[_Addressed]:
         """
         Yield (message, receivers) pairs; () means all robots.
@@ -65,6 +135,9 @@ class StopRoutes:
         :param asking: whether a local caller is waiting for the reports of all robots.
         :param leader: the current leader; '' if none is reachable.
         """
+        neighbours = self._overlay.audience
+        if asking and any(each.robot == self._robot for each in news.questions):
+            self._asked_all_ns = now_ns
         yield from self._own_news(news, voters, asking=asking, has_leader=bool(leader))
         yield from self._relayed_news(news, neighbours)
         for hop, reports in self._by_next_hop(news).items():
@@ -82,7 +155,7 @@ class StopRoutes:
         flood = False
         if questions:
             flood = asking or (has_leader and questions[0].number % FLOOD_EVERY == 0)
-        if flood or (stops and stops != self._announced):
+        if flood or (stops and stops != self._announced and not self.are_many(news.stops)):
             self._announced = stops
             yield StopNews(news.stops, questions, ()), ()
         elif questions and (others := tuple(each for each in voters if each != self._robot)):
@@ -90,20 +163,48 @@ class StopRoutes:
 
     def _relayed_news(self, news: StopNews, neighbours: tuple[str, ...]) -> Iterator[_Addressed]:
         """Pass the known stops and the flooded questions on to the neighbours."""
-        routes = self._routes
-        relayed = tuple(q for q in news.questions if q.robot in routes and routes[q.robot].for_all)
-        if relayed or (news.stops and not news.reports):
+        questions = tuple(each for each in news.questions if self._must_relay(each))
+        if self.repeats_with_heartbeat(news.stops):
+            stops_are_due = not self._has_relayed
+        else:
+            stops_are_due = not news.reports
+        if questions or (news.stops and stops_are_due):
+            self._has_relayed = bool(news.stops)
             # Also send the report to the neighbours, since the reverse path may not work.
             reports = tuple(each for each in news.reports if each.robot == self._robot)
-            yield StopNews(news.stops, relayed, reports), neighbours
+            yield StopNews(news.stops, questions, reports if questions else ()), neighbours
+
+    def _must_relay(self, question: MotionQuery) -> bool:
+        route = self._routes.get(question.robot)
+        if route is None or not route.for_all:
+            return False
+        is_first_hand = route.hop == question.robot
+        is_due = route.in_series % RELAY_EVERY == RELAY_FIRST or question.number % FLOOD_EVERY == 0
+        return is_due or self._relays_all or not is_first_hand
+
+    @property
+    def _relays_all(self) -> bool:
+        # The audience grows beyond the ring if links are missing, as in a mesh.
+        misses_links = len(self._overlay.audience) > len(self._overlay.ring)
+        return misses_links or not self.limits_floods
+
+    def _current_askers(self) -> Collection[str]:
+        """Return the robots whose flooded questions are still answered; the others have yielded."""
+        routes = self._routes
+        askers = [robot for robot, route in routes.items() if route.for_all]
+        if self._relays_all:
+            return askers
+        return heapq.nlargest(ASKING_ROBOTS_MAX, askers, key=lambda robot: routes[robot].heard_ns)
 
     def _by_next_hop(self, news: StopNews) -> dict[str, list[MotionReport]]:
         found: dict[str, list[MotionReport]] = {}
+        askers = self._current_askers() if news.reports else ()
         for report in news.reports:
             known = [each for each in report.answers if each.robot in self._routes]
             flooded = tuple(each for each in known if self._routes[each.robot].for_all)
             # Only the first copy of a report is used, so each copy lists all the flooded questions.
-            answers = {self._routes[each.robot].hop: flooded for each in flooded}
+            hops = [self._routes[each.robot].hop for each in flooded if each.robot in askers]
+            answers = dict.fromkeys(hops, flooded)
             for each in known:
                 if each not in flooded and each in news.questions:
                     answers[each.robot] = (*flooded, each)

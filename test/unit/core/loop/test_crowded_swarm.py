@@ -1,13 +1,15 @@
 """A swarm whose heartbeats take much of the channel sends no bursts, which would keep it full."""
 
 from collections import Counter
+from functools import partial
 
 import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm, policy
 from swarm_testing.wifi.run import Run, measure
+from swarm_testing.wifi.witness import STOP
 from swarm_testing.wifi.workload import Workload
 
-from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.fusion import pace
 from swarm_consensus.core.membership.overlay import CROWDED_ROBOTS_MIN
@@ -17,6 +19,7 @@ from swarm_consensus.core.runtime.sender import Sender
 from swarm_consensus.core.subjects.coordinator import PARTIAL_TABLE
 from swarm_consensus.core.transport.frame import TrafficClass
 from swarm_consensus.core.transport.links import Links
+from swarm_consensus.features.stop.messages import StopRequest
 from swarm_consensus.simulation.access_point import ACCESS_POINT
 
 pytestmark = pytest.mark.slow
@@ -114,6 +117,21 @@ def test_robots_that_fail_together_are_missed_within_seconds():
     assert {swarm.status(robot).status.alive for robot in swarm.running} == {
         tuple(sorted(swarm.running))
     }
+
+
+@pytest.mark.parametrize('robots', [20, ROBOTS])
+def test_stop_that_is_requested_at_every_robot_does_not_fill_the_channel(robots):
+    run = Run(Workload(robots=robots, hz=0, decisions=0, warm=1, seconds=0.6, drain=0))
+    world = run.world
+    began_ns = world.now_ns
+    # No robot has a gate, so each request waits for the answers until its timeout.
+    for number, robot in enumerate(world.robots):
+        request = StopRequest(0, True, 5 * SECOND)
+        world.at(began_ns + number * MILLISECOND, partial(world.put, robot, request))
+    figures = run.measure()
+    assert max(run.witness.waits_ms(STOP, began_ns)) < 50
+    assert (figures.quorum_losses, figures.suspected, figures.new_leaders) == (0, 0, 0)
+    assert figures.one_way_p50_ms < 100
 
 
 @pytest.fixture(scope='module')

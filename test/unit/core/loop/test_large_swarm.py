@@ -14,7 +14,12 @@ from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.core.membership.ring import ring_neighbours
 from swarm_consensus.features.keyvalue.messages import KeyValueResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put
-from swarm_consensus.features.stop.messages import StopNotification, StopRequest, StopResponse
+from swarm_consensus.features.stop.messages import (
+    ReleaseRequest,
+    StopNotification,
+    StopRequest,
+    StopResponse,
+)
 from swarm_consensus.features.stop.protocol.messages import Motion
 from swarm_consensus.simulation.network import Faults
 
@@ -162,6 +167,48 @@ def test_origin_repeats_stop_for_robot_that_missed_it_and_hears_no_relay(origin,
     world.put(origin, StopRequest(1, True, 0))
     run_gates(swarm, 0.3)
     assert gap_ms * MILLISECOND < first_held(swarm, began_ns)[far] < 160 * MILLISECOND
+
+
+def stop_at_every_robot(swarm):
+    run_gates(swarm, 4)
+    for robot in swarm.robots:
+        swarm.world.put(robot, StopRequest(1, True, 10 * SECOND))
+        swarm.run(0.01)
+
+
+@pytest.mark.slow
+def test_robots_that_are_all_asked_to_stop_take_turns_and_learn_all_stops():
+    swarm = settled()
+    stop_at_every_robot(swarm)
+    run_gates(swarm, 9)
+    for robot in swarm.robots:
+        (answer,) = swarm.outputs(robot, StopResponse)
+        assert [each.motion for each in answer.robots] == [Motion.AT_REST] * ROBOTS
+        assert len(swarm.latest(robot, StopNotification).stops) == ROBOTS
+
+
+@pytest.mark.slow
+def test_release_of_the_first_stops_makes_the_later_ones_urgent():
+    swarm = settled()
+    stop_at_every_robot(swarm)
+    known = swarm.latest(swarm.leader, StopNotification).stops
+    assert len(known) < ROBOTS
+    swarm.world.put(swarm.leader, ReleaseRequest(2, known, '', SECOND))
+    swarm.run(0.1)
+    for robot in swarm.robots:
+        stops = swarm.latest(robot, StopNotification).stops
+        assert stops and set(known).isdisjoint(stops)
+
+
+@pytest.mark.slow
+def test_robot_without_a_link_to_the_asking_one_is_reported():
+    swarm = settled()
+    far = max({*swarm.robots} - {LEARNER, *ring_neighbours(LEARNER, swarm.robots)})
+    swarm.world.network.miss([(LEARNER, far), (far, LEARNER)])
+    swarm.world.put(LEARNER, StopRequest(1, False, SECOND))
+    swarm.run(1.1)
+    (answer,) = swarm.outputs(LEARNER, StopResponse)
+    assert [each.motion for each in answer.robots] == [Motion.RELEASED] * ROBOTS
 
 
 @pytest.mark.slow
