@@ -37,6 +37,7 @@ from swarm_consensus.inference.errors import (
     with_model,
 )
 from swarm_consensus.inference.loading import Network, load
+from swarm_consensus.inference.node.background_engine import BackgroundEngine
 from swarm_consensus.inference.node.belief_rate import BeliefRate
 from swarm_consensus.inference.node.camera_health import CameraHealth
 from swarm_consensus.inference.node.diagnostics import InferenceReport, fallback_findings
@@ -86,6 +87,7 @@ class InferenceNode(ManagedNode):
         self._status: InferenceStatusTopics | None = None
         self._timer: Any = None
         self._address_watch: AddressWatch | None = None
+        self._engine = BackgroundEngine(self.raise_in_executor)
         # Belief numbering continues when the node is reconfigured.
         self._belief_numbers = itertools.count(1)
         self._settings = NodeParameters(
@@ -248,6 +250,7 @@ class InferenceNode(ManagedNode):
         self._resume_reading()
 
     def release(self) -> None:
+        self._engine.stop()
         if self._worker is not None:
             self._worker.stop()
             self._worker = None
@@ -383,6 +386,7 @@ class InferenceNode(ManagedNode):
         assert self._adoption is not None and self._input is not None
         assert self._rate is not None and self._output is not None and self._status is not None
         self._rate.expire_flow_limit()
+        self._engine.follow(self._loaded.model.info)
         if self._following is not None:
             self._following.retry_waiting_version()
         self._frames.counters.superseded = self._worker.superseded + self._frames.skipped

@@ -20,6 +20,7 @@ import pytest
 from rclpy.qos import DurabilityPolicy, QoSProfile, qos_profile_sensor_data
 from sensor_msgs.msg import CompressedImage, Image, LaserScan
 from std_msgs.msg import Float32MultiArray, String
+from swarm_testing.fake_gpu import PROVIDERS, FakeGpu
 from swarm_testing.finding_codes import produces
 from swarm_testing.idleness import assert_idle, threads_of
 from swarm_testing.node_probe import NodeProbe
@@ -461,6 +462,44 @@ def test_execution_provider_fallback_raises_a_warning(processes, probe, model):
     assert 'CUDAExecutionProvider' in counters(diagnostics)['fallback']
     (finding,) = findings_from_text(counters(diagnostics)['findings'])
     assert finding.text.startswith('running on CPUExecutionProvider: CUDAExecutionProvider')
+
+
+@pytest.fixture
+def gpu(processes, tmp_path, monkeypatch):
+    gpu = FakeGpu(tmp_path / 'gpu', monkeypatch)
+    processes.environment = {**processes.environment, **gpu.variables}
+    return gpu
+
+
+def test_beliefs_continue_while_engines_of_the_first_and_a_pushed_file_are_built(
+    gpu, processes, probe, model, tmp_path
+):
+    gpu.set('building')
+    node = start(processes, model=str(model), providers=list(PROVIDERS), input_timeout=0.0)
+    sensor = Sensor(probe, Image)
+    red = image(solid(255, 0, 0))
+    sensor.ready(red)
+    probe.wait_for(lambda: gpu.builders)
+    sensor.answer(red)
+    probe.wait_for(lambda: 'has no engine yet' in counters(sensor.diagnostics).get('fallback', ''))
+    gpu.clear('building')
+    probe.wait_for(lambda: counters(sensor.diagnostics)['fallback'] == '')
+
+    gpu.set('building')
+    pushed = mean_colour_model(tmp_path / 'pushed.onnx', ['n', 3, 4, 4])
+    offer = {'revision': 7, 'path': str(pushed)}
+    statuses = probe.collect(String, 'model_status')
+    publisher = probe.publisher(String, 'model_assignments', latched_qos(1))
+    publisher.publish(String(data=json.dumps({'mean': {'candidate': offer, 'time_max_s': 60.0}})))
+    probe.wait_for(lambda: statuses and 'building a TensorRT engine' in statuses[-1].data)
+    assert sensor.answer(red).model_hash == hash_file(model)
+    gpu.clear('building')
+    probe.wait_for(lambda: json.loads(statuses[-1].data)['accepted'])
+    publisher.publish(String(data=json.dumps({'mean': {'current': offer}})))
+    probe.wait_for(lambda: counters(sensor.diagnostics)['model_hash'] == hash_file(pushed))
+
+    assert counters(sensor.diagnostics)['fallback'] == ''
+    assert len(gpu.builders) == 2 and node.pid not in gpu.builders
 
 
 # -- parameters -----------------------------------------------------------------------------------

@@ -87,9 +87,13 @@ class FakeGpu:
         self.cache = directory / 'swarm_consensus' / 'engines'
         (directory / 'sitecustomize.py').write_text(f'import {__name__}\n{__name__}.install()\n')
         paths = [directory, Path(__file__).parents[1], os.environ.get('PYTHONPATH')]
-        monkeypatch.setenv('PYTHONPATH', os.pathsep.join(map(str, filter(None, paths))))
-        monkeypatch.setenv(VARIABLE, str(directory))
-        monkeypatch.setenv('XDG_CACHE_HOME', str(directory))
+        self.variables = {
+            'PYTHONPATH': os.pathsep.join(map(str, filter(None, paths))),
+            VARIABLE: str(directory),
+            'XDG_CACHE_HOME': str(directory),
+        }
+        for name, text in self.variables.items():
+            monkeypatch.setenv(name, text)
         install(monkeypatch.setattr)
 
     def set(self, fault, text=''):
