@@ -464,18 +464,15 @@ def test_execution_provider_fallback_raises_a_warning(processes, probe, model):
     assert finding.text.startswith('running on CPUExecutionProvider: CUDAExecutionProvider')
 
 
-@pytest.fixture
-def gpu(processes, tmp_path, monkeypatch):
-    gpu = FakeGpu(tmp_path / 'gpu', monkeypatch)
-    processes.environment = {**processes.environment, **gpu.variables}
-    return gpu
-
-
 def test_beliefs_continue_while_engines_of_the_first_and_a_pushed_file_are_built(
-    gpu, processes, probe, model, tmp_path
+    processes, probe, model, tmp_path, monkeypatch
 ):
+    gpu = FakeGpu(tmp_path / 'gpu', monkeypatch)
     gpu.set('building')
-    node = start(processes, model=str(model), providers=list(PROVIDERS), input_timeout=0.0)
+    # The stand-in needs a new interpreter, and not a fork.
+    command = ['env', *map('='.join, gpu.variables.items()), sys.executable, '-m']
+    arguments = ros_arguments(model=str(model), providers=list(PROVIDERS), input_timeout=0.0)
+    node = processes.start([*command, InferenceNode.__module__, *arguments])
     sensor = Sensor(probe, Image)
     red = image(solid(255, 0, 0))
     sensor.ready(red)
