@@ -130,6 +130,6 @@ class SensorInput:
             self._node.get_logger().warning(f'the switch to UDP failed: {error}')
             return
         self._node.restart_process(
-            'the shared memory of a driver with default settings is too small for large frames: '
-            'this node restarts with UDP'
+            'most frames are lost, and the shared memory of a driver with default settings is too '
+            'small for large frames: this node restarts with UDP'
         )

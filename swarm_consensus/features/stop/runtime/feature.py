@@ -51,15 +51,12 @@ from swarm_consensus.features.stop.protocol.releases import (
     StopReleases,
 )
 from swarm_consensus.features.stop.runtime.records import kept_stops, stops_record
-from swarm_consensus.features.stop.runtime.routes import StopRoutes
+from swarm_consensus.features.stop.runtime.routes import ASK_NS, StopRoutes
 from swarm_consensus.features.stop.settings import StopSettings
 
 # How long a motion report is valid, and how long a robot stays at rest after reporting rest.
 VALID_NS = SECOND
 GRACE_NS = 3 * SECOND // 2
-ASK_NS = SECOND // 5
-# A caller's questions to a crowded swarm are this much rarer, since each costs 3 packets a robot.
-CROWDED_POLL_STRETCH = 2
 REPEAT_NS_MAX = SECOND
 LISTEN_NS = 3 * SECOND
 GATE_NS = SECOND // 2
@@ -397,7 +394,7 @@ class StopFeature(Feature):
 
     def _pace_polls(self, now_ns: int) -> None:
         self.fleet.may_poll = self._routes.may_ask_all(now_ns)
-        self.fleet.poll_stretch = CROWDED_POLL_STRETCH if self._sender.overlay.is_crowded else 1
+        self.fleet.poll_stretch = self._routes.poll_stretch
 
     def _send_news(self, news: StopNews, now_ns: int) -> None:
         parts: Iterable[tuple[StopNews, tuple[str, ...]]] = ((news, ()),)

@@ -38,9 +38,13 @@ RELAY_FIRST = 3
 RELAY_EVERY = 5
 # Further stops are passed on with the heartbeats, since the fleet is already halted.
 URGENT_STOPS_MAX = 2
-# This many robots may ask all others at a time. One counts for ASKING_NS after its last question.
+# The interval of a caller's questions. Each costs three packets a robot, so a crowded swarm waits
+# that long for every ROBOTS_PER_ASK robots.
+ASK_NS = 200 * MILLISECOND
+ROBOTS_PER_ASK = 25
+# This many robots may ask all others at a time. One has finished if its next question is this late.
 ASKING_ROBOTS_MAX = 2
-ASKING_NS = 600 * MILLISECOND
+ASK_DELAY_NS_MAX = 400 * MILLISECOND
 # Waiting robots begin in one of these slots, so that each can hear the previous one.
 TURN_SLOTS = 25
 TURN_SLOT_NS = 20 * MILLISECOND
@@ -75,7 +79,7 @@ class StopRoutes:
         self._overlay = overlay
         self._may_limit_floods = may_limit_floods
         self._turn_ns = zlib.crc32(robot.encode()) % TURN_SLOTS * TURN_SLOT_NS
-        self._asked_all_ns = -ASKING_NS
+        self._asked_all_ns: int | None = None
         self._routes: dict[str, _Route] = {}
         # This robot's own stops at its last broadcast.
         self._announced: tuple[Stop, ...] = ()
@@ -89,6 +93,16 @@ class StopRoutes:
         is_large = bool(overlay.audience) and overlay.channel_robots > FLOODING_ROBOTS_MAX
         return is_large and self._may_limit_floods
 
+    @property
+    def poll_stretch(self) -> int:
+        """The interval of a caller's questions, in multiples of `ASK_NS`."""
+        overlay = self._overlay
+        return -(-overlay.channel_robots // ROBOTS_PER_ASK) if overlay.is_crowded else 1
+
+    @property
+    def _pause_ns(self) -> int:
+        return self.poll_stretch * ASK_NS + ASK_DELAY_NS_MAX
+
     def record_paths(
         self, sender: str, news: StopNews, direct: bool, members: Collection[str], now_ns: int
     ) -> None:
@@ -100,14 +114,16 @@ class StopRoutes:
             if known is None or _order(question) > _order(known.question):
                 for_all = not direct or sender != question.robot
                 in_series = 1
-                if known is not None and known.for_all and now_ns - known.heard_ns < ASKING_NS:
+                if known is not None and known.for_all and now_ns - known.heard_ns < self._pause_ns:
                     in_series += known.in_series
                 self._routes[question.robot] = _Route(question, sender, for_all, now_ns, in_series)
 
     def may_ask_all(self, now_ns: int) -> bool:
         """Return whether it is this robot's turn; of too many, the first by name continue."""
-        is_asking = now_ns - self._asked_all_ns < ASKING_NS
-        since_ns = now_ns - ASKING_NS - (0 if is_asking else self._turn_ns)
+        since_ns = now_ns - self._pause_ns
+        is_asking = self._asked_all_ns is not None and self._asked_all_ns > since_ns
+        if not is_asking:
+            since_ns -= self._turn_ns
         others = sum(
             route.for_all and route.heard_ns > since_ns and (robot < self._robot or not is_asking)
             for robot, route in self._routes.items()

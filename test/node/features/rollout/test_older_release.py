@@ -3,7 +3,6 @@
 import asyncio
 
 import numpy as np
-import pytest
 from swarm_testing.onnx_models import linear_model, split_weights
 from swarm_testing.patience import WAIT_S
 from swarm_testing.released import FIFTH_RELEASE, sources_of
@@ -21,7 +20,6 @@ subjects: {sign: {labels: [stop, go]}}
 """
 
 
-@pytest.mark.every_third_run
 def test_older_robot_takes_a_single_file_and_no_split_one(processes, repository, tmp_path):
     def classifier(name, weight):
         return linear_model(tmp_path / name, [1, 2], weight * np.eye(2, dtype=np.float32))
