@@ -65,7 +65,7 @@ PING_AFTER_NS = SECOND // 4
 PING_NS = SECOND // 10
 # The origin of a stop in a large swarm repeats its broadcast this long after the first. Other
 # robots relay it only unmarked and to a few neighbours, which can take 1 s on a full channel.
-REBROADCAST_AFTER_NS = (40 * MILLISECOND, 120 * MILLISECOND)
+REBROADCAST_AFTER_NS = (80 * MILLISECOND, 160 * MILLISECOND)
 # Number of request ids kept for deduplication.
 REQUESTS_MAX = 256
 # A robot that knows this format persists a stop even before all robots of a new swarm have started.
@@ -419,19 +419,27 @@ class StopFeature(Feature):
     def _broadcast(
         self, message: StopNews | HoldNews, stops: tuple[Stop, ...], now_ns: int
     ) -> None:
-        """Send a message to all robots, with priority on Wi-Fi."""
+        """
+        Send a message to all robots, with priority on Wi-Fi if few robots send such a message.
+
+        Many senders with priority would delay the leader's heartbeats.
+        """
         own = tuple(stop for stop in stops if stop.robot == self._config.robot)
-        is_new = bool(own) and own != self._broadcast_stops and not self._routes.are_many(stops)
+        is_new = bool(own) and own != self._broadcast_stops
         self._broadcast_stops = own
-        if is_new and self._behaviour.marks_new_stops:
-            if not self._marks_elections:
-                self._sender.offer(message, in_class=TrafficClass.LOG)
-            if self._routes.limits_floods:
-                self._rebroadcasts_ns = [now_ns + delay_ns for delay_ns in REBROADCAST_AFTER_NS]
-        elif self._routes.limits_floods and not self._marks_elections:
-            # Robots that heard the questions late would take the turn to ask.
+        limits_floods = self._routes.limits_floods
+        is_first = own == stops or not limits_floods
+        is_first_stop = is_new and is_first and self._behaviour.marks_new_stops
+        if is_first_stop and limits_floods:
+            self._rebroadcasts_ns = [now_ns + delay_ns for delay_ns in REBROADCAST_AFTER_NS]
+        # Robots that heard a further question late would take the turn to ask.
+        needs_priority = is_first_stop or (limits_floods and self._routes.keeps_asking)
+        if needs_priority and not self._marks_elections:
             self._sender.offer(message, in_class=TrafficClass.LOG)
-            return
+            self._sender.skip_linger(TrafficClass.LOG)
+            # With a byte budget, only the usual class is sure to leave before the log.
+            if limits_floods and not self._sender.budgeted:
+                return
         self._sender.offer(message, urgent=True)
 
     @property

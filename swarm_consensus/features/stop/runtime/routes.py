@@ -72,6 +72,7 @@ class StopRoutes:
     Splits a robot's stop messages by receiver.
 
     :param may_limit_floods: False only in the replay of an earlier release.
+    :ivar keeps_asking: whether this robot's last question to all was not the first of its series.
     """
 
     def __init__(self, robot: str, overlay: Overlay, *, may_limit_floods: bool) -> None:
@@ -80,6 +81,7 @@ class StopRoutes:
         self._may_limit_floods = may_limit_floods
         self._turn_ns = zlib.crc32(robot.encode()) % TURN_SLOTS * TURN_SLOT_NS
         self._asked_all_ns: int | None = None
+        self.keeps_asking = False
         self._routes: dict[str, _Route] = {}
         # This robot's own stops at its last broadcast.
         self._announced: tuple[Stop, ...] = ()
@@ -120,15 +122,16 @@ class StopRoutes:
 
     def may_ask_all(self, now_ns: int) -> bool:
         """Return whether it is this robot's turn; of too many, the first by name continue."""
-        since_ns = now_ns - self._pause_ns
-        is_asking = self._asked_all_ns is not None and self._asked_all_ns > since_ns
-        if not is_asking:
-            since_ns -= self._turn_ns
+        is_asking = self._is_asking(now_ns)
+        since_ns = now_ns - self._pause_ns - (0 if is_asking else self._turn_ns)
         others = sum(
             route.for_all and route.heard_ns > since_ns and (robot < self._robot or not is_asking)
             for robot, route in self._routes.items()
         )
         return others < ASKING_ROBOTS_MAX or not self.limits_floods
+
+    def _is_asking(self, now_ns: int) -> bool:
+        return self._asked_all_ns is not None and now_ns - self._asked_all_ns < self._pause_ns
 
     def repeats_with_heartbeat(self, stops: Collection[Stop]) -> bool:
         """Return whether `split` leaves the repeats of these stops to the caller."""
@@ -153,6 +156,7 @@ class StopRoutes:
         """
         neighbours = self._overlay.audience
         if asking and any(each.robot == self._robot for each in news.questions):
+            self.keeps_asking = self._is_asking(now_ns)
             self._asked_all_ns = now_ns
         yield from self._own_news(news, voters, asking=asking, has_leader=bool(leader))
         yield from self._relayed_news(news, neighbours)

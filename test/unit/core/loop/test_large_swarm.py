@@ -166,7 +166,7 @@ def test_origin_repeats_stop_for_robot_that_missed_it_and_hears_no_relay(origin,
     world.network.miss((robot, far) for robot in swarm.robots if robot != origin)
     world.put(origin, StopRequest(1, True, 0))
     run_gates(swarm, 0.3)
-    assert gap_ms * MILLISECOND < first_held(swarm, began_ns)[far] < 160 * MILLISECOND
+    assert gap_ms * MILLISECOND < first_held(swarm, began_ns)[far] < 200 * MILLISECOND
 
 
 def stop_at_every_robot(swarm):
