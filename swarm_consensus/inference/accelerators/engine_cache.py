@@ -29,6 +29,9 @@ ENGINES_MAX = 16
 RETRY_FACTOR = 10
 _RECORD = 'build.json'
 _LOCK = 'build.lock'
+_NAME_DIGITS = 32
+# Matches only our directories, since users may name a cache that has other content.
+_OWN_LOCKS = '[0-9a-f]' * _NAME_DIGITS + f'/{_LOCK}'
 
 
 class BuildState(Enum):
@@ -76,13 +79,12 @@ class EngineDirectory:
     @staticmethod
     def open(cache: Path, key: object) -> EngineDirectory:
         """Find or create the directory for a key, and delete those that were used longest ago."""
-        path = cache / hashlib.sha256(msgspec.json.encode(key)).hexdigest()[:32]
+        path = cache / hashlib.sha256(msgspec.json.encode(key)).hexdigest()[:_NAME_DIGITS]
         path.mkdir(parents=True, exist_ok=True)
         (path / _LOCK).touch()
-        # The lock file shows that a directory is ours; users may name a cache with other content.
         # Another node may delete the same directories meanwhile.
         with suppress(FileNotFoundError):
-            locks = sorted(cache.glob(f'*/{_LOCK}'), key=lambda lock: lock.stat().st_mtime_ns)
+            locks = sorted(cache.glob(_OWN_LOCKS), key=lambda lock: lock.stat().st_mtime_ns)
             for lock in locks[:-ENGINES_MAX]:
                 if lock.parent != path:
                     EngineDirectory(lock.parent)._delete_unless_building()

@@ -232,7 +232,10 @@ def test_invalid_option_of_tensorrt_is_an_error(loaded, option, said):
 
 
 def test_cache_keeps_the_newest_engines_a_running_build_and_foreign_files(tmp_path):
-    (tmp_path / 'foreign').mkdir()
+    foreign_lock = tmp_path / 'foreign' / 'build.lock'
+    foreign_lock.parent.mkdir()
+    foreign_lock.touch()
+    os.utime(foreign_lock, (0, 0))
     directories = []
     with EngineDirectory.open(tmp_path, 'building').locked(lambda: True) as lock:
         os.utime(lock, (0, 0))
@@ -240,6 +243,7 @@ def test_cache_keeps_the_newest_engines_a_running_build_and_foreign_files(tmp_pa
             directories.append(EngineDirectory.open(tmp_path, key).path)
             os.utime(directories[-1] / 'build.lock', (key + 1, key + 1))
     assert [path.exists() for path in directories] == [False] * 3 + [True] * ENGINES_MAX
+    assert foreign_lock.exists()
     assert len(list(tmp_path.iterdir())) == ENGINES_MAX + 2
 
 
