@@ -39,6 +39,7 @@ FRAMES = 60
 WARM_UP_FRAMES = 3
 START_TIMEOUT_S = 60.0
 RESULT_TIMEOUT_S = 10.0
+STOP_TIMEOUT_S = 10.0
 # A dropped frame has no result, so it gets this long to arrive.
 DROP_S = 0.1
 # Only the first frame is due at this rate.
@@ -134,6 +135,11 @@ def _running(camera: Node, who: str, kind: str, rate_hz: float) -> Iterator[_Det
             yield detector
         finally:
             process.terminate()
+            try:
+                process.wait(STOP_TIMEOUT_S)
+            except subprocess.TimeoutExpired:
+                # A node in `rclpy.spin` can miss the signal.
+                process.kill()
 
 
 def _compare(
