@@ -164,6 +164,8 @@ CASES |= {
     'swarm.tasks.serve': case(handler=asyncio.sleep, position=(0.0, 0.0)),
     'swarm.tasks.resolve': case(task=new_task, load=LoadResolution.GIVE_UP),
     'swarm.tasks.confirm': case(task=new_task),
+    # A robot without a gate answers only at the timeout.
+    'swarm.fleet.stop': case(timeout=0.02),
     'swarm.controls.go_to': case(robot=ROBOT, at=(1.0, 1.0)),
     **{
         f'swarm.controls.{x}': case(robot=ROBOT) for x in ('out_of_service', 'charge', 'in_service')
