@@ -145,8 +145,9 @@ def test_waits_for_right_of_way_are_measured_and_end_with_the_node(robot):
 
 
 @pytest.mark.slow
-def test_quorum_loss_counter_counts_crash_but_not_leadership_transfer():
-    swarm, robot = VirtualSwarm(3), Watched()
+@pytest.mark.parametrize(('failover', 'losses'), [('fixed', 1), ('adaptive', 0)])
+def test_quorum_loss_counter_counts_a_timeout_but_no_transfer_or_early_election(failover, losses):
+    swarm, robot = VirtualSwarm(3, failover=failover), Watched()
     first = swarm.elect()
     second, third = (each for each in swarm.robots if each != first)
     swarm.run(2.0)
@@ -157,7 +158,7 @@ def test_quorum_loss_counter_counts_crash_but_not_leadership_transfer():
     for report in swarm.outputs(third, StatusReport):
         robot.report(report.status)
     found = robot.scrape()
-    assert (found['leader_changes_total'], found['quorum_losses_total']) == (3, 1)
+    assert (found['leader_changes_total'], found['quorum_losses_total']) == (3, losses)
 
 
 @needs_prometheus
