@@ -80,7 +80,8 @@ def add_arguments(parser: Parser) -> None:
         used_by=['push'],
         type=seconds,
         metavar='SECONDS',
-        help='time for the transfer and the trials (default: an hour, plus twice the transfer)',
+        help='time for the transfer and the trials (default: 1800; above 64 MiB, 3600 plus twice '
+        'the transfer)',
     )
     add(
         '--refuse-disagreement',

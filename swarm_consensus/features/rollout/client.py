@@ -99,8 +99,8 @@ class RolloutMethods(ClientMethods):
         :param labels: by default those that the file records, or else those in use.
         :param settings: parameters of inference_node that differ from swarm.yaml for this file.
         :param time_max: seconds per image; 0 for twice the present time, and at least 0.1 s.
-        :param deadline: seconds in which the robots must have tried it; by default an hour, plus
-            twice the time of the transfer.
+        :param deadline: seconds in which the robots must have tried it; by default 1800, and
+            above 64 MiB an hour plus twice the time of the transfer.
         :param timeout: of each request, in s.
         :param refuse_disagreement: refuse a file with the same labels that disagrees with the
             running one on most live images.
@@ -306,7 +306,7 @@ class _Push:
             is_tried = all(each.tried == revision for each in self._runners_up(found))
             if holds and warning and is_tried:
                 return RolloutOutcome(Status.UNKNOWN, '', revision, warning)
-            if self.deadline_s is None and found.status.answered:
+            if self.deadline_s is None and len(file.blobs) > 1 and found.status.answered:
                 # The robot's rate may give a later deadline, at which the leader ends the trial.
                 deadline.reset(max(deadline.remaining_s, TRIAL_S))
             await loop.sleep(POLL_S)

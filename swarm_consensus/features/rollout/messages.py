@@ -21,13 +21,17 @@ NEEDS_UPDATE = (
     'update all robots, and remove `format_max`: older releases take only a single file of up to '
     '64 MiB, and cannot refuse one that disagrees'
 )
-# The default deadline has room for a trial that builds an engine, and for a slow transfer.
+# The default deadline of all releases, for a model of up to 64 MiB.
+SINGLE_BLOB_DEADLINE_S = 1800.0
+# A larger model gets this long for its trial and its engine, plus the time of a slow transfer.
 TRIAL_S = 3600.0
 TRANSFER_MARGIN = 2.0
 
 
 def default_deadline_s(file: PushedFile, bytes_per_second: int) -> float:
     """Return the time that the robots get to fetch and try a file."""
+    if len(file.blobs) == 1:
+        return SINGLE_BLOB_DEADLINE_S
     return TRIAL_S + round(TRANSFER_MARGIN * file.size / bytes_per_second)
 
 

@@ -55,6 +55,11 @@ def test_single_file_is_described_as_older_robots_expect(single):
     assert file.extension is None and file.blob == cut(single.read_bytes())[0]
 
 
+def test_single_file_keeps_the_released_default_deadline(single):
+    _, file = read(single)
+    assert default_deadline_s(file, 1_000) == 1800
+
+
 def test_large_split_model_arrives_with_its_hash_and_is_never_held(split, tmp_path):
     resize(tmp_path / 'weights' / 'onnx::0', BLOB_BYTES_MAX + 5)
     tracemalloc.start()
