@@ -17,6 +17,15 @@ STOP_DEADLINE_S = 10.0
 ROBOTS = ('robot_1', 'robot_2', 'robot_3')
 
 
+def wait_or_kill(process: subprocess.Popen[Any]) -> None:
+    """Wait for a process that was asked to exit, and kill it after a timeout."""
+    try:
+        process.wait(STOP_DEADLINE_S)
+    except subprocess.TimeoutExpired:
+        process.kill()
+        process.wait()
+
+
 class Cluster:
     """
     Processes that accept the commands of bench.load.
@@ -73,11 +82,7 @@ class Cluster:
             assert process.stdin is not None
             process.stdin.close()
         for process in self._processes:
-            try:
-                process.wait(STOP_DEADLINE_S)
-            except subprocess.TimeoutExpired:
-                process.kill()
-                process.wait()
+            wait_or_kill(process)
             assert process.stdout is not None
             process.stdout.close()
 

@@ -15,6 +15,7 @@ import threading
 import time
 from typing import Any
 
+from bench.clusters import wait_or_kill
 from bench.rows import percentile, row
 from bench.swarm_processes import Robots, loopback
 
@@ -234,9 +235,5 @@ def ping_pong(size: int = 200) -> tuple[float, float]:
         rclpy.try_shutdown()
         if echo.stdin is not None:
             echo.stdin.close()
-        try:
-            echo.wait(10)
-        except subprocess.TimeoutExpired:
-            echo.kill()
-            echo.wait()
+        wait_or_kill(echo)
     return percentile(times, 50), percentile(times, 99)

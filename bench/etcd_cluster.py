@@ -14,7 +14,7 @@ from typing import Any
 from urllib import request
 from urllib.error import URLError
 
-from bench.clusters import LEADER_DEADLINE_S, STOP_DEADLINE_S, free_ports
+from bench.clusters import LEADER_DEADLINE_S, free_ports, wait_or_kill
 from bench.etcd_client import EtcdClient
 from bench.load import KEYS, WARM_UP_S
 from bench.rows import percentile
@@ -122,9 +122,5 @@ class EtcdCluster:
         for process in self._processes:
             process.terminate()
         for process in self._processes:
-            try:
-                process.wait(STOP_DEADLINE_S)
-            except subprocess.TimeoutExpired:
-                process.kill()
-                process.wait()
+            wait_or_kill(process)
         self._stack.close()

@@ -12,6 +12,7 @@ import sys
 import tempfile
 from types import TracebackType
 
+from bench.clusters import wait_or_kill
 from swarm_consensus.core.processes.domains import reserve_domain_id
 from swarm_consensus.core.processes.middleware import FASTDDS_PROFILES, environment, files
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
@@ -91,8 +92,4 @@ class Robots:
         for process in self._processes:
             process.send_signal(signal.SIGINT)
         for process in self._processes:
-            try:
-                process.wait(10)
-            except subprocess.TimeoutExpired:
-                process.kill()
-                process.wait()
+            wait_or_kill(process)

@@ -29,6 +29,7 @@ from rclpy.serialization import serialize_message
 from sensor_msgs.msg import CompressedImage, Image
 from vision_msgs.msg import Detection2DArray
 
+from bench.clusters import wait_or_kill
 from bench.frames.plain_node import session_of
 from bench.rows import percentile, row
 from bench.swarm_processes import loopback
@@ -39,7 +40,6 @@ FRAMES = 60
 WARM_UP_FRAMES = 3
 START_TIMEOUT_S = 60.0
 RESULT_TIMEOUT_S = 10.0
-STOP_TIMEOUT_S = 10.0
 # A dropped frame has no result, so it gets this long to arrive.
 DROP_S = 0.1
 # Only the first frame is due at this rate.
@@ -135,11 +135,8 @@ def _running(camera: Node, who: str, kind: str, rate_hz: float) -> Iterator[_Det
             yield detector
         finally:
             process.terminate()
-            try:
-                process.wait(STOP_TIMEOUT_S)
-            except subprocess.TimeoutExpired:
-                # A node in `rclpy.spin` can miss the signal.
-                process.kill()
+            # A node that is blocked in `rclpy.spin` sometimes does not exit on SIGTERM.
+            wait_or_kill(process)
 
 
 def _compare(
