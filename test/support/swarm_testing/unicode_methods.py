@@ -164,7 +164,7 @@ CASES |= {
     'swarm.tasks.serve': case(handler=asyncio.sleep, position=(0.0, 0.0)),
     'swarm.tasks.resolve': case(task=new_task, load=LoadResolution.GIVE_UP),
     'swarm.tasks.confirm': case(task=new_task),
-    # A robot without a gate answers only at the timeout.
+    # Without a velocity_gate the robot never reports rest, so the call lasts until its timeout.
     'swarm.fleet.stop': case(timeout=0.02),
     'swarm.controls.go_to': case(robot=ROBOT, at=(1.0, 1.0)),
     **{

@@ -146,7 +146,7 @@ def test_waits_for_right_of_way_are_measured_and_end_with_the_node(robot):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(('failover', 'losses'), [('fixed', 1), ('adaptive', 0)])
-def test_quorum_loss_counter_counts_a_timeout_but_no_transfer_or_early_election(failover, losses):
+def test_quorum_losses_count_leader_timeouts_but_not_transfers_or_fast_failover(failover, losses):
     swarm, robot = VirtualSwarm(3, failover=failover), Watched()
     first = swarm.elect()
     second, third = (each for each in swarm.robots if each != first)
