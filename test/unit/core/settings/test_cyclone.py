@@ -9,6 +9,7 @@ from xml.etree import ElementTree
 import pytest
 
 from swarm_consensus.core.processes import cyclone, middleware
+from swarm_consensus.core.processes.domains import reserve_domain_id
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 
 DELAYS = ('InitialLocatorPruneDelay', 'DiscoveredLocatorPruneDelay')
@@ -110,6 +111,7 @@ def test_cyclone_accepts_generated_config(tmp_path: Path, monkeypatch: pytest.Mo
     monkeypatch.delenv('CYCLONEDDS_URI', raising=False)
     major = cyclone.FORGETS
     monkeypatch.setenv('LD_LIBRARY_PATH', install(tmp_path / 'lib', f'libddsc.so.{major}'))
-    for number, network in enumerate(NETWORKS, start=200):
+    for network in NETWORKS:
         text = middleware.environment(network, robots=3)['CYCLONEDDS_URI']
-        assert domain.Domain(number, text)
+        with reserve_domain_id() as number:
+            assert domain.Domain(number, text)
