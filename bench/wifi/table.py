@@ -51,6 +51,11 @@ CASES = {
         '100 robots, 10 changing committed subjects at 10 Hz',
         '--robots 100 --scenes 10 --changing --decisions 1 --seconds 4 --drain 2',
     ),
+    'all_stop': Case(
+        '100 robots, 10 changing committed subjects, all asked to stop at once',
+        '--robots 100 --scenes 10 --changing --decisions 1 --seconds 1 --drain 6 '
+        '--stop-origins 100 --stop-timeout 5',
+    ),
     'fifty': Case(
         '50 robots, committed, 10 Hz, 4 decisions/s',
         '--robots 50 --decisions 4 --seconds 8.5',

@@ -102,6 +102,8 @@ class Receipt(Generic[MessageT]):
         even its header cannot be trusted.
     :param incarnation: the sender's incarnation; 0 unless accepted.
     :param direct: whether it arrived as a single direct frame.
+    :param broadcast: whether it arrived as a single frame for all robots. A batch that arrived in
+        pieces is neither.
     :param station: whether the header names a station; also set if the frame is rejected.
     """
 
@@ -115,6 +117,7 @@ class Receipt(Generic[MessageT]):
     vouched: bool = True
     incarnation: int = 0
     direct: bool = False
+    broadcast: bool = False
     station: bool = False
 
 
@@ -433,6 +436,7 @@ class Guard(Generic[MessageT]):
             frame=witness,
             incarnation=header.incarnation,
             direct=header.to[:1] == DIRECT_MARK,
+            broadcast=not header.to,
         )
 
     def _on_overheard(

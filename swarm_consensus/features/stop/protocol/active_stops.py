@@ -32,6 +32,10 @@ class ActiveStops:
             return bool(self.by_robot)
         return any(released.get(stop.robot, _NONE) < stop.order for stop in self.by_robot.values())
 
+    def holds(self, stop: Stop) -> bool:
+        """Return whether a stop is active."""
+        return self.by_robot.get(stop.robot) == stop
+
     def next_stop(self, robot: str, incarnation: int) -> Stop:
         """Return a stop that supersedes all known stops of a robot."""
         earlier = [(incarnation, 0), self._released.get(robot, _NONE)]

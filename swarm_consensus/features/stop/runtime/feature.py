@@ -11,7 +11,7 @@ from collections.abc import Collection, Iterable
 from dataclasses import replace
 
 from swarm_consensus.core.base.reasons import EXPIRED
-from swarm_consensus.core.base.units import MILLISECOND, SECOND
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.membership.protocol.messages import Ping
 from swarm_consensus.core.membership.reach import NUMBER_BASE
@@ -22,9 +22,7 @@ from swarm_consensus.core.runtime.proposals import OperationKind
 from swarm_consensus.core.runtime.wire import KINDS
 from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.storage.errors import StorageFull
-from swarm_consensus.core.transport.frame import TrafficClass
 from swarm_consensus.core.transport.guard import Receipt
-from swarm_consensus.core.transport.marks import dscp_by_class
 from swarm_consensus.features.stop.messages import (
     ButtonUpdate,
     GateUpdate,
@@ -41,7 +39,6 @@ from swarm_consensus.features.stop.protocol.messages import (
     HoldNews,
     Motion,
     RobotMotion,
-    Stop,
     StopNews,
 )
 from swarm_consensus.features.stop.protocol.releases import (
@@ -50,6 +47,7 @@ from swarm_consensus.features.stop.protocol.releases import (
     ReleaseStops,
     StopReleases,
 )
+from swarm_consensus.features.stop.runtime.broadcasts import StopBroadcasts
 from swarm_consensus.features.stop.runtime.records import kept_stops, stops_record
 from swarm_consensus.features.stop.runtime.routes import ASK_NS, StopRoutes
 from swarm_consensus.features.stop.settings import StopSettings
@@ -63,9 +61,6 @@ GATE_NS = SECOND // 2
 # After PING_AFTER_NS without the leader, a robot in a large swarm pings the voters every PING_NS.
 PING_AFTER_NS = SECOND // 4
 PING_NS = SECOND // 10
-# The origin of a stop in a large swarm repeats its broadcast this long after the first. Other
-# robots relay it only unmarked and to a few neighbours, which can take 1 s on a full channel.
-REBROADCAST_AFTER_NS = (80 * MILLISECOND, 160 * MILLISECOND)
 # Number of request ids kept for deduplication.
 REQUESTS_MAX = 256
 # A robot that knows this format persists a stop even before all robots of a new swarm have started.
@@ -148,9 +143,7 @@ class StopFeature(Feature):
             config.robot, core.sender.overlay, may_limit_floods=core.behaviour.limits_stop_floods
         )
         self._ping_ns = 0
-        self._broadcast_stops: tuple[Stop, ...] = ()
-        # Times of the remaining repeats of that broadcast, earliest first.
-        self._rebroadcasts_ns: list[int] = []
+        self._broadcasts = StopBroadcasts(core, self._routes)
 
     # -- local requests and the gate ---------------------------------------------------------------
 
@@ -176,6 +169,8 @@ class StopFeature(Feature):
             if request.stop and not self._is_duplicate_request(request.request_id):
                 stop = self.fleet.request_stop()
                 self._log_new_stop(f'stopping all robots: {stop.name}', outputs)
+            if not self._waiting:
+                self._routes.on_caller(now_ns)
             self._pace_polls(now_ns)
             first = self.fleet.poll_motion()
             since = first if request.stop else 0
@@ -303,6 +298,8 @@ class StopFeature(Feature):
         members = self._members
         self._routes.record_paths(receipt.sender, news, receipt.direct, members, now_ns)
         self.fleet.receive(message, members)
+        if receipt.broadcast and any(map(self.fleet.active.holds, news.stops)):
+            self._broadcasts.on_broadcast_heard()
         for stop in self.fleet.stops if self.fleet.active.has_unsaved_changes else ():
             if stop not in known:
                 self._log_new_stop(f'this robot stops: {stop.name}', outputs)
@@ -381,13 +378,11 @@ class StopFeature(Feature):
             news = fleet.take_news(ticked)
             if news is not None:
                 self._send_news(news, now_ns)
-        if self._rebroadcasts_ns and now_ns >= self._rebroadcasts_ns[0]:
-            self._repeat_broadcast()
+            self._broadcasts.step(fleet.stops, now_ns)
         self._notify_gate(outputs)
 
     def _on_release(self) -> None:
-        if not self.fleet.stops:
-            self._rebroadcasts_ns.clear()
+        self._broadcasts.on_release(self.fleet.stops)
         self._routes.on_release()
         if self._routes.limits_floods:
             self.fleet.resend_stops()
@@ -414,48 +409,7 @@ class StopFeature(Feature):
             if to:
                 self._sender.offer(message, to, urgent=True)
             else:
-                self._broadcast(message, part.stops, now_ns)
-
-    def _broadcast(
-        self, message: StopNews | HoldNews, stops: tuple[Stop, ...], now_ns: int
-    ) -> None:
-        """
-        Send a message to all robots, with priority on Wi-Fi if few robots send such a message.
-
-        Many senders with priority would delay the leader's heartbeats.
-        """
-        own = tuple(stop for stop in stops if stop.robot == self._config.robot)
-        is_new = bool(own) and own != self._broadcast_stops
-        self._broadcast_stops = own
-        limits_floods = self._routes.limits_floods
-        is_first = own == stops or not limits_floods
-        is_first_stop = is_new and is_first and self._behaviour.marks_new_stops
-        if is_first_stop and limits_floods:
-            self._rebroadcasts_ns = [now_ns + delay_ns for delay_ns in REBROADCAST_AFTER_NS]
-        # Robots that heard a further question late would take the turn to ask.
-        needs_priority = is_first_stop or (limits_floods and self._routes.keeps_asking)
-        if needs_priority and not self._marks_elections:
-            self._sender.offer(message, in_class=TrafficClass.LOG)
-            self._sender.skip_linger(TrafficClass.LOG)
-            # With a byte budget, only the usual class is sure to leave before the log.
-            if limits_floods and not self._sender.budgeted:
-                return
-        self._sender.offer(message, urgent=True)
-
-    @property
-    def _marks_elections(self) -> bool:
-        """False for a learner of a large swarm, which marks only the class LOG (marks.py)."""
-        return bool(dscp_by_class(self._config.robot, self._config.robots)[TrafficClass.ELECTION])
-
-    def _repeat_broadcast(self) -> None:
-        """Send the active stops to all robots, without a question that each would answer."""
-        del self._rebroadcasts_ns[0]
-        stops = self.fleet.stops
-        if self._routes.are_many(stops):
-            # Several origins have broadcast, and their repeats would fill the channel.
-            return
-        self._sender.offer(StopNews(stops, (), ()), in_class=TrafficClass.LOG)
-        self._sender.skip_linger(TrafficClass.LOG)
+                self._broadcasts.send(message, part.stops, now_ns)
 
     def _save_stops(self, outputs: list[Output]) -> None:
         try:
@@ -492,4 +446,4 @@ class StopFeature(Feature):
 
     def ticks_until_due(self, now_ns: int) -> int:
         """Return the number of ticks, at least 1, until a timer may be due."""
-        return 1 if self._waiting or self._rebroadcasts_ns else self.fleet.ticks_until_due()
+        return 1 if self._waiting or self._broadcasts.has_timer else self.fleet.ticks_until_due()

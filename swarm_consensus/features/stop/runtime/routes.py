@@ -9,7 +9,8 @@ A message that every robot relays costs about ten packets a robot. So a question
 origin is usually not relayed, and a crowded swarm repeats its stops only with the heartbeats.
 
 `swarm stop` makes every robot the origin of a stop and of questions. So only the first two stops
-are urgent, and the robots take turns to ask.
+are urgent, and the robots take turns to ask. In a crowded swarm, a first question also waits for
+its turn, and a new stop goes to the leader instead of all robots (broadcasts.py).
 """
 
 from __future__ import annotations
@@ -18,7 +19,6 @@ from collections.abc import Collection, Iterator
 from dataclasses import replace
 import heapq
 from typing import NamedTuple
-import zlib
 
 from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.membership.overlay import Overlay
@@ -29,6 +29,7 @@ from swarm_consensus.features.stop.protocol.messages import (
     Stop,
     StopNews,
 )
+from swarm_consensus.features.stop.runtime.turns import turn_delay_ns
 
 # Every FLOOD_EVERY-th question to the voters is broadcast, in case links to the voters are missing.
 FLOOD_EVERY = 10
@@ -45,9 +46,6 @@ ROBOTS_PER_ASK = 25
 # This many robots may ask all others at a time. One has finished if its next question is this late.
 ASKING_ROBOTS_MAX = 2
 ASK_DELAY_NS_MAX = 400 * MILLISECOND
-# Waiting robots begin in one of these slots, so that each can hear the previous one.
-TURN_SLOTS = 25
-TURN_SLOT_NS = 20 * MILLISECOND
 
 # A message and its receivers; () means all robots.
 _Addressed = tuple[StopNews, tuple[str, ...]]
@@ -72,18 +70,19 @@ class StopRoutes:
     Splits a robot's stop messages by receiver.
 
     :param may_limit_floods: False only in the replay of an earlier release.
-    :ivar keeps_asking: whether this robot's last question to all was not the first of its series.
+    :ivar asks_in_turn: whether this robot's last question to all had waited for its turn, or
+        continued a series. Other robots that heard it late would take a turn too.
     """
 
     def __init__(self, robot: str, overlay: Overlay, *, may_limit_floods: bool) -> None:
         self._robot = robot
         self._overlay = overlay
         self._may_limit_floods = may_limit_floods
-        self._turn_ns = zlib.crc32(robot.encode()) % TURN_SLOTS * TURN_SLOT_NS
+        self._called_ns = 0
         self._asked_all_ns: int | None = None
-        self.keeps_asking = False
+        self.asks_in_turn = False
         self._routes: dict[str, _Route] = {}
-        # This robot's own stops at its last broadcast.
+        # This robot's own stops that it has broadcast, or sent to the leader.
         self._announced: tuple[Stop, ...] = ()
         # Whether the neighbours were sent a stop since the last release.
         self._has_relayed = False
@@ -94,6 +93,11 @@ class StopRoutes:
         overlay = self._overlay
         is_large = bool(overlay.audience) and overlay.channel_robots > FLOODING_ROBOTS_MAX
         return is_large and self._may_limit_floods
+
+    @property
+    def is_crowded(self) -> bool:
+        """Whether even a robot's first broadcast must wait for its turn."""
+        return self._overlay.is_crowded and self.limits_floods
 
     @property
     def poll_stretch(self) -> int:
@@ -120,24 +124,41 @@ class StopRoutes:
                     in_series += known.in_series
                 self._routes[question.robot] = _Route(question, sender, for_all, now_ns, in_series)
 
+    def on_caller(self, now_ns: int) -> None:
+        """Record that a local caller begins to wait for the reports of all robots."""
+        self._called_ns = now_ns
+
     def may_ask_all(self, now_ns: int) -> bool:
         """Return whether it is this robot's turn; of too many, the first by name continue."""
+        if not self.limits_floods:
+            return True
         is_asking = self._is_asking(now_ns)
-        since_ns = now_ns - self._pause_ns - (0 if is_asking else self._turn_ns)
-        others = sum(
-            route.for_all and route.heard_ns > since_ns and (robot < self._robot or not is_asking)
-            for robot, route in self._routes.items()
+        heard_ns = heapq.nlargest(
+            ASKING_ROBOTS_MAX,
+            (
+                route.heard_ns
+                for robot, route in self._routes.items()
+                if route.for_all and (robot < self._robot or not is_asking)
+            ),
         )
-        return others < ASKING_ROBOTS_MAX or not self.limits_floods
+        # Times from which this robot contends with others for the next turn.
+        starts_ns = [self._called_ns] if self.is_crowded and not is_asking else []
+        if len(heard_ns) == ASKING_ROBOTS_MAX:
+            starts_ns.append(heard_ns[-1] + self._pause_ns)
+        if not starts_ns:
+            return True
+        start_ns = max(starts_ns)
+        delay_ns = 0 if is_asking else turn_delay_ns(f'{self._robot}@{start_ns}', ASK_DELAY_NS_MAX)
+        return now_ns >= start_ns + delay_ns
 
     def _is_asking(self, now_ns: int) -> bool:
         return self._asked_all_ns is not None and now_ns - self._asked_all_ns < self._pause_ns
 
     def repeats_with_heartbeat(self, stops: Collection[Stop]) -> bool:
         """Return whether `split` leaves the repeats of these stops to the caller."""
-        return self._overlay.is_crowded or self.are_many(stops)
+        return self._overlay.is_crowded or self._are_many(stops)
 
-    def are_many(self, stops: Collection[Stop]) -> bool:
+    def _are_many(self, stops: Collection[Stop]) -> bool:
         """Return whether so many stops are active that a further one is not urgent."""
         return self.limits_floods and len(stops) > URGENT_STOPS_MAX
 
@@ -156,9 +177,9 @@ class StopRoutes:
         """
         neighbours = self._overlay.audience
         if asking and any(each.robot == self._robot for each in news.questions):
-            self.keeps_asking = self._is_asking(now_ns)
+            self.asks_in_turn = self.is_crowded or self._is_asking(now_ns)
             self._asked_all_ns = now_ns
-        yield from self._own_news(news, voters, asking=asking, has_leader=bool(leader))
+        yield from self._own_news(news, voters, asking=asking, leader=leader)
         yield from self._relayed_news(news, neighbours)
         for hop, reports in self._by_next_hop(news).items():
             # Two learners have no direct link unless they are neighbours.
@@ -167,18 +188,23 @@ class StopRoutes:
             yield StopNews(news.stops, (), tuple(reports)), (receiver,)
 
     def _own_news(
-        self, news: StopNews, voters: Collection[str], *, asking: bool, has_leader: bool
+        self, news: StopNews, voters: Collection[str], *, asking: bool, leader: str
     ) -> Iterator[_Addressed]:
-        """Broadcast this robot's new stops; send its question to all robots or to the voters."""
+        """Announce this robot's new stops; send its question to all robots or to the voters."""
         questions = tuple(each for each in news.questions if each.robot == self._robot)
         stops = tuple(each for each in news.stops if each.robot == self._robot)
+        is_new = bool(stops) and stops != self._announced
         flood = False
         if questions:
-            flood = asking or (has_leader and questions[0].number % FLOOD_EVERY == 0)
-        if flood or (stops and stops != self._announced and not self.are_many(news.stops)):
+            flood = asking or (bool(leader) and questions[0].number % FLOOD_EVERY == 0)
+        if flood or (is_new and not self.is_crowded and not self._are_many(news.stops)):
             self._announced = stops
             yield StopNews(news.stops, questions, ()), ()
-        elif questions and (others := tuple(each for each in voters if each != self._robot)):
+            return
+        if is_new and self.is_crowded and leader not in ('', self._robot):
+            self._announced = stops
+            yield StopNews(stops, (), ()), (leader,)
+        if questions and (others := tuple(each for each in voters if each != self._robot)):
             yield StopNews(news.stops, questions, ()), others
 
     def _relayed_news(self, news: StopNews, neighbours: tuple[str, ...]) -> Iterator[_Addressed]:

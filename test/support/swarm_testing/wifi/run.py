@@ -73,19 +73,20 @@ class Run:
         lost = max(0, 1 - len(delays_ms) / max(1, world.frames_sent - sent))
 
         if workload.stop:
-            world.put(world.robots[-1], StopRequest(0, True, 0))
+            self._request_stop()
         self._spend(workload.drain)
         waits_ms = [witness.waits_ms(*asked) for asked in self.asked_ns.items()]
         decisions_ms = [round(max(waits), 1) for waits in waits_ms]
         unanswered = sum(waits.count(math.inf) for waits in waits_ms)
         scenes_ms = self._scene_waits_ms(began_ns, ended_ns)
+        stops_ms = witness.waits_ms(STOP, ended_ns, list(filter(world.up, world.robots)))
         return Figures(
             p50_ms=nearest_rank(decisions_ms, 50),
             p95_ms=nearest_rank(decisions_ms, 95),
             unanswered_percent=round(100 * unanswered / max(1, len(waits_ms)) / workload.robots, 2),
             scene_p50_ms=nearest_rank(scenes_ms, 50),
             scene_p95_ms=nearest_rank(scenes_ms, 95),
-            stop_ms=round(max(witness.waits_ms(STOP, ended_ns)), 1) if workload.stop else None,
+            stop_ms=round(max(stops_ms), 1) if workload.stop else None,
             airtime_percent=round(100 * airtime, 1),
             packets_per_s=round(packets.total() / workload.seconds),
             packets_per_s_by_class={
@@ -102,6 +103,14 @@ class Run:
             findings={code: len(robots) for code, robots in witness.findings.items()},
             decisions_ms=decisions_ms,
         )
+
+    def _request_stop(self) -> None:
+        workload, world = self._workload, self.world
+        if workload.stop_without_leader:
+            world.crash(self.witness.statuses[world.robots[-1]].leader)
+        request = StopRequest(0, True, round(workload.stop_timeout * SECOND))
+        for robot in filter(world.up, world.robots[-workload.stop_origins :]):
+            world.put(robot, request)
 
     def _boot(self) -> DdsWorld:
         configs = self._workload.configs()

@@ -34,6 +34,9 @@ class Workload:
     :param warm: seconds on Wi-Fi before it; the cameras and the video start halfway.
     :param drain: seconds under load after it, for the last answers and the stop.
     :param stop: whether the last robot stops all robots at the end of the measurement.
+    :param stop_origins: so many of the last robots request that stop at once.
+    :param stop_timeout: seconds for which they wait for the motions of all robots.
+    :param stop_without_leader: whether the leader crashes at the moment of the stop.
     :param video: Mbit/s of an unmarked stream from the wired network to a distant laptop.
     :param settled: whether the run waits until the newest format is in use. Otherwise it depends
         on the seed whether a large swarm still sends as the first release did.
@@ -53,6 +56,9 @@ class Workload:
     warm: float = 2
     drain: float = 1
     stop: bool = False
+    stop_origins: int = 1
+    stop_timeout: float = 0
+    stop_without_leader: bool = False
     video: float = 0
     settled: bool = False
     keys: bool = False

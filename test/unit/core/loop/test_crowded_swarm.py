@@ -134,6 +134,16 @@ def test_stop_that_is_requested_at_every_robot_does_not_fill_the_channel(robots)
     assert figures.one_way_p50_ms < 100
 
 
+@pytest.mark.soak
+@pytest.mark.parametrize('stop', [True, False])
+def test_hundred_robots_keep_their_quorum_if_all_are_asked_at_once(stop):
+    run = Run(Workload(robots=100, decisions=0, warm=1, seconds=3, drain=0))
+    for robot in run.world.robots:
+        run.world.put(robot, StopRequest(0, stop, 5 * SECOND))
+    figures = run.measure()
+    assert (figures.quorum_losses, figures.dead, figures.new_leaders) == (0, 0, 0)
+
+
 @pytest.fixture(scope='module')
 def overload():
     """The figures of 100 robots whose beliefs all change."""

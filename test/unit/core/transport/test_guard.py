@@ -61,7 +61,7 @@ def test_valid_frame_is_accepted_with_its_sender() -> None:
     receipt = g.receive(header(), data)
     messages = Note('a'), Note('b')
     assert receipt == Receipt(
-        FrameVerdict.ACCEPTED, 'r2', messages, Contact.FIRST, incarnation=1000
+        FrameVerdict.ACCEPTED, 'r2', messages, Contact.FIRST, incarnation=1000, broadcast=True
     )
     assert g.receive(header(sequence=2), data).contact is Contact.SAME
     assert counts(g.counters) == {'accepted': 2}
