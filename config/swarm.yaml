@@ -1246,16 +1246,26 @@ subjects:
     labels: [stop, yield, go]
     # Path of a text file with one label per line, or of a JSON file, instead of `labels`.
     #labels_file: ""
+    # Instead of `labels`: the names of the numbers that the robots measure. The answer has a value
+    # and a 95 % interval for each.
+    #numbers: []
+    # For `numbers`, one for all or one for each: an answer is DECIDED if its interval reaches no
+    # further than this from the value, and is revised when the value has moved by this much.
+    # Between 0 and 1000000000000.
+    #tolerance: []
+    # Those of `numbers` that are angles in radians, and wrap round.
+    #angles: []
     # Consistency level: `fused` never waits for a majority, `agreed` needs no leader and tolerates
     # robots that lie, `committed` goes into the replicated log. One of fused, agreed, committed.
     #level: committed
-    # Probability that the best label must reach. Between 0 and 1.
+    # Probability that the best label must reach. Not for `numbers`. Between 0 and 1.
     #confidence: 0.8
     # How much the robots share their mistakes: with `fusion: log_linear`, n beliefs count as n / (1
     # + (n - 1) * correlation). Use 0.9 if they run the same model, or measure it with `swarm
     # calibrate`. 0: their errors are independent. Between 0 and 1.
     #correlation: 0.0
-    # How many robots must have evidence: `majority`, `all` or a number.
+    # How many robots must have evidence: `majority`, `all` or a number. With `fusion: any`, a sure
+    # sighting needs no quorum, and `majority` means `all`.
     #quorum: majority
     # Time to wait, once there is a quorum, for live robots that have no evidence yet. Between 0 and
     # 60 s.
@@ -1290,7 +1300,8 @@ subjects:
     # NOT_ROBUST while the network is too sparse to tolerate that many. Between 0 and 127 robots.
     #liars: 0
     # How evidence is combined: `log_linear` (product of likelihoods), `linear` (mean, more
-    # cautious) or `median`. Level `agreed` also has `plurality`, `weighted_plurality`,
+    # cautious), `median`, or `any` (one robot that is sure of the second of two labels is enough).
+    # Level `agreed` lacks `any`, and for labels also has `plurality`, `weighted_plurality`,
     # `trimmed_mean` and your own rules as `package.module:function`.
     #fusion: log_linear
     # Level `agreed`: how many robots must make the same proposal. 0: one more than the number of

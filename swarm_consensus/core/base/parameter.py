@@ -60,6 +60,7 @@ class Parameter:
     :param choices: the only values allowed, for str (each element of a list).
     :param element: type of a list's elements; needed only if the default is empty.
     :param tunable: whether `ros2 param set` may change it while the node is active.
+    :param may_be_single: for a list, whether swarm.yaml may give one item without brackets.
     :param required: whether swarm.yaml must set it, because there is no sensible default.
     :param alike: whether all robots must have the same value, so swarm.yaml sets it once.
     :param file: whether the value names a file that must exist. In swarm.yaml, paths are relative
@@ -78,6 +79,7 @@ class Parameter:
     required: bool = False
     alike: bool = False
     file: bool = False
+    may_be_single: bool = False
 
 
 # Compared by identity, because `Annotated` caches equal arguments and 1 == 1.0.
@@ -103,6 +105,7 @@ class Option:
     alike: bool = False
     compared: bool = False
     file: bool = False
+    may_be_single: bool = False
     words: tuple[str, ...] = ()
     entries: tuple[str, type[SettingsGroup]] | None = None
 
@@ -242,6 +245,7 @@ class _Field:
             required=option.required,
             alike=option.alike,
             file=option.file,
+            may_be_single=option.may_be_single,
         )
 
 

@@ -36,11 +36,13 @@ class BestLabel:
 
     :param index: index of the label.
     :param disagreement: who says what, if the robots contradict each other; otherwise ''.
+    :param numbers: the answer of a subject of numbers, which has no label (estimates.py).
     """
 
     index: int
     confidence: float
     disagreement: str = ''
+    numbers: str = ''
 
 
 def backing(of_label: _PerRobot, of_favourite: _PerRobot, weights: _PerRobot) -> float:

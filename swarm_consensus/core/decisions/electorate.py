@@ -70,7 +70,7 @@ def applies_to_pool(policy: Policy, own: Policy) -> bool:
     # A decision of the log gives all that the level fused promises, but not the other way round.
     if policy.level not in (own.level, Level.FUSED):
         return False
-    if (policy.labels, policy.gossip) != (own.labels, own.gossip):
+    if (policy.labels, policy.numbers, policy.gossip) != (own.labels, own.numbers, own.gossip):
         return False
     # Other gossip delivers the evidence already fused.
     return own.gossip is Gossip.EXACT or (

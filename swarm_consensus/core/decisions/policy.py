@@ -10,7 +10,17 @@ answer without the requested robustness against liars is NOT_ROBUST.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+import math
+
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.estimates import (
+    Quantity,
+    estimates_for,
+    is_within_tolerance,
+    measurement_problem,
+)
+from swarm_consensus.core.decisions.rule_names import ANY, NUMBER_RULES
 from swarm_consensus.core.decisions.types import Gossip, Level
 
 # Size of the policy cache; larger than the number of concurrently open subjects.
@@ -37,6 +47,8 @@ class Policy:
     :param support: at AGREED, the number of robots that must make the same proposal. It is not
         the support of a decision by evidence.
     :param liars: number of lying robots that robust gossip tolerates.
+    :param numbers: what the robots measure, if the subject has no labels (estimates.py).
+        `labels_hash` is then their `numbers_hash`.
     """
 
     name: str
@@ -58,6 +70,30 @@ class Policy:
     expires_after_ns: int = 0
     keep_ns: int = 0
     correlation: float = 0.0
+    numbers: tuple[Quantity, ...] = ()
+
+    @property
+    def takes_evidence(self) -> bool:
+        """Return whether sensors can decide the subject, and not only proposals."""
+        return bool(self.labels or self.numbers)
+
+    @property
+    def needs_live_format(self) -> bool:
+        """Return whether a robot without LIVE_FORMAT cannot have this policy."""
+        return bool(self.numbers) or self.fusion == ANY
+
+    def is_valid_row(self, row: Sequence[float]) -> bool:
+        """Return whether the log-likelihoods, or the measurement, of some evidence are valid."""
+        if self.numbers:
+            return not measurement_problem(self.numbers, row)
+        return 0 < len(row) == len(self.labels) and all(map(math.isfinite, row))
+
+    def is_same_answer(self, choice: str, other: str) -> bool:
+        """Return whether two choices are the same label, or numbers within the tolerance."""
+        if not self.numbers:
+            return choice == other
+        values = [estimate.value for estimate in estimates_for(self.numbers, other)]
+        return is_within_tolerance(self.numbers, choice, values)
 
     @property
     def is_revisable(self) -> bool:
@@ -116,16 +152,18 @@ def labels_max(frame_bytes_max: int) -> int:
     return (frame_bytes_max - EVIDENCE_BYTES) // NUMBER_BYTES
 
 
-def quorum_of(rule: str, robots: int) -> int:
+def quorum_of(rule: str, robots: int, fusion: str = '') -> int:
     """
     Return how many robots must contribute.
 
     :param rule: 'majority', 'all' or a positive integer.
     :param robots: size of the swarm.
+    :param fusion: the subject's fusion rule. With ANY, each robot sees another place, so a majority
+        cannot speak for the rest.
     :raises ValueError: the rule is invalid or exceeds the swarm size.
     """
     if rule == 'majority':
-        return robots // 2 + 1
+        return robots if fusion == ANY else robots // 2 + 1
     if rule == 'all':
         return robots
     try:
@@ -137,6 +175,21 @@ def quorum_of(rule: str, robots: int) -> int:
     if not 1 <= number <= robots:
         raise ValueError(f'quorum is {number}, must be from 1 to the {robots} robots of the swarm')
     return number
+
+
+def kind_problem(
+    *, labels: Sequence[str], has_numbers: bool, level: Level, fusion: str, gossip: Gossip
+) -> str:
+    """Return why keys of a subject do not suit its labels or numbers, or ''; it begins with one."""
+    if has_numbers and labels:
+        return 'numbers cannot be given together with `labels`; use two subjects'
+    if has_numbers and fusion not in NUMBER_RULES:
+        return f"fusion is '{fusion}', but `numbers` need one of {', '.join(NUMBER_RULES)}"
+    if has_numbers and gossip is not Gossip.EXACT:
+        return f"gossip is '{gossip.value}', but `numbers` need `exact`; leave it out"
+    if fusion == ANY and level is not Level.AGREED and len(labels) != 2:
+        return f"fusion is '{ANY}', which needs two labels, of which the second is the sighting"
+    return ''
 
 
 def expiry_problem(level: Level, revise: str) -> str:

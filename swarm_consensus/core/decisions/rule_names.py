@@ -8,8 +8,12 @@ from swarm_consensus.core.decisions.types import Level
 
 # Evidence pools, supported at every level (fusion.py, pooling.py).
 POOLS = ('log_linear', 'linear')
+# Rules for subjects of numbers, at every level (number_fusion.py).
+NUMBER_RULES = (*POOLS, 'median')
+# The robots look at different places, so the surest sighting counts.
+ANY = 'any'
 # Rules for incremental fusion, at the fused and committed levels (fusion.py).
-FUSION_RULES = (*POOLS, 'median')
+FUSION_RULES = (*NUMBER_RULES, ANY)
 # Rules that require all robots to evaluate the same ballots.
 COUNTS = ('plurality', 'weighted_plurality')
 MIDDLES = ('median', 'trimmed_mean')
@@ -41,6 +45,11 @@ def rule_problem(rule: str, level: Level) -> str:
         return f"is '{rule}', must be one of {', '.join(FUSION_RULES)}"
     if rule in AGREED_RULES:
         return ''
+    if rule == ANY:
+        return (
+            f"is '{ANY}', which `level: agreed` lacks: it decides without some of the robots, and "
+            'trusts no single one; use `committed` or `fused`'
+        )
     if not is_entry_point(rule):
         return f"is '{rule}', must be one of {', '.join(AGREED_RULES)}, or package.module:function"
     if not _ENTRY_POINT.fullmatch(rule):

@@ -15,17 +15,26 @@ class SubjectSettings(SettingsGroup):
     labels: tuple[str, ...] = ()
     """The possible answers, in the order of the models' outputs. Empty: the labels stored in the
     subject's classifiers; without classifiers, only proposals decide the subject."""
+    numbers: tuple[str, ...] = ()
+    """Instead of `labels`: the names of the numbers that the robots measure. The answer has a value
+    and a 95 % interval for each."""
+    tolerance: Annotated[tuple[float, ...], Option(0.0, 1e12, may_be_single=True)] = ()
+    """For `numbers`, one for all or one for each: an answer is DECIDED if its interval reaches no
+    further than this from the value, and is revised when the value has moved by this much."""
+    angles: tuple[str, ...] = ()
+    """Those of `numbers` that are angles in radians, and wrap round."""
     level: Literal['fused', 'agreed', 'committed'] = 'committed'
     """Consistency level: `fused` never waits for a majority, `agreed` needs no leader and tolerates
     robots that lie, `committed` goes into the replicated log."""
     confidence: Annotated[float, Option(0.0, 1.0)] = 0.8
-    """Probability that the best label must reach."""
+    """Probability that the best label must reach. Not for `numbers`."""
     correlation: Annotated[float, Option(0.0, 1.0)] = 0.0
     """How much the robots share their mistakes: with `fusion: log_linear`, n beliefs count as
     n / (1 + (n - 1) * correlation). Use 0.9 if they run the same model, or measure it with
     `swarm calibrate`. 0: their errors are independent."""
     quorum: str = 'majority'
-    """How many robots must have evidence: `majority`, `all` or a number."""
+    """How many robots must have evidence: `majority`, `all` or a number. With `fusion: any`, a
+    sure sighting needs no quorum, and `majority` means `all`."""
     settle_ns: Annotated[int, Option(0.0, 60.0, 's')] = 50 * MILLISECOND
     """Time to wait, once there is a quorum, for live robots that have no evidence yet."""
     deadline_ns: Annotated[int, Option(0.01, 3600.0, 's')] = SECOND
@@ -56,8 +65,9 @@ class SubjectSettings(SettingsGroup):
     NOT_ROBUST while the network is too sparse to tolerate that many."""
     fusion: str = 'log_linear'
     """How evidence is combined: `log_linear` (product of likelihoods), `linear` (mean, more
-    cautious) or `median`. Level `agreed` also has `plurality`, `weighted_plurality`, `trimmed_mean`
-    and your own rules as `package.module:function`."""
+    cautious), `median`, or `any` (one robot that is sure of the second of two labels is enough).
+    Level `agreed` lacks `any`, and for labels also has `plurality`, `weighted_plurality`,
+    `trimmed_mean` and your own rules as `package.module:function`."""
     support: Annotated[int, Option(0, 256, 'robots')] = 0
     """Level `agreed`: how many robots must make the same proposal. 0: one more than the number of
     tolerated liars."""

@@ -19,12 +19,12 @@ from collections import OrderedDict
 from collections.abc import Callable, Collection
 from dataclasses import dataclass, field
 from enum import Enum
-import math
 
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.decisions.absences import AbsentRobots
 from swarm_consensus.core.decisions.contest import Contest
 from swarm_consensus.core.decisions.policy import Policies, Policy
+from swarm_consensus.core.decisions.rule_names import ANY
 from swarm_consensus.core.decisions.summary import BeliefBounds
 from swarm_consensus.core.decisions.table import AgreedRule, BeliefTable, Fused, HeldBelief
 from swarm_consensus.core.decisions.timers import SubjectTimers
@@ -180,7 +180,7 @@ class Subjects:
         if not self.has_settled_quorum(subject, now_ns, alive, under) and not is_late:
             return None
         robots = self._count_contributors(opened, policy, now_ns)
-        fused = self._swarm_fusion(opened, policy, now_ns) if robots >= policy.quorum else None
+        fused = self._quorum_fusion(opened, policy, now_ns)
         if fused is None:
             voters = tuple(opened.table.unexpired_beliefs(policy, now_ns)) if exact else ()
             return Verdict(Status.UNDECIDED, '', 0.0, voters, robots)
@@ -193,7 +193,7 @@ class Subjects:
             status = Status.NOT_ROBUST
         return Verdict(
             status=status,
-            choice=policy.labels[fused.best],
+            choice=fused.choice(policy),
             confidence=fused.confidence,
             voters=fused.voters,
             robots=robots,
@@ -216,6 +216,8 @@ class Subjects:
         is_known = exact or opened.swarm_fusion is not None
         if not is_known:
             return False
+        if _has_sure_sighting(opened, policy, now_ns):
+            return True
         if self._count_contributors(opened, policy, now_ns) < policy.quorum:
             settling.quorum_ns = None
             settling.waited = False
@@ -243,7 +245,7 @@ class Subjects:
             return EvidenceResult.NO_POLICY
         if evidence.labels_hash != policy.labels_hash:
             return EvidenceResult.WRONG_LABELS
-        if not _has_valid_numbers(evidence, len(policy.labels)):
+        if not _is_valid(evidence, policy):
             return EvidenceResult.BAD_VALUES
         age_ns = evidence.age_us * 1000
         if policy.evidence_age_max_ns and age_ns > policy.evidence_age_max_ns:
@@ -309,7 +311,7 @@ class Subjects:
         opened = self._open.get(decision.subject)
         if opened is None:
             return
-        if decision.status is Status.LOW_CONFIDENCE:
+        if decision.status is Status.LOW_CONFIDENCE and opened.policy.labels:
             opened.guesses.add(decision.choice)
         else:
             opened.guesses.clear()
@@ -416,12 +418,7 @@ class Subjects:
     def quorum_fusion(self, subject: str, now_ns: int) -> Fused | None:
         """Return the swarm's fused evidence if a quorum has contributed, or else None."""
         opened = self._open.get(subject)
-        if (
-            opened is None
-            or self._count_contributors(opened, opened.policy, now_ns) < opened.policy.quorum
-        ):
-            return None
-        return self._swarm_fusion(opened, opened.policy, now_ns)
+        return None if opened is None else self._quorum_fusion(opened, opened.policy, now_ns)
 
     def is_best_label_of_any_robot(self, subject: str, label: str, now_ns: int) -> bool:
         """Return whether a label of an open subject is the best of any single robot."""
@@ -435,12 +432,18 @@ class Subjects:
         fused = None if opened is None else self._swarm_fusion(opened, opened.policy, now_ns)
         if opened is None or fused is None:
             return RoundView((), '', 0.0)
-        return RoundView(fused.voters, opened.policy.labels[fused.best], fused.confidence)
+        return RoundView(fused.voters, fused.choice(opened.policy), fused.confidence)
 
     def _count_contributors(self, opened: _OpenSubject, policy: Policy, now_ns: int) -> int:
         if opened.swarm_fusion is not None:
             return opened.swarm_fusion.robots
         return len(opened.table.unexpired_beliefs(policy, now_ns))
+
+    def _quorum_fusion(self, opened: _OpenSubject, policy: Policy, now_ns: int) -> Fused | None:
+        has_quorum = self._count_contributors(opened, policy, now_ns) >= policy.quorum
+        if has_quorum or _has_sure_sighting(opened, policy, now_ns):
+            return self._swarm_fusion(opened, policy, now_ns)
+        return None
 
     def _swarm_fusion(self, opened: _OpenSubject, policy: Policy, now_ns: int) -> Fused | None:
         if policy.gossip is Gossip.EXACT:
@@ -453,11 +456,15 @@ class Subjects:
         )
 
 
-def _has_valid_numbers(evidence: RobotEvidence, labels: int) -> bool:
+def _is_valid(evidence: RobotEvidence, policy: Policy) -> bool:
     return (
-        len(evidence.log_likelihood) == labels
-        and labels > 0
-        and all(map(math.isfinite, evidence.log_likelihood))
+        policy.is_valid_row(evidence.log_likelihood)
         and 0.0 < evidence.weight <= WEIGHT_MAX
         and evidence.age_us >= 0
     )
+
+
+def _has_sure_sighting(opened: _OpenSubject, policy: Policy, now_ns: int) -> bool:
+    """Return whether one robot decides the subject, without a quorum or a wait."""
+    fused = opened.table.fused(policy, now_ns) if policy.fusion == ANY else None
+    return fused is not None and fused.best == 1 and fused.is_sure(policy)

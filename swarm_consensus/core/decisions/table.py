@@ -27,8 +27,9 @@ from swarm_consensus.core.decisions.fusion import (
     normalise,
     spread,
 )
+from swarm_consensus.core.decisions.number_fusion import WeightedRow, fuse_numbers
 from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.rule_names import POOLS
+from swarm_consensus.core.decisions.rule_names import ANY, POOLS
 from swarm_consensus.core.decisions.summary import BeliefBounds, exact_bounds
 from swarm_consensus.core.decisions.types import Level, RobotEvidence
 
@@ -52,6 +53,8 @@ class Fused:
     :param spread: disagreement between the robots, 0..1 (fusion.spread); -1 except at level fused.
     :param doubt: why the requested robustness against lying robots is not guaranteed, or ''.
     :param disagreement: the label of each robot, if `best` is only a guess (contradiction.py).
+        For numbers, why an interval exceeds the tolerance.
+    :param numbers: the answer of a subject of numbers, which has no label (estimates.py).
     """
 
     best: int
@@ -62,10 +65,16 @@ class Fused:
     spread: float
     doubt: str = ''
     disagreement: str = ''
+    numbers: str = ''
+
+    def choice(self, policy: Policy) -> str:
+        """Return the best label, or the text of the numbers."""
+        return self.numbers or policy.labels[self.best]
 
     def is_sure(self, policy: Policy) -> bool:
         """Return whether the result is sure enough for the status DECIDED."""
-        return self.confidence >= policy.confidence and not self.disagreement
+        is_confident = bool(self.numbers) or self.confidence >= policy.confidence
+        return is_confident and not self.disagreement
 
 
 @dataclass(slots=True)
@@ -149,6 +158,7 @@ class BeliefTable:
             oldest_ns=max(0, now_ns - cached.oldest_born_ns),
             spread=cached.spread,
             disagreement=cached.leading.disagreement,
+            numbers=cached.leading.numbers,
         )
 
     def set_rule(self, rule: AgreedRule | None) -> None:
@@ -178,7 +188,7 @@ class BeliefTable:
     def leading_labels_fusion(self, policy: Policy, now_ns: int) -> Contest | None:
         """Return the fusion of the leading labels; None without beliefs or a rule of POOLS."""
         cached = self._cached_unexpired_beliefs(policy, now_ns)
-        if cached.contest is None and cached.beliefs and policy.fusion in POOLS:
+        if cached.contest is None and cached.beliefs and policy.labels and policy.fusion in POOLS:
             bounds = [belief.bounds for belief in cached.beliefs.values()]
             divisor = design_effect(len(bounds), policy.correlation)
             weights = _weights(cached, policy, now_ns) / divisor
@@ -209,10 +219,16 @@ class BeliefTable:
         weights = _weights(cached, policy, now_ns)
         if self._rule is not None:
             cached.leading = self._rule([belief.evidence for belief in cached.beliefs.values()])
+        elif policy.numbers:
+            evidence = {
+                robot: WeightedRow(belief.evidence.log_likelihood, belief.weight(policy, now_ns))
+                for robot, belief in cached.beliefs.items()
+            }
+            cached.leading = fuse_numbers(policy, evidence)
         else:
             cached.leading = self._best_label(cached, weights, policy, now_ns)
         # The other levels have no field for the spread, and it costs as much as the fusion.
-        if policy.level is Level.FUSED:
+        if policy.level is Level.FUSED and policy.labels:
             cached.spread = spread(_rows(cached), weights)
         cached.is_fused = True
 
@@ -230,7 +246,8 @@ class BeliefTable:
             rows = _rows(cached)
             best = best_label_of(fuse(policy.fusion, rows, weights, policy.correlation))
             is_unanimous = not rows[:, best.index].any()
-            if is_unanimous:
+            # Robots that look at different places cannot contradict each other.
+            if is_unanimous or policy.fusion == ANY:
                 return best
             probabilities = normalise(rows)
         return unless_rejected(

@@ -77,13 +77,14 @@ def tuned_policy(policy: Policy, tuning: PolicyTuning | None, robots: int) -> Po
     """Return a policy with a valid tuning, in a swarm of so many robots."""
     if tuning is None:
         return policy
+    quorum = tuning.quorum
     age_max_ns = round(tuning.evidence_age_max * SECOND)
     return replace(
         policy,
         confidence=tuning.confidence,
         correlation=tuning.correlation,
         # A number also holds if the swarm has shrunk below it since.
-        quorum=int(tuning.quorum) if tuning.quorum.isdigit() else quorum_of(tuning.quorum, robots),
+        quorum=int(quorum) if quorum.isdigit() else quorum_of(quorum, robots, policy.fusion),
         settle_ns=round(tuning.settle * SECOND),
         deadline_ns=round(tuning.deadline * SECOND),
         decide_at_deadline=tuning.on_deadline == 'decide',

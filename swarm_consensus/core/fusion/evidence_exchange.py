@@ -133,7 +133,7 @@ class EvidenceExchange(Feature):
         self.needs_step = False
         self.due_ns: int | None = None
         self.used = config.objects or any(
-            policy.labels and (policy.level is not Level.AGREED or policy.revise)
+            policy.takes_evidence and (policy.level is not Level.AGREED or policy.revise)
             for policy in config.policies
         )
         self._relay = Relay(
@@ -284,7 +284,7 @@ class EvidenceExchange(Feature):
         if isinstance(body, Evidence):
             log_likelihood = body.log_likelihood
         else:
-            if policy is not None and policy.fusion in POOLS:
+            if policy is not None and policy.labels and policy.fusion in POOLS:
                 bounds = summary_bounds(body.summary, len(policy.labels))
             # Without numbers, the evidence is rejected as invalid.
             log_likelihood = () if bounds is None else bounds.estimate()

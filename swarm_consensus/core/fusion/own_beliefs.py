@@ -22,9 +22,10 @@ import numpy as np
 from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.decisions.contest import CONFIDENCE_TOLERANCE, NARROW, Contest
-from swarm_consensus.core.decisions.fusion import design_effect
+from swarm_consensus.core.decisions.estimates import measured_pairs
+from swarm_consensus.core.decisions.fusion import design_effect, normalise
 from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.rule_names import POOLS
+from swarm_consensus.core.decisions.rule_names import ANY, POOLS
 from swarm_consensus.core.decisions.subjects import EvidenceResult
 from swarm_consensus.core.decisions.summary import (
     WHOLE_LABELS_MAX,
@@ -48,6 +49,11 @@ RENEWALS_PER_LIFE = 3
 PROBABILITY_STEP = 0.2
 # The summary of one image is sent again at most this often, to list new contenders.
 REFINEMENTS_MAX = 4
+# A measurement matters if a value has changed by more than both so many of its deviations and this
+# part of its tolerance, or a deviation by this factor.
+NOISE_DEVIATIONS = 3.0
+TOLERANCE_PART = 0.25
+DEVIATION_FACTOR = 1.5
 
 
 @value
@@ -265,7 +271,7 @@ def renewal_period_ns(robots: int, life_ns: int | None) -> int:
 
 
 def _is_pooled(policy: Policy) -> bool:
-    return policy.fusion in POOLS and policy.gossip is Gossip.EXACT
+    return bool(policy.labels) and policy.fusion in POOLS and policy.gossip is Gossip.EXACT
 
 
 def _may_refine(stream: _Stream, sent: HeldBelief | None) -> bool:
@@ -276,9 +282,15 @@ def _matters(
     new: HeldBelief, sent: HeldBelief, contest: Contest | None, policy: Policy, now_ns: int
 ) -> bool:
     """Return whether the tables need a belief that would replace `sent`."""
-    step = np.abs(np.exp(new.bounds.upper) - np.exp(sent.bounds.upper)).max()
-    if step > PROBABILITY_STEP or new.evidence.weight != sent.evidence.weight:
+    if new.evidence.weight != sent.evidence.weight:
         return True
+    if policy.numbers:
+        return _changes_numbers(new.evidence, sent.evidence, policy)
+    step = np.abs(np.exp(new.bounds.upper) - np.exp(sent.bounds.upper)).max()
+    if step > PROBABILITY_STEP:
+        return True
+    if policy.fusion == ANY:
+        return _changes_sighting(new, sent, policy, now_ns)
     if contest is not None:
         return _changes_fusion(new, sent, contest, policy, now_ns)
     if policy.level is Level.AGREED:
@@ -288,6 +300,27 @@ def _matters(
     # If no probability changes by more than a factor, neither does a median or a trimmed mean.
     factor = np.abs(new.bounds.upper - sent.bounds.upper).max()
     return bool(policy.half_life_ns or factor > CONFIDENCE_TOLERANCE)
+
+
+def _changes_numbers(new: RobotEvidence, sent: RobotEvidence, policy: Policy) -> bool:
+    """Return whether a measurement differs from the one that was sent by more than its noise."""
+    pairs = measured_pairs(new.log_likelihood), measured_pairs(sent.log_likelihood)
+    for quantity, (number, deviation), (before, before_deviation) in zip(
+        policy.numbers, *pairs, strict=True
+    ):
+        noise = max(NOISE_DEVIATIONS * deviation, TOLERANCE_PART * quantity.tolerance)
+        factor = max(deviation / before_deviation, before_deviation / deviation)
+        if quantity.distance(number, before) > noise or factor > DEVIATION_FACTOR:
+            return True
+    return False
+
+
+def _changes_sighting(new: HeldBelief, sent: HeldBelief, policy: Policy, now_ns: int) -> bool:
+    """Return whether a belief is less sure than the one that was sent, or has become sure."""
+    after, before = (normalise(x.weight(policy, now_ns) * x.bounds.upper) for x in (new, sent))
+    best = int(before.argmax())
+    has_become_sure = before.max() < policy.confidence <= after.max()
+    return bool(has_become_sure or before[best] - after[best] > CONFIDENCE_TOLERANCE)
 
 
 def _changes_fusion(

@@ -148,9 +148,7 @@ class SupportReports:
         if not policy.is_revisable:
             return routine_ns
         reported = self._reported.get(subject)
-        if self._newest_confident_label(subject) != (
-            '' if reported is None else reported.firm_label
-        ):
+        if _is_new_answer(self._newest_confident_label(subject), reported, policy):
             return now_ns
         contest = self._coordinator.subjects.leading_labels_fusion(subject, now_ns)
         if reported is not None and _has_moved(contest, reported.contest, policy):
@@ -169,7 +167,7 @@ class SupportReports:
         if policy.expires_after_ns and life_ns > 0:
             # A lost report would make the decision expire on that learner, so it is repeated.
             delay_ns = max(life_ns // RENEWALS_PER_LIFE, core.config.tick_ns)
-            if before is None or before.firm_label != firm_label:
+            if before is None or _is_new_answer(firm_label, before, policy):
                 delay_ns = min(delay_ns, core.config.belief_resend_ns)
             self._timers.set(subject, now_ns + delay_ns)
 
@@ -185,6 +183,11 @@ class SupportReports:
 def _as_reported(support: Support, now_ns: int) -> ReportedSupport:
     age_us = max(0, -(-(now_ns - support.born_ns) // 1000))
     return ReportedSupport(support.label, support.is_firm, min(support.confidence, 1.0), age_us)
+
+
+def _is_new_answer(firm_label: str, reported: _Reported | None, policy: Policy) -> bool:
+    before = '' if reported is None else reported.firm_label
+    return before != firm_label and not policy.is_same_answer(before, firm_label)
 
 
 def _has_moved(contest: Contest | None, before: Contest | None, policy: Policy) -> bool:

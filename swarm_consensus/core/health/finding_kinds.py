@@ -150,6 +150,12 @@ KEEP_NOT_IN_FORCE = FindingKind(
     meaning="instances are due, but the swarm's format cannot forget them",
     fix='update and start all robots, with no `format_max` below 29',
 )
+SUBJECT_NEEDS_UPDATE = FindingKind(
+    'subject-needs-update',
+    FindingGroup.SWARM,
+    meaning='a subject with `numbers` or `fusion: any` decides nothing beside an older release',
+    fix='update all robots, with no `format_max` below 29',
+)
 TASK_PROBLEM = FindingKind('task-problem', FindingGroup.SWARM, meaning='tasks cannot be assigned')
 KEY_PROBLEM = FindingKind(
     'key-problem', FindingGroup.SWARM, meaning='a change of keys may not be in effect'

@@ -15,9 +15,19 @@ from dataclasses import replace
 from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.belief_flow import BeliefFlow
-from swarm_consensus.core.decisions.types import Command, Decision, Level, Status, no_answer
+from swarm_consensus.core.decisions.policy import Policy
+from swarm_consensus.core.decisions.subjects import EvidenceResult
+from swarm_consensus.core.decisions.types import (
+    LIVE_FORMAT,
+    Command,
+    Decision,
+    Level,
+    Status,
+    no_answer,
+)
 from swarm_consensus.core.fusion.evidence_exchange import EvidenceExchange
 from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.health.finding_kinds import SUBJECT_NEEDS_UPDATE
 from swarm_consensus.core.membership.admission import Admission
 from swarm_consensus.core.runtime.agreed_level import AgreedLevel, AgreedRequestHandler
 from swarm_consensus.core.runtime.core import Core
@@ -27,6 +37,7 @@ from swarm_consensus.core.runtime.proposals import ID_USED
 from swarm_consensus.core.runtime.requests import REQUESTS_MAX
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.state.replicated import Event, Outcome
+from swarm_consensus.core.subjects.belief_health import listed
 from swarm_consensus.core.subjects.belief_timing import BeliefTiming
 from swarm_consensus.core.subjects.messages import (
     BeliefSeen,
@@ -152,6 +163,7 @@ class SubjectRequests(Feature):
         self._admission = admission
         self._flow = flow
         self._sender = core.sender
+        self._formats = core.formats
         self._timing = BeliefTiming(core.config.subjects_open_max)
         # Most subjects are decided within a tick, so the first one is slept through, unless a
         # policy has a shorter timer.
@@ -209,6 +221,13 @@ class SubjectRequests(Feature):
         if policy is None:
             self._coordinator.dropped['NO_POLICY'] += 1
             return
+        if policy.numbers and belief.labels_hash != policy.labels_hash:
+            # A belief may leave out its hash, but its log-likelihoods are no measurement.
+            self._coordinator.dropped[EvidenceResult.WRONG_LABELS.name] += 1
+            return
+        if self._update_reason(policy, now_ns):
+            self._coordinator.dropped['NEEDS_UPDATE'] += 1
+            return
         self._coordinator.record_subject_seen(belief.subject, now_ns)
         self._timing.record(
             belief, policy, now_ns, is_final=self._coordinator.is_final(belief.subject)
@@ -219,8 +238,24 @@ class SubjectRequests(Feature):
             self._evidence.on_own_belief(belief, policy, now_ns)
 
     def findings(self, now_ns: int) -> Iterable[Finding]:
-        """Return the policies that this robot's beliefs are too slow for."""
-        return self._timing.findings(now_ns, is_throttled=bool(self._flow.rate_hz))
+        """Yield the policies that this robot's beliefs are too slow for, or that peers lack."""
+        yield from self._timing.findings(now_ns, is_throttled=bool(self._flow.rate_hz))
+        for policy in self._config.policies:
+            if reason := self._update_reason(policy, now_ns):
+                yield SUBJECT_NEEDS_UPDATE.finding(reason)
+
+    def _update_reason(self, policy: Policy | None, now_ns: int) -> str:
+        """
+        Return why a subject must wait for an update of other robots, or ''.
+
+        An older release would not let its decisions expire, nor pass on its evidence.
+        """
+        if policy is None or not policy.needs_live_format:
+            return ''
+        older = self._formats.robots_without(LIVE_FORMAT, self._members, now_ns)
+        if not older:
+            return ''
+        return f"subject '{policy.name}' needs an update of {listed(older)} to release 0.6.0"
 
     def can_defer_evaluation(self, ticks: int) -> bool:
         """Return whether the subjects with new evidence can be judged `ticks` later."""
@@ -331,6 +366,8 @@ class SubjectRequests(Feature):
             return reason
         if policy is None:
             return ''
+        if policy.numbers:
+            return f"subject '{policy.name}' has `numbers`, and is decided from measurements only"
         if policy.level is Level.FUSED:
             return (
                 f"subject '{policy.name}' has level 'fused' and is decided from beliefs only; a "
@@ -428,6 +465,7 @@ class SubjectRequests(Feature):
         reason = self._guest_refusal_reason(request.subject) or self._queue_refusal_reason(
             request.timeout_ns
         )
+        reason = reason or self._update_reason(self._coordinator.policy(request.subject), now_ns)
         if not request.subject:
             reason = 'the subject is empty'
         if reason:

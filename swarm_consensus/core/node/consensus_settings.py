@@ -10,11 +10,13 @@ from typing import TYPE_CHECKING, Any
 import msgspec
 
 from swarm_consensus.core.comparison.installed import INSTALLED
+from swarm_consensus.core.decisions.estimates import quantities_of
 from swarm_consensus.core.decisions.gossip import gossip_problem, liars_problem
 from swarm_consensus.core.decisions.policy import (
     Policy,
     evidence_age_limit_ns,
     expiry_problem,
+    kind_problem,
     quorum_of,
 )
 from swarm_consensus.core.decisions.rule_names import is_entry_point, rule_problem
@@ -27,7 +29,7 @@ from swarm_consensus.core.settings.consensus import ConsensusSettings, feature_g
 from swarm_consensus.core.settings.swarm_paths import expanded
 from swarm_consensus.core.storage.folder import default_folder, robot_folder
 from swarm_consensus.core.storage.recovery import OnDamage
-from swarm_consensus.core.transport.hashes import labels_hash
+from swarm_consensus.core.transport.hashes import labels_hash, numbers_hash
 from swarm_consensus.core.transport.member_parameters import MemberSettings, RoleSettings
 
 if TYPE_CHECKING:
@@ -98,7 +100,7 @@ def policy_from(name: str, given: SubjectSettings, robots: int) -> Policy:
     if level is None:
         raise ValueError(f"{place}.level is '{given.level}', must be one of {', '.join(LEVELS)}")
     try:
-        quorum = quorum_of(given.quorum, robots)
+        quorum = quorum_of(given.quorum, robots, given.fusion)
     except ValueError as error:
         raise ValueError(f'{place}: {error}') from None
     if not 0 <= given.support <= robots:
@@ -117,11 +119,19 @@ def policy_from(name: str, given: SubjectSettings, robots: int) -> Policy:
         raise ValueError(f'{place}.liars {problem}')
     if given.expires_after_ns and (problem := expiry_problem(level, given.revise)):
         raise ValueError(f'{place}.expires_after {problem}')
+    try:
+        numbers = quantities_of(given.numbers, given.tolerance, given.angles)
+    except ValueError as error:
+        raise ValueError(f'{place}.{error}') from None
+    if problem := kind_problem(
+        labels=labels, has_numbers=bool(numbers), level=level, fusion=given.fusion, gossip=gossip
+    ):
+        raise ValueError(f'{place}.{problem}')
     age_max_ns = evidence_age_limit_ns(given.evidence_age_max_ns, given.expires_after_ns, gossip)
     return Policy(
         name=name,
         labels=labels,
-        labels_hash=labels_hash(labels),
+        labels_hash=numbers_hash(given.numbers) if numbers else labels_hash(labels),
         level=level,
         quorum=quorum,
         confidence=given.confidence,
@@ -138,6 +148,7 @@ def policy_from(name: str, given: SubjectSettings, robots: int) -> Policy:
         expires_after_ns=given.expires_after_ns,
         keep_ns=given.keep_ns,
         correlation=given.correlation,
+        numbers=numbers,
     )
 
 

@@ -183,6 +183,19 @@ class Formats:
             for robot in peers.alive(now_ns)
         )
 
+    def robots_without(self, format_: int, peers: PeerTracker, now_ns: int) -> list[str]:
+        """Return the live robots, including this one, that have announced an older format."""
+        if self.allows(format_):
+            return []
+        return [
+            robot
+            for robot in peers.alive(now_ns)
+            if 0 < self._announced_or_own(robot, peers.silence(robot, now_ns)[1]) < format_
+        ]
+
+    def _announced_or_own(self, robot: str, incarnation: int) -> int:
+        return self.known if robot == self._robot else self.announced_by(robot, incarnation)
+
     def note_implied_format(self, robot: str, incarnation: int, format_: int) -> None:
         """Record that a frame header shows its sender to support a format."""
         self._peer_formats[robot] = (

@@ -32,12 +32,14 @@ def read_value(parameter: Parameter, tree: Tree, path: str) -> Value:
     """
     named = replace(parameter, name=path)
     if isinstance(parameter.default, list):
+        element = replace(parameter, default=_example(element_type(parameter)))
+        if parameter.may_be_single and isinstance(tree, Text):
+            return check_value(named, [read_value(element, tree, path)])
         if not isinstance(tree, YamlList):
             raise ValueError(
                 f'{path} is {_describe_kind(tree)}, but must be {describe_type(named)}'
             )
         # Check elements individually, so that errors include the list index.
-        element = replace(parameter, default=_example(element_type(parameter)))
         values = [
             read_value(element, item, f'{path}[{number}]') for number, item in enumerate(tree.items)
         ]

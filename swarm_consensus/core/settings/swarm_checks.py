@@ -9,8 +9,10 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from pathlib import Path
 
+from swarm_consensus.core.decisions.estimates import quantities_of
 from swarm_consensus.core.decisions.gossip import gossip_problem, liars_problem
-from swarm_consensus.core.decisions.policy import expiry_problem, quorum_of
+from swarm_consensus.core.decisions.policy import expiry_problem, kind_problem, quorum_of
+from swarm_consensus.core.decisions.settings import SubjectSettings
 from swarm_consensus.core.decisions.types import Gossip, Level
 from swarm_consensus.core.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.settings.draft import (
@@ -223,7 +225,7 @@ def _check_labels(draft: SwarmDraft) -> Iterator[Problem]:
         setting = subject.settings.get('labels')
         labels = texts(setting)
         line = subject.name.line if setting is None else setting.line
-        if path in draft.unread:
+        if path in draft.unread or _has_numbers(draft, subject):
             continue
         if not labels:
             level = subject.settings.get('level')
@@ -244,6 +246,34 @@ def _check_labels(draft: SwarmDraft) -> Iterator[Problem]:
                 message = f'label of {len(label)} characters; at most {LABEL_LENGTH_MAX}'
                 yield Problem(line, f'{path}[{number}]: {message}')
             seen.add(label)
+
+
+def _has_numbers(draft: SwarmDraft, subject: EntryDraft) -> bool:
+    return bool(texts(subject.settings.get('numbers'))) or f'{subject.path}.numbers' in draft.unread
+
+
+def _check_numbers(draft: SwarmDraft) -> Iterator[Problem]:
+    keys = ('numbers', 'tolerance', 'angles', 'labels', 'level', 'fusion', 'gossip')
+    for subject in draft.subjects:
+        if any(f'{subject.path}.{key}' in draft.unread for key in keys):
+            continue
+        given = SubjectSettings.from_values({key: x.value for key, x in subject.settings.items()})
+        try:
+            quantities_of(given.numbers, given.tolerance, given.angles)
+            problem = kind_problem(
+                labels=given.labels,
+                has_numbers=bool(given.numbers),
+                level=Level[given.level.upper()],
+                fusion=given.fusion,
+                gossip=Gossip(given.gossip),
+            )
+        except ValueError as error:
+            problem = str(error)
+        if not problem and given.numbers and 'confidence' in subject.settings:
+            problem = 'confidence has no effect with `numbers`, which have `tolerance` instead'
+        if problem:
+            setting = subject.settings.get(problem.partition(' ')[0], subject.name)
+            yield Problem(setting.line, f'{subject.path}.{problem}')
 
 
 def _check_quorum(draft: SwarmDraft) -> Iterator[Problem]:
@@ -399,6 +429,7 @@ _CHECKS = (
     _check_required,
     _check_timers,
     _check_labels,
+    _check_numbers,
     _check_quorum,
     _check_deadlines,
     _check_gossip,

@@ -43,7 +43,7 @@ def approved_verdict(
     verdicts: list[tuple[Verdict | None, int]] = []
     for announced, count in voters.count_by_policy(subject, own):
         policy = None if announced is None else tuned(announced)
-        if policy is not None and policy.labels == file_labels:
+        if policy is not None and policy.labels and policy.labels == file_labels:
             # Peers announce the labels of their file, and the log changes them on all robots.
             policy = replace(policy, labels=own.labels, labels_hash=own.labels_hash)
         if policy is not None and applies_to_pool(policy, own):
@@ -71,13 +71,13 @@ def _replaces(verdict: Verdict, current: Decision | None, policy: Policy) -> boo
     if current is None:
         return True
     is_firm = verdict.status is Status.DECIDED
-    return replaces_decision(current, verdict.choice, is_firm=is_firm, revise=policy.revise)
+    return replaces_decision(current, verdict.choice, policy, is_firm=is_firm)
 
 
-def replaces_decision(current: Decision, label: str, *, is_firm: bool, revise: bool) -> bool:
+def replaces_decision(current: Decision, label: str, policy: Policy, *, is_firm: bool) -> bool:
     """Return whether a verdict for a label replaces the current decision."""
     if current.status is Status.LOW_CONFIDENCE and is_firm:
         # It was a best guess at the deadline, so a firm verdict replaces it even with the same
         # label.
         return True
-    return revise and current.choice != label
+    return policy.revise and not policy.is_same_answer(current.choice, label)

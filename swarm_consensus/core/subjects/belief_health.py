@@ -18,6 +18,7 @@ from typing import Annotated
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.estimates import measurement_problem
 from swarm_consensus.core.decisions.policy import Policies, Policy
 from swarm_consensus.core.decisions.subjects import EvidenceResult
 from swarm_consensus.core.decisions.types import Gossip
@@ -137,6 +138,27 @@ def own_belief_problem(belief: BeliefSeen, policy: Policy | None) -> BeliefProbl
             'beliefs about it are refused; name it under `subjects` in swarm.yaml, or correct what '
             'publishes them',
         )
+    content_problem = _measurement_problem if policy.numbers else _likelihood_problem
+    return content_problem(belief, policy) or _age_problem(belief, policy)
+
+
+def _measurement_problem(belief: BeliefSeen, policy: Policy) -> BeliefProblem | None:
+    if belief.labels_hash != policy.labels_hash:
+        names = ', '.join(quantity.name for quantity in policy.numbers)
+        return BeliefProblem(
+            f'labels {belief.labels_hash}',
+            f"other numbers than '{policy.name}' has",
+            f'they are refused; publish on `measurement` with the names [{names}], in this order',
+        )
+    if problem := measurement_problem(policy.numbers, belief.log_likelihood):
+        cause, _, rule = problem.partition(': ')
+        return BeliefProblem(
+            'values', f"measurements of '{policy.name}' are refused ({cause})", rule
+        )
+    return None
+
+
+def _likelihood_problem(belief: BeliefSeen, policy: Policy) -> BeliefProblem | None:
     count = len(belief.log_likelihood)
     if belief.labels_hash not in (0, policy.labels_hash) and policy.labels:
         return BeliefProblem(
@@ -156,6 +178,10 @@ def own_belief_problem(belief: BeliefSeen, policy: Policy | None) -> BeliefProbl
             f"beliefs about '{policy.name}' with invalid numbers",
             'they are refused; check the output of the model',
         )
+    return None
+
+
+def _age_problem(belief: BeliefSeen, policy: Policy) -> BeliefProblem | None:
     limit_ns, limit = age_limit(policy)
     if not limit_ns or belief.age_ns <= limit_ns:
         return None
@@ -328,7 +354,7 @@ class BeliefHealth:
             identified.
         """
         policy = self._policies.find(subject)
-        if policy is None or not policy.labels or policy.gossip is not Gossip.EXACT:
+        if policy is None or not policy.takes_evidence or policy.gossip is not Gossip.EXACT:
             return ''
         parts = [
             robot + (f' ({why})' if (why := self._no_evidence_reason(robot, policy)) else '')

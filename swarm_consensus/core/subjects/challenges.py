@@ -15,10 +15,11 @@ def is_challenged(
     """Return whether the evidence would replace a decision, now or at the deadline."""
     if support is None:
         return False
-    if current.status is Status.LOW_CONFIDENCE:
+    # Numbers differ in each table, so their deadline would never pass.
+    if current.status is Status.LOW_CONFIDENCE and policy.labels:
         subject = current.subject
         subjects.restart_deadline_on_new_label(subject, support.label, support.confidence, now_ns)
-    return replaces_decision(current, support.label, is_firm=support.is_firm, revise=policy.revise)
+    return replaces_decision(current, support.label, policy, is_firm=support.is_firm)
 
 
 def may_be_transient(
@@ -30,7 +31,7 @@ def may_be_transient(
     While a scene changes, beliefs of the old and the new one can fuse to a third label.
     """
     subject = current.subject
-    if verdict is None or subjects.is_past_deadline(subject, policy, now_ns):
+    if verdict is None or policy.numbers or subjects.is_past_deadline(subject, policy, now_ns):
         return False
     is_change = verdict.choice not in ('', current.choice)
     return is_change and not subjects.is_best_label_of_any_robot(subject, verdict.choice, now_ns)

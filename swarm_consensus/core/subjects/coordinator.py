@@ -237,7 +237,7 @@ class DecisionCoordinator:
         if verdict.status is Status.UNDECIDED:
             evaluation.answers.append(self._end_undecided(subject, verdict, now_ns))
         elif policy.level is Level.FUSED:
-            evaluation.answers.append(self._decide_fused(subject, verdict, now_ns))
+            evaluation.answers.append(self._decide_fused(subject, verdict, policy, now_ns))
         else:
             self._propose_if_due(subject, verdict, evaluation)
 
@@ -250,7 +250,7 @@ class DecisionCoordinator:
         if fused is None:
             return None
         support = Support(
-            label=policy.labels[fused.best],
+            label=fused.choice(policy),
             is_firm=fused.is_sure(policy) and not fused.doubt,
             confidence=fused.confidence,
             born_ns=now_ns - fused.oldest_ns,
@@ -321,9 +321,11 @@ class DecisionCoordinator:
         latency_s = elapsed_ns * 1e-9
         return replace(answer, voters=verdict.voters, latency_s=latency_s, robots=verdict.robots)
 
-    def _decide_fused(self, subject: str, verdict: Verdict, now_ns: int) -> Decision | None:
+    def _decide_fused(
+        self, subject: str, verdict: Verdict, policy: Policy, now_ns: int
+    ) -> Decision | None:
         self.subjects.mark_evictable(subject)
-        if self._fused.is_unchanged(subject, verdict):
+        if self._fused.is_unchanged(subject, verdict, policy):
             return None
         has_same_basis = self._fused.has_same_basis(subject, verdict)
         decision = self._fused.revise(
@@ -377,7 +379,7 @@ class DecisionCoordinator:
         """Process a new agreed or committed decision, and return the answer to publish, if any."""
         subject = decision.subject
         policy = self.policies.find(subject)
-        if policy is None or not policy.labels:
+        if policy is None or not policy.takes_evidence:
             return decision
         if is_proposed(decision):
             # Only what the sensors see after a proposal may overrule it.
@@ -434,7 +436,7 @@ class DecisionCoordinator:
     def accepts_evidence(self, subject: str) -> bool:
         """Return whether this robot accepts peers' evidence on a subject."""
         policy = self.policies.find(subject)
-        if policy is None or not policy.labels or not self.exchanges_beliefs(policy):
+        if policy is None or not policy.takes_evidence or not self.exchanges_beliefs(policy):
             return False
         return policy.gossip is not Gossip.AVERAGING and not self.is_final(subject)
 

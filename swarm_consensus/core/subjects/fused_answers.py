@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import OrderedDict
 
+from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.types import Decision, Level, Verdict
 
 # An answer is published again when its confidence has changed by this much.
@@ -37,12 +38,17 @@ class FusedAnswers:
             and (answer.voters, answer.robots) == (verdict.voters, verdict.robots)
         )
 
-    def is_unchanged(self, subject: str, verdict: Verdict) -> bool:
+    def is_unchanged(self, subject: str, verdict: Verdict, policy: Policy) -> bool:
         """Return whether a verdict is too close to the answer to be published."""
-        if not self.has_same_basis(subject, verdict):
+        answer = self._answers.get(subject)
+        if answer is None:
             return False
         self._answers.move_to_end(subject)
-        return abs(self._answers[subject].confidence - verdict.confidence) < CONFIDENCE_STEP
+        if policy.numbers:
+            is_near = policy.is_same_answer(answer.choice, verdict.choice)
+            return is_near and answer.status is verdict.status
+        is_close = abs(answer.confidence - verdict.confidence) < CONFIDENCE_STEP
+        return is_close and self.has_same_basis(subject, verdict)
 
     def revise(self, subject: str, verdict: Verdict, *, reason: str, latency_ns: int) -> Decision:
         """Make a verdict the next revision of the answer."""

@@ -41,7 +41,8 @@ class BeliefSeen(FeatureInput):
     A belief from this robot's own inference.
 
     :param labels_hash: hash of the labels; 0 if the sender relies on the subject's labels.
-    :param log_likelihood: natural log-likelihood of each label.
+    :param log_likelihood: natural log-likelihood of each label. A measurement has its
+        `numbers_hash` and `measurement_row` in these two fields (core/decisions/estimates.py).
     :param age_ns: time since the sensor captured the data.
     """
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from swarm_consensus.core.base.confidence import format_confidence
+from swarm_consensus.core.decisions.estimates import parse_estimates
 from swarm_consensus.core.decisions.subjects import Subjects
 from swarm_consensus.core.decisions.types import Decision, Status, Verdict
 from swarm_consensus.core.subjects.belief_health import BeliefHealth, describe_evidence_count
@@ -40,4 +41,6 @@ def describe_table(subjects: Subjects, health: BeliefHealth, subject: str, now_n
 
 
 def _describe_lead(label: str, confidence: float) -> str:
+    if parse_estimates(label):
+        return f', giving {label}'
     return f", '{label}' in front with {format_confidence(confidence)}" if label else ''

@@ -6,7 +6,8 @@ decision, and `with_age_or_expired` for a read. The loop publishes the results o
 
 Evidence supports a decision if it has a quorum and the same best label. For the status DECIDED it
 must also be *firm*: it reaches the policy's confidence, the robots do not reject the label, and any
-requested robustness holds. Support is as old as the oldest belief in that evidence.
+requested robustness holds. Support is as old as the oldest belief in that evidence. Numbers have
+support within their tolerance, and a read widens their intervals to include it.
 
 All this is local to a robot and its boot. So a robot that is cut off lets a decision expire without
 the log, and after a restart a decision that can expire has expired until evidence supports it.
@@ -20,6 +21,7 @@ from dataclasses import dataclass
 
 from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.decisions.contest import CONFIDENCE_TOLERANCE
+from swarm_consensus.core.decisions.estimates import widened
 from swarm_consensus.core.decisions.policy import Policies
 from swarm_consensus.core.decisions.timers import SubjectTimers
 from swarm_consensus.core.decisions.types import Decision, Level, Status, no_answer
@@ -104,8 +106,8 @@ class DecisionSupport:
         supports.append(support)
         if len(supports) > SUPPORTS_MAX:
             decision = self._decision(subject)
-            choice = '' if decision is None else decision.choice
-            supports.remove(next(other for other in supports if other.label != choice))
+            needed = None if decision is None else self._support_of(decision)
+            supports.remove(next(other for other in supports if other is not needed))
         if len(self._supports) > SUBJECTS_MAX:
             self._supports.popitem(last=False)
         policy = self._policies.find(subject)
@@ -133,6 +135,9 @@ class DecisionSupport:
         if support.disagreement and decision.status is Status.LOW_CONFIDENCE:
             # The log stores no reason.
             decision = replace(decision, reason=support.disagreement)
+        if policy.numbers:
+            choice = widened(policy.numbers, decision.choice, support.label)
+            return replace(decision, choice=choice, oldest_age_s=age_s)
         # The age of weak evidence must not vouch for the confidence of other, stronger evidence.
         if policy.is_revisable:
             confidence = min(decision.confidence, support.confidence)
@@ -143,8 +148,12 @@ class DecisionSupport:
 
     def _support_of(self, decision: Decision) -> Support | None:
         needs_firm = decision.status is Status.DECIDED
+        policy = self._policies.find(decision.subject)
+        if policy is None:
+            return None
         for support in reversed(self.recent_supports(decision.subject)):
-            if support.label == decision.choice and (support.is_firm or not needs_firm):
+            is_same = policy.is_same_answer(decision.choice, support.label)
+            if is_same and (support.is_firm or not needs_firm):
                 return support
         return None
 
@@ -177,7 +186,7 @@ class DecisionSupport:
         else:
             self._unwatch_expiry(decision.subject)
         if answer.confidence >= decision.confidence - CONFIDENCE_TOLERANCE:
-            return replace(answer, confidence=decision.confidence)
+            return replace(answer, choice=decision.choice, confidence=decision.confidence)
         # This robot's evidence is weaker. Only a decision that can expire needs an age at once.
         return answer if self._lifetime_ns(decision) else replace(decision, reason=answer.reason)
 

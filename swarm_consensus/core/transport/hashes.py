@@ -49,6 +49,12 @@ def labels_hash(labels: Iterable[str]) -> int:
     return _hash(_LABELS + b''.join(_sized(label) for label in labels)) or 1
 
 
+def numbers_hash(names: Iterable[str]) -> int:
+    """Return the hash that evidence on a subject of numbers has in place of `labels_hash`."""
+    # No label is empty, so no list of labels has this hash.
+    return labels_hash(('', *names))
+
+
 def _hash(data: bytes) -> int:
     return int.from_bytes(hashlib.blake2b(data, digest_size=8).digest(), 'big') & _MASK
 

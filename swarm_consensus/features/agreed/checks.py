@@ -43,7 +43,9 @@ def _rules_belong_to_levels(draft: SwarmDraft) -> Iterator[Problem]:
             near = not is_entry_point(text(setting)) and text(setting) not in AGREED_RULES
             hint = did_you_mean(text(setting), known) if near else ''
             yield Problem(setting.line, f'{setting.path} {problem}{hint}')
-        elif level is Level.AGREED and text(setting) in POOLS and not _has_labels(draft, subject):
+        elif (
+            level is Level.AGREED and text(setting) in POOLS and not _takes_evidence(draft, subject)
+        ):
             message = (
                 f"is '{text(setting)}', which pools beliefs over `labels`, and there are none; "
                 'name the labels, or leave it out, and proposals are counted'
@@ -51,11 +53,11 @@ def _rules_belong_to_levels(draft: SwarmDraft) -> Iterator[Problem]:
             yield Problem(setting.line, f'{setting.path} {message}')
 
 
-def _has_labels(draft: SwarmDraft, subject: EntryDraft) -> bool:
-    setting = subject.settings.get('labels')
-    if setting is None:
-        return f'{subject.path}.labels' in draft.unread
-    return bool(texts(setting))
+def _takes_evidence(draft: SwarmDraft, subject: EntryDraft) -> bool:
+    return any(
+        texts(subject.settings.get(key)) or f'{subject.path}.{key}' in draft.unread
+        for key in ('labels', 'numbers')
+    )
 
 
 def _support_has_an_effect(draft: SwarmDraft) -> Iterator[Problem]:

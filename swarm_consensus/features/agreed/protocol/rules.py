@@ -5,7 +5,7 @@ There are two ways to reach a decision. Votes can be pooled: over labels (eviden
 labels), by the median or trimmed mean of proposed numbers, or by a user-defined rule. Then `quorum`
 is the number of robots that must vote and `confidence` is the required combined confidence.
 Alternatively, for a subject without labels, proposals are counted, and `support` robots must back
-the same one.
+the same one. Measurements of a subject of numbers are fused as at the other levels.
 
 Up to `faults` robots may lie. An invalid ballot (wrong labels, non-finite numbers, a value of the
 wrong length) counts as an abstention. The order of the mapping never matters: robots are sorted by
@@ -29,6 +29,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.arithmetic import normalise
 from swarm_consensus.core.decisions.contradiction import BestLabel, unless_rejected
 from swarm_consensus.core.decisions.entry_point import RuleError, call_rule
+from swarm_consensus.core.decisions.number_fusion import WeightedRow, fuse_numbers
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.pooling import Row, bounded, first_best, middle, one_hot, pool
 from swarm_consensus.core.decisions.rule_names import MIDDLES, POOLS, is_entry_point
@@ -159,6 +160,8 @@ def _proposal_problem(policy: Policy, ballot: Ballot, before: EpochOutcome) -> s
             f'the subject stands at revision {before.revision}, the proposal expected '
             f'{ballot.expected_revision}'
         )
+    if policy.numbers:
+        return 'a subject of numbers takes no proposals'
     if policy.labels:
         return '' if ballot.choice in policy.labels else 'what is proposed is no label'
     if policy.fusion in MIDDLES and not _numbers(ballot.value):
@@ -181,24 +184,21 @@ def _valid_vote(
     if proposed and policy.labels:
         row = one_hot(policy.labels.index(choice), len(policy.labels))
     elif _evidence_counts(policy, ballot, before):
-        row = bounded(ballot.log_likelihood)
+        row = ballot.log_likelihood if policy.numbers else bounded(ballot.log_likelihood)
     if not row and not proposed:
         return None
     return _Vote(robot, fault_model.weights[robot], row, choice, value)
 
 
 def _evidence_counts(policy: Policy, ballot: Ballot, before: EpochOutcome) -> bool:
-    return (policy.revise or not before.revision) and has_evidence(policy, ballot)
+    may_become_firm = bool(policy.numbers) and before.decided_status is Status.LOW_CONFIDENCE
+    is_open = policy.revise or not before.revision or may_become_firm
+    return is_open and has_evidence(policy, ballot)
 
 
 def has_evidence(policy: Policy, ballot: Ballot) -> bool:
-    """Return whether a ballot has well-formed evidence on the labels of a subject."""
-    return (
-        bool(policy.labels)
-        and ballot.labels_hash == policy.labels_hash
-        and len(ballot.log_likelihood) == len(policy.labels)
-        and all(map(math.isfinite, ballot.log_likelihood))
-    )
+    """Return whether a ballot has well-formed evidence on the labels or numbers of a subject."""
+    return ballot.labels_hash == policy.labels_hash and policy.is_valid_row(ballot.log_likelihood)
 
 
 def _numbers(value: bytes) -> tuple[float, ...]:
@@ -221,7 +221,7 @@ def _tally_votes(
     before: EpochOutcome,
     epoch: int,
 ) -> _Tally:
-    if not policy.labels and not is_entry_point(policy.fusion):
+    if not policy.takes_evidence and not is_entry_point(policy.fusion):
         if policy.fusion not in MIDDLES:
             return _count_proposals(policy, fault_model, votes)
         votes = _of_commonest_length(votes)
@@ -230,6 +230,10 @@ def _tally_votes(
         return _Tally(_too_few_reason(policy, before, len(votes), need))
     if is_entry_point(policy.fusion):
         return _apply_user_rule(policy, fault_model, votes, late=late, before=before, epoch=epoch)
+    if policy.numbers:
+        # Without `revise`, only a firm answer replaces a guess.
+        may_guess = late and (policy.revise or not before.revision)
+        return _fuse_measurements(policy, fault_model, votes, may_guess)
     if policy.labels:
         return _pool_votes(policy, fault_model, votes, late)
     return _middle_of_numbers(policy, fault_model, votes)
@@ -309,6 +313,22 @@ def _pool_votes(policy: Policy, fault_model: FaultModel, votes: list[_Vote], lat
         votes,
         late,
         choice=policy.labels[best.index],
+        confidence=best.confidence,
+        disagreement=best.disagreement,
+    )
+
+
+def _fuse_measurements(
+    policy: Policy, fault_model: FaultModel, votes: list[_Vote], late: bool
+) -> _Tally:
+    evidence = {vote.robot: WeightedRow(vote.row, vote.weight) for vote in votes}
+    best = fuse_numbers(policy, evidence, liars=fault_model.one_honest - 1)
+    return _check_confidence(
+        replace(policy, confidence=0.0),
+        fault_model,
+        votes,
+        late,
+        choice=best.numbers,
         confidence=best.confidence,
         disagreement=best.disagreement,
     )
@@ -454,7 +474,7 @@ def _outcome_of(policy: Policy, before: EpochOutcome, epoch: int, tally: _Tally)
     # Evidence carries no value, so it does not clear a previously proposed value.
     confirms = (
         before.revision
-        and tally.choice == before.choice
+        and policy.is_same_answer(before.choice, tally.choice)
         and (tally.value == before.value or not (tally.proposer or tally.value))
     )
     firmer = before.decided_status is not Status.DECIDED and tally.status is Status.DECIDED
@@ -465,7 +485,8 @@ def _outcome_of(policy: Policy, before: EpochOutcome, epoch: int, tally: _Tally)
         return unchanged
     return replace(
         unchanged,
-        revision=before.revision if confirms else before.revision + 1,
+        # Firmer numbers are other numbers.
+        revision=before.revision if confirms and not policy.numbers else before.revision + 1,
         decided_epoch=epoch,
         decided_status=tally.status,
         choice=tally.choice,
@@ -484,7 +505,7 @@ def _request_result(
         return Status.REFUSED, objection
     if not tally.voters:
         return Status.UNDECIDED, ''
-    if not policy.labels and policy.fusion in MIDDLES:
+    if not policy.takes_evidence and policy.fusion in MIDDLES:
         # A proposal is accepted if it contributed to the decided numbers.
         taken = robot in tally.voters
     elif policy.labels:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections import OrderedDict
 from dataclasses import dataclass
-import math
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.policy import Policy
@@ -99,9 +98,7 @@ def belief_problem(belief: BeliefSeen, policy: Policy) -> str:
         return 'SUBJECT_TOO_LONG'
     if belief.labels_hash not in (0, policy.labels_hash):
         return 'WRONG_LABELS'
-    if len(belief.log_likelihood) != len(policy.labels) or not policy.labels:
-        return 'BAD_VALUES'
-    if not all(map(math.isfinite, belief.log_likelihood)):
+    if not policy.is_valid_row(belief.log_likelihood):
         return 'BAD_VALUES'
     if len(belief.log_likelihood) * 9 > LABELS_BYTES_MAX:
         return 'TOO_MANY_LABELS'

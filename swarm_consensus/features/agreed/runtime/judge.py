@@ -160,6 +160,8 @@ class BallotJudge:
         }
         easy = replace(policy, confidence=0.0, decide_at_deadline=True)
         outcome = self.epoch_outcome(easy, ballots, EpochOutcome(0), epoch=1)
+        if policy.numbers and outcome.choice:
+            return BestLabel(0, outcome.confidence, outcome.reason, numbers=outcome.choice)
         if outcome.choice not in policy.labels:
             return None
         return BestLabel(policy.labels.index(outcome.choice), outcome.confidence, outcome.reason)
@@ -186,7 +188,7 @@ class BallotJudge:
         must stay identical on all robots forever. To replace a LOW_CONFIDENCE answer, the robots
         therefore propose in the next epoch the label that their evidence supported in this one.
         """
-        if policy.revise or outcome.decided_status is not Status.LOW_CONFIDENCE:
+        if policy.revise or policy.numbers or outcome.decided_status is not Status.LOW_CONFIDENCE:
             return ''
         revised = self.epoch_outcome(replace(policy, revise=True), ballots, before, outcome.epoch)
         return revised.choice if revised.decided_status is Status.DECIDED else ''

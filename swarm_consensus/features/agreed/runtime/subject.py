@@ -11,6 +11,7 @@ from dataclasses import dataclass, field, replace
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.estimates import is_within_tolerance
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.subjects.messages import DecisionReadRequest, ProposeRequest
@@ -179,6 +180,9 @@ class AgreedSubject:
         """Return whether the evidence only confirms the current, already firm decision."""
         if self.belief is None or outcome.decided_status is not Status.DECIDED:
             return False
+        if numbers := self.policy.numbers:
+            values = self.belief.evidence.log_likelihood[: len(numbers)]
+            return is_within_tolerance(numbers, outcome.choice, values)
         return self.policy.labels[self.belief.evidence.best] == outcome.choice
 
     def next_ballot(self, now_ns: int, outcome: EpochOutcome) -> tuple[Ballot, OwnBallot]:

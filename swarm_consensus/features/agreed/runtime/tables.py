@@ -109,7 +109,7 @@ class AgreedTables:
         """Without a table, take the age of a decision's evidence to be the largest allowed."""
         policy = agreed.policy
         mine = agreed.own_ballots.get(outcome.epoch)
-        if mine is None or not policy.labels or self.coordinator.exchanges_beliefs(policy):
+        if mine is None or not policy.takes_evidence or self.coordinator.exchanges_beliefs(policy):
             return
         if outcome.decided_epoch == outcome.epoch and policy.evidence_age_max_ns:
             is_firm = outcome.status is Status.DECIDED

@@ -80,7 +80,7 @@ class BallotCaster:
     def _settle_ns(self, policy: Policy) -> int:
         """Return how long to wait for local input after a peer has started an epoch."""
         thresholds = self._agreement.config.thresholds
-        if policy.labels or policy.fusion in MIDDLES or is_entry_point(policy.fusion):
+        if policy.takes_evidence or policy.fusion in MIDDLES or is_entry_point(policy.fusion):
             return policy.settle_ns
         # A single proposal is enough to decide, so do not wait.
         return 0 if (policy.support or thresholds.one_honest) == 1 else policy.settle_ns

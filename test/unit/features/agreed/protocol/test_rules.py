@@ -616,7 +616,7 @@ def test_empty_ballot_is_an_abstention() -> None:
         ('median', Level.AGREED, ''),
         ('a.b:c', Level.AGREED, ''),
         ('linear', Level.FUSED, ''),
-        ('plurality', Level.FUSED, 'only `level: agreed` has; use log_linear, linear or median'),
+        ('plurality', Level.FUSED, 'only `level: agreed` has; use log_linear, linear, median or'),
         ('a.b:c', Level.FUSED, 'which only `level: agreed` has'),
         ('mediam', Level.COMMITTED, 'must be one of log_linear, linear'),
         ('mediam', Level.AGREED, 'trimmed_mean, or package.module:function'),
