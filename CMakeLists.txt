@@ -78,6 +78,7 @@ set(interface_files
   msg/ClassTraffic.msg
   msg/ClosedArea.msg
   msg/Decision.msg
+  msg/Estimate.msg
   msg/FloorObstacle.msg
   msg/PlaceDemand.msg
   msg/FlowControl.msg
@@ -89,6 +90,7 @@ set(interface_files
   msg/KeyOperation.msg
   msg/KeyValueItem.msg
   msg/MapObject.msg
+  msg/Measurement.msg
   msg/MemberEvent.msg
   msg/MemoryRelation.msg
   msg/Memory.msg

@@ -98,6 +98,8 @@ roles:
 topics:
   # Topic. Beliefs of the model of this robot, from inference_node or agent_node to consensus_node.
   #belief: belief
+  # Topic. Measurements of this robot for the subjects of numbers, to consensus_node.
+  #measurement: measurement
   # Topic. Detections in the images of this robot.
   #detections: detections
   # Topic. The images with the boxes of the detections, while there is a subscriber.
@@ -106,11 +108,13 @@ topics:
   #blind_images: blind_images
   # Topic. Decisions of the swarm, as this robot learns of them.
   #decision: decision
+  # Topic. The decisions on subjects of numbers, with their values and margins as floats.
+  #estimate: estimate
   # Topic. State of the swarm, as this robot sees it.
   #swarm_status: swarm_status
   # Topic. Traffic of this robot, and the loss, round-trip time and lag of its links.
   #radio_status: radio_status
-  # Topic. Why inference_node or agent_node publishes no beliefs.
+  # Topic. Why a node of this robot publishes no beliefs or measurements.
   #inference_status: inference_status
   # Topic. Belief rate limit while the byte budget is exhausted.
   #flow: flow

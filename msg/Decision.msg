@@ -17,9 +17,11 @@ uint8 STATUS_NOT_ROBUST=7   # the choice is the fused result, but the network is
 builtin_interfaces/Time stamp  # when this robot learned of it
 string subject
 uint32 revision             # 1 for the first decision on the subject, then increasing; 0: none
-string choice               # the winning label, or the proposed text
+string choice               # the winning label, the proposed text, or numbers such as 'x=1.20 +- 0.03'
+                            # with a plus-minus sign; Estimate has them as floats
 uint8[] value               # payload of a proposed value; empty for beliefs
-float32 confidence          # probability of the choice after fusion, 0..1; 1 for proposed values
+float32 confidence          # probability of the choice after fusion, 0..1; 1 for proposed values;
+                            # for numbers 0.95, the probability that an interval holds the true value
 uint8 level
 uint8 status
 uint64 index                # index in the committed log, from 1; 0 for other levels

@@ -26,6 +26,7 @@ from swarm_consensus.core.client.errors import (
     TopicRefusedError,
 )
 from swarm_consensus.core.client.values import Decision, Leadership, Members, Progress, Reading
+from swarm_consensus.core.decisions.estimates import NumberEstimate
 from swarm_consensus.core.decisions.types import ANY_REVISION, Level, Status
 from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.core.raft.status import Role
@@ -177,6 +178,7 @@ __all__ = [
     'ModelRunner',
     'Motion',
     'NoAnswerError',
+    'NumberEstimate',
     'ObjectChange',
     'ObjectChangeKind',
     'ObjectList',

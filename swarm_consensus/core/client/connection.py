@@ -24,11 +24,7 @@ from swarm_consensus.core.channel.endpoint import channel_endpoints
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.calls import DiscoveryCall, FirstMessageCall, GoalCall
 from swarm_consensus.core.client.channels import Channels
-from swarm_consensus.core.client.discovery import (
-    discovered_namespaces,
-    loopback_hint,
-    vendor_mismatch,
-)
+from swarm_consensus.core.client.discovery import not_found_error, vendor_mismatch
 from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.core.client.failover import RobotFailover, watch_robots
 from swarm_consensus.core.client.given import message_builder, namespace_of
@@ -302,6 +298,22 @@ class RobotConnection:
             robots.
         :raises ClientClosedError: the client was closed.
         """
+        self._publisher_for(name, message, depth=1).publish(message)
+        return self._completed_future(None)
+
+    def deliver(self, name: str, message: Any, depth: int, hint: str) -> PollingFuture[None]:
+        """Publish as soon as the topic has a subscriber; `hint` says why it may have none."""
+        publisher = self._publisher_for(name, message, depth)
+        return self._calls.start(
+            DiscoveryCall(
+                lambda: publisher.get_subscription_count() > 0,
+                lambda: publisher.publish(message),
+                self._discovery_timeout,
+                lambda: RobotNotFoundError(f'{publisher.topic_name} has no subscriber: {hint}'),
+            )
+        )
+
+    def _publisher_for(self, name: str, message: Any, depth: int) -> Publisher:
         self.check_open()
         if self.robots.can_fail_over:
             names = ', '.join(self.robots.namespaces)
@@ -311,12 +323,11 @@ class RobotConnection:
             )
         fit(message)
         if name not in self._publishers:
-            qos = QoSProfile(depth=1, reliability=ReliabilityPolicy.RELIABLE)
+            qos = QoSProfile(depth=depth, reliability=ReliabilityPolicy.RELIABLE)
             self._publishers[name] = self.node.create_publisher(
                 type(message), self._prefix + name, qos
             )
-        self._publishers[name].publish(message)
-        return self._completed_future(None)
+        return self._publishers[name]
 
     def _completed_future(self, result: T) -> PollingFuture[T]:
         future: PollingFuture[T] = PollingFuture(self.node)
@@ -478,19 +489,6 @@ class RobotConnection:
         return f'consensus_node of {self.namespace} gave no answer within {timeout:g} s: {why}'
 
     def _not_found_error(self) -> RobotNotFoundError:
-        why = self.vendor_mismatch()
-        if why:
+        if why := self.vendor_mismatch():
             return RobotNotFoundError(f'consensus_node of {self.namespace} gives no answer: {why}')
-        domain = self.node.context.get_domain_id()
-        namespaces = discovered_namespaces(self.node)
-        others = (
-            f'there are: {", ".join(namespaces)}'
-            if namespaces
-            else 'no other robot was found either'
-        )
-        if hint := loopback_hint():
-            others += f'; {hint}'
-        return RobotNotFoundError(
-            f'no consensus_node answers in {", ".join(self.robots.namespaces)} on ROS_DOMAIN_ID '
-            f'{domain}; {others}'
-        )
+        return not_found_error(self.node, self.robots.namespaces)

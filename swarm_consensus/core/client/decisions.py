@@ -1,8 +1,8 @@
-"""Client methods for subjects: propose values, read decisions and watch the status."""
+"""Client methods for subjects: propose values, give measurements, read and watch decisions."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 import time
 
 from rclpy.callback_groups import CallbackGroup
@@ -17,6 +17,7 @@ from swarm_consensus.core.client.decision_watch.changes import has_support_age
 from swarm_consensus.core.client.given import as_bytes, checked_text, octets
 from swarm_consensus.core.client.in_force import CurrentDecisionSelector, Reader, watch_decisions
 from swarm_consensus.core.client.limits import Measure, measure_request_id, measure_text
+from swarm_consensus.core.client.measurements import MEASUREMENTS_DEPTH, measurement_message
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.twins import Twin, awaited, iterated, service_twin
 from swarm_consensus.core.client.values import (
@@ -203,6 +204,31 @@ class DecisionMethods(ClientMethods):
     def _failover_rule(self, subject: str) -> _ProposalFailover | None:
         several = self._connection.robots.can_fail_over
         return _ProposalFailover(self._connection, subject) if several else None
+
+    def measure(
+        self,
+        subject: str,
+        values: Mapping[str, float],
+        deviation: float | Mapping[str, float],
+        *,
+        age: float = 0.0,
+    ) -> PollingFuture[None]:
+        """
+        Give this robot's measurement of a subject of numbers; it replaces the previous one.
+
+        The robot does not acknowledge it. Its log and `swarm top` report a wrong subject or name.
+
+        :param values: the value of each of the subject's `numbers`, by name.
+        :param deviation: the standard deviation of the error: one for all values, or one by name.
+        :param age: seconds since the sensor took the data.
+        :raises ValueError: a value is not finite, a deviation is not positive, or the client has
+            several robots.
+        :raises RobotNotFoundError: the robot does not run, or has no subject of numbers.
+        """
+        now_ns = self._connection.node.get_clock().now().nanoseconds
+        message = measurement_message(subject, values, deviation, age_s=age, now_ns=now_ns)
+        hint = 'does the robot run, and does its swarm.yaml have a subject with `numbers`?'
+        return self._connection.deliver('measurement', message, MEASUREMENTS_DEPTH, hint)
 
     def decide(
         self,
@@ -408,6 +434,7 @@ class AsyncioDecisionMethods(Twin):
     """`DecisionMethods` for asyncio programs."""
 
     propose = service_twin(DecisionMethods.propose)
+    measure = awaited(DecisionMethods.measure)
     decide = awaited(DecisionMethods.decide)
     read = service_twin(DecisionMethods.read)
     read_log = service_twin(DecisionMethods.read_log)

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from rclpy.node import Node, NodeNameNonExistentError
 from rclpy.utilities import get_rmw_implementation_identifier
 
+from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.core.processes import cyclone
 
 # OMG vendor ids, with which every participant's GUID starts (RTPS 2.5, 9.3.1.5).
@@ -67,4 +70,18 @@ def vendor_mismatch(node: Node, topic: str) -> str:
     return (
         f'it uses {theirs[0]}, which is discovered here but does not accept requests from {ours}: '
         f'set RMW_IMPLEMENTATION={theirs[1]}'
+    )
+
+
+def not_found_error(node: Node, namespaces: Sequence[str]) -> RobotNotFoundError:
+    """Explain why no robot answers in these namespaces."""
+    discovered = discovered_namespaces(node)
+    others = (
+        f'there are: {", ".join(discovered)}' if discovered else 'no other robot was found either'
+    )
+    if hint := loopback_hint():
+        others += f'; {hint}'
+    return RobotNotFoundError(
+        f'no consensus_node answers in {", ".join(namespaces)} on ROS_DOMAIN_ID '
+        f'{node.context.get_domain_id()}; {others}'
     )

@@ -8,10 +8,12 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.client.answers import Answer
 from swarm_consensus.core.client.errors import NoAnswerError
 from swarm_consensus.core.decisions import types
+from swarm_consensus.core.decisions.estimates import NumberEstimate, parse_estimates
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.ros.convert import decision_from_message, stamp_to_ns
 from swarm_consensus.core.ros.same_fields import from_message
 from swarm_consensus.core.subjects.messages import StampedReading
+from swarm_consensus.core.subjects.support import is_proposed
 from swarm_consensus.msg import Decision as DecisionMessage
 from swarm_consensus.srv import Read
 
@@ -23,6 +25,9 @@ class Decision(types.Decision):
     """
     A decision of the swarm, or the reason why there is none.
 
+    On a subject of numbers, `numbers['height']` is the `NumberEstimate` of each. Its `confidence`
+    is 0.95, the probability that an interval holds the true value.
+
     :param stamp_ns: when the queried robot learned of it, in ns on its ROS clock; 0 if unknown.
         For a read, the time of the read. `oldest_age_s` is the age at this time.
     """
@@ -33,6 +38,12 @@ class Decision(types.Decision):
     def answered(self) -> bool:
         """Whether the status is DECIDED or LOW_CONFIDENCE."""
         return self.status.answered
+
+    @property
+    def numbers(self) -> dict[str, NumberEstimate]:
+        """The estimates by name; empty for a label, a proposed value, and without an answer."""
+        estimates = () if is_proposed(self) else parse_estimates(self.choice)
+        return {estimate.name: estimate for estimate in estimates}
 
     def raise_for_status(self) -> Decision:
         """
@@ -153,7 +164,7 @@ class Progress:
     The evidence on a subject while you wait for its decision.
 
     :param robots: robots with evidence.
-    :param leading: most likely label; empty if there is no evidence yet.
+    :param leading: most likely label, or the text of the numbers; empty if there is no evidence yet.
     :param confidence: probability of that label, 0..1.
     """
 

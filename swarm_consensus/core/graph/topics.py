@@ -18,7 +18,7 @@ from swarm_consensus.core.manifest import all_manifests
 _BELIEVE = Right(
     'publish_beliefs',
     Use.CHANGE,
-    'Publish beliefs as those of a robot.',
+    'Publish beliefs and measurements as those of a robot.',
     'subject',
     changes=NameSpace.SUBJECT,
 )
@@ -38,9 +38,30 @@ _CORE = (
         ),
     ),
     topic(
+        'measurement',
+        'Measurement',
+        'Measurements of this robot for the subjects of numbers, to consensus_node.',
+        IN,
+        rank=1,
+        stations=newest(
+            READ_DECISIONS,
+            publish=(_BELIEVE,),
+            depth=100,
+            coalescing_key=lambda measurement: measurement.subject,
+        ),
+    ),
+    topic(
         'decision',
         'Decision',
         'Decisions of the swarm, as this robot learns of them.',
+        OUT,
+        rank=4,
+        stations=offer(READ_DECISIONS, latched=True),
+    ),
+    topic(
+        'estimate',
+        'Estimate',
+        'The decisions on subjects of numbers, with their values and margins as floats.',
         OUT,
         rank=4,
         stations=offer(READ_DECISIONS, latched=True),
@@ -64,7 +85,7 @@ _CORE = (
     topic(
         'inference_status',
         'diagnostic_msgs/msg/DiagnosticStatus',
-        'Why inference_node or agent_node publishes no beliefs.',
+        'Why a node of this robot publishes no beliefs or measurements.',
         IN,
         rank=7,
         stations=offer(publish=(_BELIEVE.with_scopes(lambda _: ('',)),)),

@@ -1,6 +1,6 @@
 """
-Subjects in consensus_node: services `propose` and `read`, the action `decide` and the topic
-`decision`.
+Subjects in consensus_node: services `propose` and `read`, the action `decide` and the topics
+`decision` and `estimate`.
 """
 
 from __future__ import annotations
@@ -16,6 +16,8 @@ from rclpy.action.server import ServerGoalHandle
 from swarm_consensus.action import Decide
 from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
+from swarm_consensus.core.decisions import types
+from swarm_consensus.core.decisions.policy import Policies
 from swarm_consensus.core.decisions.types import Level, Status, no_answer
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros import convert
@@ -35,7 +37,7 @@ from swarm_consensus.core.subjects.messages import (
     StampedProposal,
     StampedReading,
 )
-from swarm_consensus.msg import Decision
+from swarm_consensus.msg import Decision, Estimate
 from swarm_consensus.srv import Propose, Read
 
 
@@ -54,6 +56,9 @@ class SubjectServices(NodePart):
         self._goals: dict[int, ServerGoalHandle] = {}
         self._depth: int = context.values['decision_depth']
         self._decisions = self._advertise(Decision, 'decision', latched_qos(self._depth))
+        self._policies = Policies(context.config.policies)
+        if any(policy.numbers for policy in context.config.policies):
+            self._estimates = self._advertise(Estimate, 'estimate', latched_qos(self._depth))
         self._serve(
             Propose,
             'propose',
@@ -91,6 +96,7 @@ class SubjectServices(NodePart):
                 self._driver.flush()
             stamp = Time() if type(output) is DecisionRepeated else self._current_stamp()
             self._decisions.publish(convert.decision_to_message(output.decision, stamp))
+            self._publish_estimate(output.decision, stamp)
         elif isinstance(output, DecisionsRestored):
             # These are no events: they have no time, and the event log, recall and the metrics
             # must not take them. They see the expired ones, to recognize a return.
@@ -100,8 +106,14 @@ class SubjectServices(NodePart):
                     self._decisions.publish(message)
                 else:
                     self._decisions.publish_untapped(message)
+                self._publish_estimate(decision, Time())
         else:
             self._requests.call_in_order(self._publish_feedback, output)
+
+    def _publish_estimate(self, decision: types.Decision, stamp: Time) -> None:
+        policy = self._policies.find(decision.subject)
+        if policy is not None and policy.numbers:
+            self._estimates.publish(convert.estimate_to_message(decision, policy.numbers, stamp))
 
     def _current_stamp(self) -> Time:
         return self._node.get_clock().now().to_msg()

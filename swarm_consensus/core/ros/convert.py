@@ -8,10 +8,12 @@ beliefs are untrusted and are parsed from their serialized bytes instead (serial
 from __future__ import annotations
 
 from array import array
+from collections.abc import Sequence
 import math
 
 from builtin_interfaces.msg import Time
 
+from swarm_consensus.core.decisions.estimates import Quantity, estimates_for
 from swarm_consensus.core.decisions.types import Decision, Level, Status
 from swarm_consensus.core.membership.protocol.messages import MemberState
 from swarm_consensus.core.raft.status import Role
@@ -24,9 +26,11 @@ from swarm_consensus.core.runtime_types.events import (
     RadioStatus,
     RobotStatus,
 )
+from swarm_consensus.core.subjects.support import is_proposed
 from swarm_consensus.core.transport.frame import FrameHeader, TrafficClass
 from swarm_consensus.msg import ClassTraffic as ClassTrafficMessage
 from swarm_consensus.msg import Decision as DecisionMessage
+from swarm_consensus.msg import Estimate as EstimateMessage
 from swarm_consensus.msg import FlowControl as FlowControlMessage
 from swarm_consensus.msg import Frame as FrameMessage
 from swarm_consensus.msg import FrameCounters as FrameCountersMessage
@@ -85,6 +89,32 @@ def decision_to_message(decision: Decision, stamp: Time) -> DecisionMessage:
         robots=decision.robots,
         oldest_age=decision.oldest_age_s,
         spread=decision.spread,
+    )
+
+
+def estimate_to_message(
+    decision: Decision, quantities: Sequence[Quantity], stamp: Time
+) -> EstimateMessage:
+    """Convert a decision on a subject of numbers; one on other numbers is no answer."""
+    estimates = () if is_proposed(decision) else estimates_for(quantities, decision.choice)
+    status = decision.status
+    reason = decision.reason
+    if status.answered and not estimates:
+        status = Status.UNDECIDED
+        reason = "the decision in force is not an estimate of the subject's numbers"
+    return EstimateMessage(
+        stamp=stamp,
+        subject=decision.subject,
+        revision=decision.revision,
+        level=int(decision.level),
+        status=int(status),
+        names=[estimate.name for estimate in estimates],
+        values=array('d', [estimate.value for estimate in estimates]),
+        margins=array('d', [estimate.margin for estimate in estimates]),
+        voters=list(decision.voters),
+        robots=decision.robots,
+        oldest_age=decision.oldest_age_s,
+        reason=reason,
     )
 
 

@@ -1,12 +1,12 @@
 """
-Direct serialization of frames and beliefs, without ROS message objects.
+Direct serialization of frames, beliefs and measurements, without ROS message objects.
 
 A robot handles thousands of frames per second, and creating a message object costs several times as
 much as all other processing. The bytes are also untrusted: malformed data can crash the generated
 ROS code, and one robot must not be able to crash another.
 
-The format is the CDR encoding of msg/Frame.msg (docs/wire.md) and msg/Belief.msg; a test compares
-it with the generated code.
+The format is the CDR encoding of msg/Frame.msg (docs/wire.md), msg/Belief.msg and
+msg/Measurement.msg; a test compares it with the generated code.
 """
 
 from __future__ import annotations
@@ -14,6 +14,8 @@ from __future__ import annotations
 from functools import lru_cache
 import struct
 
+from swarm_consensus.core.decisions.estimates import measurement_row
+from swarm_consensus.core.decisions.policy import Policies
 from swarm_consensus.core.ros.cdr import (
     ENCAPSULATION,
     ORDERS,
@@ -25,7 +27,7 @@ from swarm_consensus.core.ros.cdr import (
 from swarm_consensus.core.runtime_types.events import FrameArrived, FrameUnreadable
 from swarm_consensus.core.subjects.messages import BeliefSeen, BeliefUnreadable
 from swarm_consensus.core.transport.frame import FrameHeader
-from swarm_consensus.core.transport.hashes import labels_hash
+from swarm_consensus.core.transport.hashes import labels_hash, numbers_hash
 
 
 class _Layout:
@@ -139,3 +141,49 @@ def belief_from_serialized(data: bytes, now_ns: int) -> BeliefSeen | BeliefUnrea
         log_likelihood=log_likelihood,
         age_ns=max(0, now_ns - int(seconds) * 1_000_000_000 - int(nanoseconds)),
     )
+
+
+def measurement_from_serialized(
+    data: bytes, now_ns: int, policies: Policies
+) -> BeliefSeen | BeliefUnreadable:
+    """
+    Parse a serialized measurement, or return BeliefUnreadable; see `belief_from_serialized`.
+
+    :param policies: give the order of each subject's numbers. The runtime refuses other names.
+    """
+    order = ORDERS.get(data[:2])
+    if order is None:
+        return BeliefUnreadable()
+    reader = CdrReader(data, order)
+    try:
+        stamp_ns = reader.stamp_ns()
+        reader.text()  # frame
+        reader.text()  # robot
+        subject = reader.text()
+        names = reader.texts()
+        values = _read_doubles(reader)
+        deviations = _read_doubles(reader)
+        reader.text()  # hash of the model
+        reader.end()
+    except (struct.error, ValueError):
+        return BeliefUnreadable()
+    policy = policies.find(subject)
+    expected = [] if policy is None else [quantity.name for quantity in policy.numbers]
+    if not names or sorted(names) == sorted(expected):
+        if names and len(names) == len(values) == len(deviations):
+            places = [names.index(name) for name in expected]
+            values = tuple(values[place] for place in places)
+            deviations = tuple(deviations[place] for place in places)
+        names = expected
+    return BeliefSeen(
+        subject=subject,
+        labels_hash=numbers_hash(names),
+        log_likelihood=measurement_row(values, deviations),
+        age_ns=max(0, now_ns - stamp_ns),
+    )
+
+
+def _read_doubles(reader: CdrReader) -> tuple[float, ...]:
+    count = reader.length()
+    # An empty sequence has no padding.
+    return reader.numbers('d', 8, count) if count else ()

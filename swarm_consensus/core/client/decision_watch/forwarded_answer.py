@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from swarm_consensus.core.client.decision_watch.changes import has_support_age, position
+from swarm_consensus.core.decisions.estimates import parse_estimates
 from swarm_consensus.core.decisions.types import Decision, Level
 
 
@@ -16,6 +17,7 @@ class ForwardedAnswer:
     :param read_ns: messages up to this stamp may be outdated; None if all may be.
     :param position: answers up to this `position` are not new.
     :param skipped_index: committed decisions up to this index predate the watch.
+    :param choice: see `_fixed_choice`.
     :param has_failed_over: whether the subject has not been read since a failover.
     """
 
@@ -23,14 +25,14 @@ class ForwardedAnswer:
     position: int = 0
     index: int = 0
     skipped_index: int = 0
-    choice: str = ''
+    choice: str | tuple[float, ...] = ''
     expired: bool = False
     may_expire: bool = False
     has_failed_over: bool = False
 
     def equals(self, decision: Decision) -> bool:
         """Return whether the subscriber has this very answer."""
-        given = (position(decision), decision.choice, decision.expired)
+        given = (position(decision), _fixed_choice(decision), decision.expired)
         return given == (self.position, self.choice, self.expired)
 
     def is_changed_by(self, decision: Decision) -> bool:
@@ -51,6 +53,11 @@ class ForwardedAnswer:
         self.position = max(position(decision), self.position if keeps_position else 0)
         self.index = max(self.index, decision.index)
         self.skipped_index = 0
-        self.choice = decision.choice
+        self.choice = _fixed_choice(decision)
         self.expired = decision.expired
         self.may_expire = decision.expired or has_support_age(decision)
+
+
+def _fixed_choice(decision: Decision) -> str | tuple[float, ...]:
+    """Return the part of a choice that belongs to its revision; a read may widen intervals."""
+    return tuple(estimate.value for estimate in parse_estimates(decision.choice)) or decision.choice
