@@ -46,8 +46,8 @@ unexport PYTHONDONTWRITEBYTECODE
 SET_UP = python=$$(sh build_support/find_python.sh) && \
 	"$$python" build_support/set_up.py $(VENV)
 
-.PHONY: help demo demo-search demo-shift demo-gazebo gazebo test test-all test-downloads test-costs
-.PHONY: test-libraries check bench evaluation soak fuzz lint generate docs set-up clean
+.PHONY: help demo demo-search demo-shift demo-formation demo-gazebo gazebo test test-all test-downloads
+.PHONY: test-costs test-libraries check bench evaluation soak fuzz lint generate docs set-up clean
 
 help:  ## this list
 	@echo 'make <target> [ROS=jazzy] [PYTHON=/path/to/python3]'
@@ -68,6 +68,10 @@ demo-search:  ## five robots with cameras search four rooms in a simulation, in 
 demo-shift:  ## ten robots work and charge without an operator, through three faults
 	@$(SET_UP) demo $(if $(WATCH),view)
 	@$(BIN)/swarm sim worlds/shift/doors.yaml --shift --seconds 450 $(if $(WATCH),$(WATCH) --factor 20)
+
+demo-formation:  ## five robots surround a moving target; a sensor breaks and the leader is killed
+	@$(SET_UP) demo $(if $(WATCH),view)
+	@$(BIN)/swarm demo-formation $(WATCH)
 
 demo-gazebo: gazebo  ## three robots search in Gazebo; the leader is killed half-way (SEED=n, GUI=1, LOGS=1)
 	@$(BIN)/swarm sim --gazebo $(if $(SEED),--seed $(SEED)) $(if $(filter-out 0,$(GUI)),--gui) \
