@@ -170,9 +170,7 @@ class AgreedFeature(AgreedLevel):
         self._ticks = 0
         # Republish the decisions from before the reboot, which current subscribers have not
         # received.
-        self._restored = [
-            DecisionRepeated(decision) for decision in self.subjects.answers_at_boot()
-        ]
+        self._restored = self.subjects.decided
         self._linger = Linger(self.agreement)
         self._pacer = Pacer(self.agreement, core.sender, core.random, config.tick_ns, enabled=paced)
         # A swarm with no policy at this level sends no messages for it.
@@ -380,7 +378,8 @@ class AgreedFeature(AgreedLevel):
         """Execute the agreement's effects in the required order."""
         if self._restored:
             before = len(outputs)
-            outputs += self._restored
+            # Evidence of the first step may already have renewed a decision that can expire.
+            outputs += map(DecisionRepeated, self.subjects.answers(self._restored, now_ns))
             self._restored = []
             self._answer_waiting_requests(outputs, before)
         while True:

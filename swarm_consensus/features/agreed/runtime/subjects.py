@@ -421,9 +421,14 @@ class AgreedSubjects:
         """Return the current decision."""
         return in_force(subject, self._outcome(subject))
 
-    def answers_at_boot(self) -> list[Decision]:
-        """Return the answers at boot, when no evidence supports them yet, sorted by subject."""
-        answers = (self._coordinator.answer(subject, 0) for subject in sorted(self._outcomes))
+    @property
+    def decided(self) -> list[str]:
+        """Return the subjects that have a decision in force, sorted."""
+        return sorted(subject for subject, outcome in self._outcomes.items() if outcome.revision)
+
+    def answers(self, subjects: Collection[str], now_ns: int) -> list[Decision]:
+        """Return the present answers on those of some subjects that have one."""
+        answers = (self._coordinator.answer(subject, now_ns) for subject in subjects)
         return [decision for decision in answers if decision is not None]
 
     @property

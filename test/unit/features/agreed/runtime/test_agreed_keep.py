@@ -218,7 +218,7 @@ def test_all_instances_are_forgotten_after_seeded_faults(seed: int) -> None:
         return not is_busy and len({own.standing_hash for own in levels}) == 1
 
     swarm.run_until(is_empty, 40.0)
-    assert not any(own.accusations.accused or own.subjects.answers_at_boot() for own in levels)
+    assert not any(own.accusations.accused or own.subjects.decided for own in levels)
     first = [made.subject for made in swarm.decisions('r1') if made.revision == 1]
     assert len(first) > len(set(first)) > 8
 
