@@ -15,8 +15,10 @@ import sys
 import numpy as np
 import pytest
 
-from swarm_consensus.core.decisions import contradiction
+from swarm_consensus.core.decisions import contradiction, number_fusion
 from swarm_consensus.core.decisions.fusion import RULES, fuse
+from swarm_consensus.core.decisions.policy import Policy
+from swarm_consensus.core.decisions.rule_names import ANY
 from swarm_consensus.core.decisions.types import Decision
 from swarm_consensus.core.subjects.belief_timing import BeliefTiming
 from swarm_consensus.core.subjects.coordinator import DecisionCoordinator
@@ -127,6 +129,37 @@ def restart_forgets_the_tuning(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(TuningFeature, 'on_boot', lambda _: None)
 
 
+def measurements_are_taken_as_independent(patch: pytest.MonkeyPatch) -> None:
+    """Ignore the correlation of numbers."""
+    correlation_is_ignored(patch)
+
+
+def read_keeps_the_narrow_interval(patch: pytest.MonkeyPatch) -> None:
+    """Give the interval of the decision with the age of newer measurements."""
+    patch.setattr('swarm_consensus.core.subjects.support.widened', lambda _, choice, __: choice)
+
+
+def each_move_is_a_revision(patch: pytest.MonkeyPatch) -> None:
+    """Revise numbers whenever their text changes."""
+    patch.setattr(Policy, 'is_same_answer', lambda _, one, other: one == other)
+
+
+def angles_do_not_wrap(patch: pytest.MonkeyPatch) -> None:
+    """Fuse angles as ordinary numbers."""
+    patch.setattr(number_fusion, '_unwrapped', list)
+
+
+def majority_speaks_for_silent_robots(patch: pytest.MonkeyPatch) -> None:
+    """Decide that nothing is there without the evidence of all robots."""
+    original = CameraPlan.configs
+
+    def configs(plan: CameraPlan) -> object:
+        quorum = len(plan.cameras) // 2 + 1
+        return original(replace(plan, policy=replace(plan.policy, quorum=quorum)))
+
+    patch.setattr(CameraPlan, 'configs', configs)
+
+
 # For each bug, a seed and the rule that it breaks there.
 RECORDED: dict[Bug, tuple[int, str]] = {
     slower_robot_is_never_counted: (4229, 'steady answer'),
@@ -141,6 +174,11 @@ RECORDED: dict[Bug, tuple[int, str]] = {
     correlation_is_ignored: (65, 'age'),
     rejected_label_is_decided: (814, 'age'),
     restart_forgets_the_tuning: (5, 'tuning'),
+    measurements_are_taken_as_independent: (104, 'interval'),
+    read_keeps_the_narrow_interval: (39, 'interval'),
+    each_move_is_a_revision: (15, 'tolerance'),
+    angles_do_not_wrap: (39, 'age'),
+    majority_speaks_for_silent_robots: (21, 'age'),
 }
 
 
@@ -171,9 +209,14 @@ def test_recorded_seed_passes_without_the_bug(seed: int) -> None:
 @pytest.mark.slow
 @pytest.mark.every_third_run
 @pytest.mark.rotate(3)
-@pytest.mark.parametrize('seed', [*range(1, 10), 34, 83, 287])
+@pytest.mark.parametrize('seed', [*range(1, 10), 34, 83, 287, 10, 12, 16, 44, 430, 803])
 def test_seed_passes(seed: int) -> None:
     CameraRun(seed).run()
+
+
+@pytest.mark.slow
+def test_agreed_decision_that_is_renewed_in_the_first_step_is_not_withdrawn() -> None:
+    CameraRun(361).run()
 
 
 @pytest.mark.slow
@@ -188,7 +231,8 @@ def test_seed_repeats_exactly() -> None:
 @pytest.mark.parametrize('rule', RULES)
 def test_confidence_range_contains_the_fusion_of_every_possible_table(rule: str) -> None:
     policy = replace(draw(1).policy, fusion=rule, quorum=2, correlation=0.5)
-    held, *optional = np.log(np.random.default_rng(1).dirichlet([3, 2, 1], size=(4, 2)))
+    odds = [3, 2] if rule == ANY else [3, 2, 1]
+    held, *optional = np.log(np.random.default_rng(1).dirichlet(odds, size=(4, 2)))
     low, high = confidence_range(policy, 0, [held], optional)
     for size in (1, 2, 3):
         for robots in combinations(optional, size):

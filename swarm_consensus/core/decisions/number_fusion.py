@@ -117,15 +117,24 @@ def _median(samples: Sequence[_Sample], correlation: float, liars: int) -> tuple
     middle = median(sorted([sample.value for sample in samples]))
     distances = sorted([abs(sample.value - middle) for sample in samples])
     reported = median(sorted([sample.deviation for sample in samples]))
-    deviation = max(reported, _MAD_SCALE * distances[count // 2])
-    outliers = sum(distance > OUTLIER_DEVIATIONS * deviation for distance in distances)
-    faulty = min(max(outliers, liars), (count - 1) // 2)
+    robust_scatter = _MAD_SCALE * distances[count // 2]
+    limit = OUTLIER_DEVIATIONS * max(reported, robust_scatter)
+    inliers = [sample.value for sample in samples if abs(sample.value - middle) <= limit]
+    # Outliers raise the first figure, and a liar among the inliers the second.
+    deviation = max(reported, min(robust_scatter, _standard_deviation(inliers)))
+    faulty = min(max(count - len(inliers), liars), (count - 1) // 2)
     sound = count - faulty
     # The variance of the median of so many unit normals; exact for one, and in the limit.
     own_variance = math.pi / (2 * sound + math.pi - 2)
     error = math.sqrt(correlation + (1.0 - correlation) * own_variance)
     bias = _BIAS_SLOPE * faulty / sound * math.sqrt(1.0 - correlation)
     return middle, deviation * (_QUANTILE * error + bias)
+
+
+def _standard_deviation(values: Sequence[float]) -> float:
+    mean = math.fsum(values) / len(values)
+    squares = math.fsum([_square(number - mean) for number in values])
+    return math.sqrt(squares / max(1, len(values) - 1))
 
 
 def _unwrapped(samples: Sequence[_Sample]) -> list[_Sample]:

@@ -20,7 +20,7 @@ from swarm_consensus.simulation.cameras.expectation import (
     expect,
 )
 from swarm_consensus.simulation.cameras.history import BeliefHistory
-from swarm_consensus.simulation.cameras.plan import CameraPlan, CameraScene
+from swarm_consensus.simulation.cameras.plan import CameraPlan, CameraScene, ModelOutputs
 from swarm_consensus.simulation.checks.facts import InvariantBroken
 
 # Ages omit the time in transit. It is longer with random faults, and if lost pieces are resent.
@@ -74,7 +74,10 @@ class AnswerChecker:
             counted = self._counted(group)
             held = [outputs[robot] for robot in counted]
             slow = [outputs[robot] for robot in group if robot in outputs and robot not in counted]
-            self._expected.update(dict.fromkeys(group, expect(self._policy, held, slow)))
+            self._expected.update(dict.fromkeys(group, self._expect(held, slow)))
+
+    def _expect(self, held: list[ModelOutputs], slow: list[ModelOutputs]) -> ExpectedAnswer:
+        return expect(self._policy, held, slow)
 
     def reset(self, robot: str) -> None:
         """Discard what a robot has published, because it crashed."""
@@ -136,9 +139,13 @@ class AnswerChecker:
             return
         if limit_ns and not 0 <= age_ns <= limit_ns + TRANSIT_NS:
             self._fail('expiry', robot, answer, 'it must have expired')
+        since_ns = now_ns - age_ns - self._transit_ns if age_ns >= 0 else 0
+        self._check_certainty(robot, answer, since_ns)
+
+    def _check_certainty(self, robot: str, answer: Decision, since_ns: int) -> None:
+        """Check that the images since a time can give an answer that has not expired."""
         if answer.status is Status.DECIDED and answer.confidence < self._policy.confidence:
             self._fail('confidence', robot, answer, 'it misses the confidence of the policy')
-        since_ns = now_ns - age_ns - self._transit_ns if age_ns >= 0 else 0
         is_firm = answer.status is Status.DECIDED
         possible = self.history.confidence_max(answer.choice, since_ns, is_firm=is_firm)
         # An agreed guess becomes final by proposals, which count as certain (docs/agreed.md).
@@ -163,12 +170,15 @@ class AnswerChecker:
         published = self._published.get(robot)
         # Forgetting is not published, but with `expires_after` the expiry must precede it.
         is_forgotten = answer is None and not self._policy.expires_after_ns
-        if is_forgotten or _gist(published) == _gist(answer) or now_ns < self._scene.steady_ns:
+        if is_forgotten or self._is_same(published, answer) or now_ns < self._scene.steady_ns:
             self._lagging.discard(robot)
         elif robot in self._lagging:
             self._fail('topic', robot, answer, f'its topic still has {_text(published)}')
         else:
             self._lagging.add(robot)
+
+    def _is_same(self, published: Decision | None, answer: Decision | None) -> bool:
+        return _gist(published) == _gist(answer)
 
     # -- in a steady scene -------------------------------------------------------------------------
 
@@ -186,13 +196,16 @@ class AnswerChecker:
             if must_decide:
                 self._check_final(robot, answer)
             return
-        if _gist(answer) == (expected.label, status):
-            assert answer is not None
+        is_expected = self._has_choice_of(expected, answer)
+        if answer is not None and is_expected and answer.status is status:
             self._check_supported(now_ns, robot, answer, must_decide)
         elif must_decide and not self._may_stay(expected, answer):
             self._fail('steady answer', robot, answer, 'it is not the fusion of the beliefs')
-        elif answer is not None and _gist(answer) != (expected.label, Status.LOW_CONFIDENCE):
+        elif answer is not None and not (is_expected and answer.status is Status.LOW_CONFIDENCE):
             self._check_unsupported(now_ns, robot, answer)
+
+    def _has_choice_of(self, expected: ExpectedAnswer, answer: Decision | None) -> bool:
+        return answer is not None and not answer.expired and answer.choice == expected.label
 
     def _status_of(self, expected: ExpectedAnswer) -> Status | None:
         """Return the status of a decision from these beliefs, or None if they give none."""
@@ -206,7 +219,7 @@ class AnswerChecker:
         """Return whether this may be a firm decision, which weak beliefs in its label leave."""
         if answer is None or self._is_fused or expected.strength is not EvidenceStrength.WEAK:
             return False
-        return answer.expired or answer.choice == expected.label
+        return answer.expired or self._has_choice_of(expected, answer)
 
     def _check_final(self, robot: str, answer: Decision | None) -> None:
         """Check a subject with `revise: never`, whose decision may be from an earlier scene."""
@@ -218,7 +231,8 @@ class AnswerChecker:
         is_first = self._scene is self._plan.scenes[0]
         # An epoch may omit the ballot of any robot.
         is_committed = self._policy.level is Level.COMMITTED
-        if waits_for_all and is_first and is_committed and answer.choice != expected.label:
+        is_expected = self._has_choice_of(expected, answer)
+        if waits_for_all and is_first and is_committed and not is_expected:
             self._fail('steady answer', robot, answer, 'it omits a robot that was within `settle`')
 
     def _check_supported(self, now_ns: int, robot: str, answer: Decision, fresh: bool) -> None:
@@ -227,7 +241,6 @@ class AnswerChecker:
 
         :param fresh: whether the robot must know its support; a learner without a leader does not.
         """
-        expected = self._expected[robot]
         age_ns = _age_ns(answer)
         if not fresh and not 0 <= age_ns < now_ns - self._scene.informed_ns:
             return
@@ -237,6 +250,10 @@ class AnswerChecker:
         true_age_ns = now_ns - min(map(self.history.newest_image_ns, counted))
         if age_ns < true_age_ns - self._transit_ns:
             self._fail('age', robot, answer, f'a belief is {true_age_ns / SECOND:.3f} s old')
+        self._check_steady_certainty(robot, answer, counted)
+
+    def _check_steady_certainty(self, robot: str, answer: Decision, counted: list[str]) -> None:
+        expected = self._expected[robot]
         if answer.confidence > expected.confidence_max + self._surer_max:
             self._fail('confidence', robot, answer, 'it is surer than the beliefs')
         if not self._is_fused:

@@ -16,6 +16,7 @@ from swarm_consensus.core.state.commands import COMMANDS, KeyValueCommand
 from swarm_consensus.core.subjects.messages import DecisionMade, DecisionReadResponse
 from swarm_consensus.features.tuning.protocol import TuningCommand
 from swarm_consensus.simulation.cameras.answers import AnswerChecker
+from swarm_consensus.simulation.cameras.number_answers import NumberChecker
 from swarm_consensus.simulation.cameras.plan import CONNECT_NS, CameraPlan, CameraScene
 from swarm_consensus.simulation.cameras.retention import RetentionChecker
 from swarm_consensus.simulation.cameras.tuning import check_policy
@@ -38,7 +39,8 @@ class CameraChecker(Observer):
         self.totals: Counter[str] = Counter()
         self._plan = plan
         self._scene = plan.scenes[0]
-        self._answers = {name: AnswerChecker(plan, name, self.totals) for name in plan.subjects}
+        checker = NumberChecker if plan.policy.numbers else AnswerChecker
+        self._answers = {name: checker(plan, name, self.totals) for name in plan.subjects}
         self._kept = {name: RetentionChecker(plan, name, self.totals) for name in plan.subjects}
         self._probes: dict[str, Probe] = {}
         # By robot, the sum of the epochs in this steady scene.

@@ -15,6 +15,7 @@ from numpy.typing import NDArray
 
 from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.decisions.policy import Policy
+from swarm_consensus.core.decisions.rule_names import ANY
 from swarm_consensus.simulation.cameras.plan import ModelOutputs
 
 # An answer may be this much surer than the fusion of the full, newest beliefs.
@@ -58,6 +59,8 @@ def expect(
     policy: Policy, held: Sequence[ModelOutputs], optional: Sequence[ModelOutputs]
 ) -> ExpectedAnswer:
     """Return the fusion of a steady scene; the arguments are those of `confidence_range`."""
+    if policy.fusion == ANY and (sighting := _expect_sighting(policy, held, optional)):
+        return sighting
     if len(held) + len(optional) < policy.quorum:
         return ExpectedAnswer(EvidenceStrength.TOO_FEW)
     if len(held) < policy.quorum:
@@ -76,6 +79,19 @@ def expect(
     return ExpectedAnswer(EvidenceStrength.BORDERLINE)
 
 
+def _expect_sighting(
+    policy: Policy, held: Sequence[ModelOutputs], optional: Sequence[ModelOutputs]
+) -> ExpectedAnswer | None:
+    """Return the answer if a single robot may be sure of the second label, or else None."""
+    if not held and not optional:
+        return None
+    low, high = confidence_range(replace(policy, quorum=1), 1, held, optional)
+    if held and low - LESS_SURE_MAX >= policy.confidence:
+        return ExpectedAnswer(EvidenceStrength.MEETS, policy.labels[1], low, high)
+    may_be_sure = high + SURER_MAX >= policy.confidence
+    return ExpectedAnswer(EvidenceStrength.BORDERLINE) if may_be_sure else None
+
+
 def _expect_guess(
     policy: Policy, held: Sequence[ModelOutputs], optional: Sequence[ModelOutputs]
 ) -> ExpectedAnswer:
@@ -87,6 +103,8 @@ def backing_range(
     policy: Policy, label: int, held: Sequence[ModelOutputs], optional: Sequence[ModelOutputs]
 ) -> tuple[float, float]:
     """Like `confidence_range`, for a number that is negative if the robots reject the label."""
+    if policy.fusion == ANY:
+        return 0.0, 0.0
     probabilities = [np.exp(outputs) for outputs in (*held, *optional)]
     margins = [rows[:, [label]] - rows.max(axis=1, keepdims=True) / 2 for rows in probabilities]
     low, high = _pooled_range(np.mean, margins, len(held), policy.quorum)
@@ -112,6 +130,10 @@ def confidence_range(
         low, high = _pooled_range(discounted_sum, log_odds, len(held), policy.quorum)
         return float(1 / np.exp(high).sum()), float(1 / np.exp(low).sum())
     probabilities = [np.exp(outputs) for outputs in robots]
+    if policy.fusion == ANY:
+        least = float(_pooled_range(np.max, probabilities, len(held), policy.quorum)[0][1])
+        most = float(np.vstack(probabilities)[:, 1].max())
+        return (least, most) if label else (1 - most, 1 - least)
     if policy.fusion == 'linear':
         low, high = _pooled_range(np.mean, probabilities, len(held), policy.quorum)
         return float(low[label]), float(high[label])

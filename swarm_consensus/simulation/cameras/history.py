@@ -5,8 +5,9 @@ from __future__ import annotations
 import numpy as np
 
 from swarm_consensus.core.base.values import replace
+from swarm_consensus.core.decisions.rule_names import ANY
 from swarm_consensus.simulation.cameras.expectation import backing_range, confidence_range
-from swarm_consensus.simulation.cameras.plan import CameraPlan
+from swarm_consensus.simulation.cameras.plan import CameraPlan, ModelOutputs
 
 
 class BeliefHistory:
@@ -27,34 +28,48 @@ class BeliefHistory:
         """Return the time of the image of a robot's newest belief; it must have had one."""
         return max(self._images_ns[robot].values())
 
+    def outputs_since(self, since_ns: int) -> list[ModelOutputs]:
+        """Return the possible outputs for images since a time, of each robot that has some."""
+        return self._outputs_of(self._scenes_since(since_ns))
+
     def confidence_max(self, label: str, since_ns: int, *, is_firm: bool) -> float:
         """Return a bound on a label's confidence from images since a time; 0 without a quorum."""
-        scenes = tuple(
-            tuple(scene for scene, image_ns in images.items() if image_ns >= since_ns)
-            for images in self._images_ns.values()
-        )
+        scenes = self._scenes_since(since_ns)
         key = (label, scenes, is_firm)
         if key not in self._cache:
             self._cache[key] = self._confidence_max(label, scenes, is_firm)
         return self._cache[key]
 
-    def _confidence_max(
-        self, label: str, scenes: tuple[tuple[int, ...], ...], is_firm: bool
-    ) -> float:
+    def _scenes_since(self, since_ns: int) -> tuple[tuple[int, ...], ...]:
+        return tuple(
+            tuple(scene for scene, image_ns in images.items() if image_ns >= since_ns)
+            for images in self._images_ns.values()
+        )
+
+    def _outputs_of(self, scenes: tuple[tuple[int, ...], ...]) -> list[ModelOutputs]:
         plan = self._plan
-        robots = [
+        return [
             np.vstack([plan.scenes[scene].outputs[self._subject][robot] for scene in seen])
             for robot, seen in zip(plan.cameras, scenes, strict=True)
             if seen
         ]
-        if len(robots) < plan.policy.quorum:
+
+    def _confidence_max(
+        self, label: str, scenes: tuple[tuple[int, ...], ...], is_firm: bool
+    ) -> float:
+        policy = self._plan.policy
+        robots = self._outputs_of(scenes)
+        index = policy.labels.index(label)
+        surest = max((float(np.exp(rows[:, index]).max()) for rows in robots), default=0.0)
+        if policy.fusion == ANY and index == 1 and surest >= policy.confidence:
+            policy = replace(policy, quorum=1)
+        if len(robots) < policy.quorum:
             return 0.0
-        index = plan.policy.labels.index(label)
-        _, high = confidence_range(plan.policy, index, (), robots)
+        _, high = confidence_range(policy, index, (), robots)
         if not is_firm:
             # The guess of robots that contradict each other has their mean probability.
-            _, mean = confidence_range(replace(plan.policy, fusion='linear'), index, (), robots)
+            _, mean = confidence_range(replace(policy, fusion='linear'), index, (), robots)
             return max(high, mean)
-        _, backing_max = backing_range(plan.policy, index, (), robots)
+        _, backing_max = backing_range(policy, index, (), robots)
         # A median follows the majority, however sure the others are.
-        return high if backing_max >= 0 or plan.policy.fusion == 'median' else 0.0
+        return high if backing_max >= 0 or policy.fusion == 'median' else 0.0

@@ -17,15 +17,18 @@ from numpy.typing import NDArray
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.estimates import Quantity
 from swarm_consensus.core.decisions.policy import Policy
+from swarm_consensus.core.decisions.rule_names import ANY
 from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.core.fusion.gathering import GATHER_ROBOTS_MIN
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.profile import Profile
-from swarm_consensus.core.transport.hashes import labels_hash
+from swarm_consensus.core.transport.hashes import labels_hash, numbers_hash
 from swarm_consensus.features.agreed.settings import AgreedSettings
 
 # The outputs of one model on an unchanged scene: log-probabilities, shape (outputs, labels).
+# For a subject of numbers, each output has their values and then their deviations.
 ModelOutputs = NDArray[np.float64]
 
 SCENES = 3
@@ -48,6 +51,12 @@ AWAY_MAX = 2
 # These seeds of each period have so many robots that evidence is gathered, one for each level.
 CROWD_PERIOD = 60
 CROWD_SEEDS = (57, 58, 59)
+# These seeds of each period have a subject of numbers, or robots that look at different places.
+KIND_PERIOD = 23
+NUMBER_SEEDS = (10, 12, 15, 16)
+SIGHTING_SEEDS = (21, 22)
+# The values of a steady scene vary by up to this part of their deviation.
+NUMBER_NOISE = 0.02
 
 
 @value
@@ -164,7 +173,7 @@ def draw(seed: int) -> CameraPlan:
         count = GATHER_ROBOTS_MIN + random.randint(0, AWAY_MAX)
     policy = _draw_policy(random, level=list(Level)[seed % 3], robots=count)
     correlation = Random(f'{seed}/correlation').choice([0.0, 0.0, 0.5, 0.9])
-    policy = replace(policy, correlation=correlation)
+    policy = _with_kind_of_seed(seed, replace(policy, correlation=correlation), robots=count)
     loss = random.choice([0.0, 0.0, 0.0, 0.02, 0.1])
     # A belief must arrive before the previous one expires, and a lost one needs several repairs.
     cycle_ns_max = policy.evidence_age_max_ns - (1_200 if loss else 150) * MILLISECOND
@@ -221,6 +230,19 @@ def _draw_policy(random: Random, level: Level, robots: int) -> Policy:
     )
 
 
+def _with_kind_of_seed(seed: int, policy: Policy, robots: int) -> Policy:
+    if seed % KIND_PERIOD in NUMBER_SEEDS:
+        quantities = (Quantity('range', 0.5), Quantity('heading', 0.1, is_angle=True))
+        numbers = quantities[: Random(f'{seed}/numbers').randint(1, 2)]
+        hashed = numbers_hash(quantity.name for quantity in numbers)
+        return replace(policy, labels=(), labels_hash=hashed, numbers=numbers)
+    if seed % KIND_PERIOD in SIGHTING_SEEDS and policy.level is not Level.AGREED:
+        labels = ('absent', 'present')
+        hashed = labels_hash(labels)
+        return replace(policy, labels=labels, labels_hash=hashed, fusion=ANY, quorum=robots)
+    return policy
+
+
 def _draw_camera(random: Random, cycle_ns_max: int, rate_hz_max: int) -> LiveCamera:
     cameras = [
         LiveCamera(round(SECOND / rate_hz), model_ms * MILLISECOND)
@@ -269,6 +291,8 @@ def _draw_outputs(random: Random, plan: CameraPlan, subject: str) -> Mapping[str
         return random.choice(plan.scenes).outputs[subject]
     if plan.scenes and random.random() < (0.5 if plan.policy.keep_ns else 0.15):
         return {}
+    if plan.policy.numbers:
+        return _draw_measurements(random, plan)
     labels = len(plan.policy.labels)
     shown, other = random.sample(sorted({0, labels // 2, labels - 1}), 2)
     blindness = random.choice([0.0, 0.0, 0.2, 0.6]) if plan.scenes else 0.0
@@ -286,4 +310,29 @@ def _draw_outputs(random: Random, plan: CameraPlan, subject: str) -> Mapping[str
         logits[best] = math.log(random.choice(odds) * random.uniform(1.0, 1.2))
         rows = logits + numbers.normal(scale=noise, size=(NOISY_OUTPUTS if noise else 1, labels))
         outputs[robot] = rows - np.log(np.exp(rows).sum(axis=1, keepdims=True))
+    return outputs
+
+
+def _draw_measurements(random: Random, plan: CameraPlan) -> Mapping[str, ModelOutputs]:
+    """Draw each robot's measurements. All values lie round pi, where an angle wraps."""
+    quantities = plan.policy.numbers
+    tolerances = np.array([quantity.tolerance for quantity in quantities])
+    is_angle = [quantity.is_angle for quantity in quantities]
+    blindness = random.choice([0.0, 0.0, 0.2, 0.6]) if plan.scenes else 0.0
+    broken = random.choice([0.0, 0.0, 0.3])
+    precision = random.choice([0.05, 0.15, 0.15, 1.0])
+    noise = random.choice([0.0, NUMBER_NOISE])
+    numbers = np.random.default_rng(random.getrandbits(64))
+    truth = math.pi + tolerances * numbers.uniform(-2, 2, len(quantities))
+    outputs = {}
+    for robot in plan.cameras:
+        if random.random() < blindness:
+            continue
+        deviations = tolerances * precision * random.uniform(0.7, 1.4)
+        values = truth + deviations * numbers.normal(size=len(quantities)).clip(-3, 3)
+        if random.random() < broken:
+            values += tolerances * random.choice([-6, 6])
+        rows = values + deviations * numbers.uniform(-noise, noise, (NOISY_OUTPUTS, len(values)))
+        rows = np.where(is_angle, (rows + math.pi) % math.tau - math.pi, rows)
+        outputs[robot] = np.hstack([rows, np.broadcast_to(deviations, rows.shape)])
     return outputs

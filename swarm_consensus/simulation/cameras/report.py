@@ -30,8 +30,9 @@ def failure_text(seed: int, error: Exception) -> str:
 
 def _settings(plan: CameraPlan) -> str:
     policy = plan.policy
+    size = f'{len(policy.numbers)} numbers' if policy.numbers else f'{len(policy.labels)} labels'
     return (
-        f'{len(plan.cameras)} robots, loss {plan.loss:g}, {len(policy.labels)} labels, '
+        f'{len(plan.cameras)} robots, loss {plan.loss:g}, {size}, '
         f'{policy.level.name.lower()}, {policy.fusion}, quorum {policy.quorum}, '
         f'correlation {policy.correlation:g}, '
         f'confidence {policy.confidence:g}, revise {"on_change" if policy.revise else "never"}, '

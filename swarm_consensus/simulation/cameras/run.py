@@ -124,7 +124,10 @@ class CameraRun:
                 continue
             row = outputs[robot][self._random.randrange(len(outputs[robot]))]
             self._checker.believed(now_ns, robot, subject, scene, image_ns)
-            self.world.put(robot, BeliefSeen(subject, 0, tuple(row.tolist()), now_ns - image_ns))
+            hashed = self._plan.policy.labels_hash
+            self.world.put(
+                robot, BeliefSeen(subject, hashed, tuple(row.tolist()), now_ns - image_ns)
+            )
 
     def _read(self) -> None:
         for key, subject in enumerate(self._plan.subjects):
@@ -138,7 +141,10 @@ class CameraRun:
     def _note_outputs(self, scene: CameraScene) -> None:
         labels = self._plan.policy.labels
         for subject, outputs in scene.outputs.items():
-            seen = [f'{robot} {labels[rows[0].argmax()]}' for robot, rows in outputs.items()]
+            seen = [
+                f'{robot} {labels[rows[0].argmax()] if labels else rows[0].round(3)}'
+                for robot, rows in outputs.items()
+            ]
             self._note(f'new scene of {subject}: {", ".join(seen) or "all robots are blind"}')
 
     def _note(self, text: str) -> None:

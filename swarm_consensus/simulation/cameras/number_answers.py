@@ -1,0 +1,124 @@
+"""
+The central observer of a subject of numbers. The rules on ages, expiry and topics are inherited.
+
+At all times, measurements as young as an answer claims must be able to give its values and margins.
+Once a scene is steady, each answer must be within the tolerance of its partition's fusion, and the
+interval of a read must include that of the fusion.
+"""
+
+from __future__ import annotations
+
+import numpy as np
+
+from swarm_consensus.core.decisions.estimates import parse_estimates
+from swarm_consensus.core.decisions.types import Decision, Status
+from swarm_consensus.simulation.cameras.answers import AnswerChecker
+from swarm_consensus.simulation.cameras.expectation import EvidenceStrength, ExpectedAnswer
+from swarm_consensus.simulation.cameras.number_expectation import (
+    SLACK,
+    ExpectedNumbers,
+    Numbers,
+    expect_numbers,
+    margins_min,
+    on_line,
+    split,
+    tolerances_of,
+)
+from swarm_consensus.simulation.cameras.plan import ModelOutputs
+
+
+class NumberChecker(AnswerChecker):
+    """Checker of the answers on one subject of numbers."""
+
+    def is_steady(self, now_ns: int, robot: str) -> bool:
+        """Return whether the measurements leave no reason for a new decision."""
+        expected = self._expected.get(robot)
+        if now_ns < self._scene.steady_ns or not isinstance(expected, ExpectedNumbers):
+            return False
+        held = self._published.get(robot)
+        if expected.values and held is not None and not held.expired:
+            # Noise may move the fusion across the tolerance at any time.
+            beyond = self._offsets(expected, held) - tolerances_of(self._policy)
+            if (np.abs(beyond) < SLACK * np.array(expected.margins)).any():
+                return False
+        return expected.strength is not EvidenceStrength.BORDERLINE
+
+    def published(self, now_ns: int, robot: str, answer: Decision) -> None:
+        """Check a message on a robot's topic `decision`."""
+        # A decision that returns after its expiry has no latency, and the margins of a read.
+        if answer.status.answered and answer.latency_s:
+            is_precise = (_margins(answer) <= tolerances_of(self._policy)).all()
+            if is_precise != (answer.status is Status.DECIDED):
+                self._fail('tolerance', robot, answer, 'its status does not suit its margins')
+        super().published(now_ns, robot, answer)
+
+    def read(self, now_ns: int, robot: str, answer: Decision | None) -> None:
+        """Check the result of a read; None if the robot has no decision."""
+        super().read(now_ns, robot, answer)
+        expected = self._expected.get(robot)
+        if answer is None or answer.expired or not self._policy.is_revisable:
+            return
+        is_current = 0 <= answer.oldest_age_s * 1e9 < now_ns - self._scene.informed_ns
+        if is_current and self.is_steady(now_ns, robot) and isinstance(expected, ExpectedNumbers):
+            self._totals['steady intervals'] += 1
+            needed = self._offsets(expected, answer) + np.array(expected.margins) * (1 - SLACK)
+            if (_margins(answer) < needed).any():
+                self._fail('interval', robot, answer, 'it does not include that of the fusion')
+
+    def _expect(self, held: list[ModelOutputs], slow: list[ModelOutputs]) -> ExpectedAnswer:
+        return expect_numbers(self._policy, held, slow)
+
+    def _check_certainty(self, robot: str, answer: Decision, since_ns: int) -> None:
+        robots = self.history.outputs_since(since_ns)
+        if len(robots) < self._policy.quorum:
+            self._fail('age', robot, answer, 'too few robots have measurements of that age')
+        measured, _ = split(self._policy, np.vstack(robots))
+        reach = tolerances_of(self._policy) + SLACK * _margins(answer)
+        values = self._values(answer)
+        if (
+            (values < measured.min(axis=0) - reach) | (values > measured.max(axis=0) + reach)
+        ).any():
+            self._fail('age', robot, answer, 'no measurement of that age is near it')
+        # An answer keeps the margins of its own, perhaps older, measurements.
+        possible = margins_min(self._policy, self.history.outputs_since(0))
+        if (_margins(answer) < possible).any():
+            self._fail('interval', robot, answer, f'the margins are at least {possible}')
+
+    def _check_succession(self, robot: str, before: Decision, answer: Decision) -> None:
+        super()._check_succession(robot, before, answer)
+        is_next = answer.revision == before.revision + 1
+        if is_next and not before.expired and answer.status is before.status:
+            self._totals['moves'] += 1
+            moves = np.abs(self._values(answer) - self._values(before))
+            if (moves < tolerances_of(self._policy) * (1 - 1e-9)).all():
+                self._fail('tolerance', robot, answer, f'it has hardly moved from {before.choice}')
+
+    def _is_same(self, published: Decision | None, answer: Decision | None) -> bool:
+        if published is None or answer is None or published.expired or answer.expired:
+            return super()._is_same(published, answer)
+        has_same_values = np.array_equal(self._values(published), self._values(answer))
+        return has_same_values and published.status is answer.status
+
+    def _check_no_flip(self, robot: str, before: Decision | None, answer: Decision) -> None:
+        if not answer.expired:
+            self._fail('no flips', robot, answer, 'it is published in a steady scene')
+
+    def _has_choice_of(self, expected: ExpectedAnswer, answer: Decision | None) -> bool:
+        assert isinstance(expected, ExpectedNumbers)
+        if answer is None or answer.expired or not expected.values:
+            return False
+        return bool((self._offsets(expected, answer) < tolerances_of(self._policy)).all())
+
+    def _check_steady_certainty(self, robot: str, answer: Decision, counted: list[str]) -> None:
+        """Do nothing: `read` checks the interval, and a change of the voters revises nothing."""
+
+    def _values(self, answer: Decision) -> Numbers:
+        values = [estimate.value for estimate in parse_estimates(answer.choice)]
+        return on_line(self._policy, np.array(values))
+
+    def _offsets(self, expected: ExpectedNumbers, answer: Decision) -> Numbers:
+        return np.abs(self._values(answer) - np.array(expected.values))
+
+
+def _margins(answer: Decision) -> Numbers:
+    return np.array([estimate.margin for estimate in parse_estimates(answer.choice)])
