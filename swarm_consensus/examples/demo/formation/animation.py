@@ -7,7 +7,12 @@ from pathlib import Path
 
 from PIL import Image, ImageDraw, ImageFont
 
-from swarm_consensus.examples.demo.formation.world import TRACK_RADIUS_M, Point, Snapshot, place_of
+from swarm_consensus.examples.demo.formation.world import (
+    TRACK_RADIUS_M,
+    FormationSnapshot,
+    Point,
+    place_of,
+)
 from swarm_consensus.examples.demo.gif import save_gif
 
 SIDE_PX = 480
@@ -32,14 +37,16 @@ LEGEND = {
 }
 
 
-def save_animation(run: Sequence[Snapshot], path: Path) -> None:
+def save_animation(run: Sequence[FormationSnapshot], path: Path) -> None:
     """Write the GIF."""
     font = ImageFont.load_default(14)
     step = 1 + len(run) // FRAMES_MAX
     save_gif([_frame(now, font) for now in run[::step]], path, FRAMES_MAX)
 
 
-def _frame(now: Snapshot, font: ImageFont.FreeTypeFont | ImageFont.ImageFont) -> Image.Image:
+def _frame(
+    now: FormationSnapshot, font: ImageFont.FreeTypeFont | ImageFont.ImageFont
+) -> Image.Image:
     frame = Image.new('RGB', (SIDE_PX + LEGEND_PX, SIDE_PX), 'white')
     pen = ImageDraw.Draw(frame)
     pen.ellipse(_box(_pixel((0.0, 0.0)), TRACK_RADIUS_M * PX_PER_M), outline=LIGHT_GREY)
@@ -68,7 +75,7 @@ def _frame(now: Snapshot, font: ImageFont.FreeTypeFont | ImageFont.ImageFont) ->
     return frame
 
 
-def _color(now: Snapshot, robot: str) -> str:
+def _color(now: FormationSnapshot, robot: str) -> str:
     if robot == now.killed:
         return RED
     if robot not in now.answers:

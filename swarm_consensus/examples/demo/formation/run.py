@@ -25,7 +25,13 @@ from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.examples import formation
 from swarm_consensus.examples.demo.formation.topics import WorldTopics
-from swarm_consensus.examples.demo.formation.world import ANGLES, ROBOTS, Point, Snapshot, World
+from swarm_consensus.examples.demo.formation.world import (
+    ANGLES,
+    ROBOTS,
+    FormationSnapshot,
+    FormationWorld,
+    Point,
+)
 
 SWARM = 'formation'
 SWARM_YAML = f"""\
@@ -75,7 +81,7 @@ class FormationOptions:
 
 def perform(
     options: FormationOptions, say: Callable[[str], None]
-) -> tuple[list[Snapshot], list[Snapshot]]:
+) -> tuple[list[FormationSnapshot], list[FormationSnapshot]]:
     """
     Run the demo, and return the snapshots of forming up and those of following the target.
 
@@ -84,7 +90,7 @@ def perform(
     :raises OSError: the output directory cannot be written.
     """
     options.output.mkdir(parents=True, exist_ok=True)
-    world = World(options.seed)
+    world = FormationWorld(options.seed)
     with (
         (options.output / LOG_FILE).open('w', encoding='utf-8', buffering=1) as log,
         reserve_domain_id() as domain_id,
@@ -136,7 +142,11 @@ class _Course:
     """Steps the world in real time, through the parts of the demo."""
 
     def __init__(
-        self, world: World, topics: WorldTopics, supervisor: Supervisor, say: Callable[[str], None]
+        self,
+        world: FormationWorld,
+        topics: WorldTopics,
+        supervisor: Supervisor,
+        say: Callable[[str], None],
     ) -> None:
         self._world = world
         self._topics = topics
@@ -155,7 +165,7 @@ class _Course:
             self._topics.publish({})
         self._say(f'ready after {time.monotonic() - began_s:.1f} s: {self._leader()} leads')
 
-    def form_up(self) -> list[Snapshot]:
+    def form_up(self) -> list[FormationSnapshot]:
         """Switch the sensors on, and wait until the robots surround the resting target."""
         began_s = time.monotonic()
         run = [self._sense(0.0)]
@@ -167,7 +177,7 @@ class _Course:
         self._say(f'in formation after {time.monotonic() - began_s:.1f} s')
         return run
 
-    def follow(self, seconds: float, speed_mps: float) -> list[Snapshot]:
+    def follow(self, seconds: float, speed_mps: float) -> list[FormationSnapshot]:
         """Move the target, break a sensor and kill the leader."""
         self._say(f'the target moves at {speed_mps:g} m/s for {seconds:g} s')
         began_s = self._stepped_s
@@ -203,14 +213,14 @@ class _Course:
             if state.phase in (Phase.ENDED, Phase.FAILED):
                 raise RuntimeError(f'{state.label} ended with exit code {state.exit_code}')
 
-    def _sense(self, time_s: float) -> Snapshot:
+    def _sense(self, time_s: float) -> FormationSnapshot:
         world = self._world
         sightings = {robot: world.sighting(robot) for robot in ROBOTS}
         self._topics.publish(sightings)
         answers = {
             robot: answer for robot, answer in self._topics.answers.items() if robot != self._killed
         }
-        return Snapshot(
+        return FormationSnapshot(
             time_s=time_s,
             target=world.target,
             positions=dict(world.positions),
@@ -234,7 +244,7 @@ class _Course:
             self._supervisor.kill([f'{leader}/{CONSENSUS_NODE}'])
             self._killed = leader
 
-    def _report(self, before: Snapshot, now: Snapshot) -> None:
+    def _report(self, before: FormationSnapshot, now: FormationSnapshot) -> None:
         clock = f'{now.time_s:5.1f} s '
         if now.leader and now.leader != before.leader:
             self._say(f'{clock} {now.leader} leads')

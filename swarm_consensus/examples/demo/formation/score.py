@@ -8,7 +8,7 @@ import math
 from statistics import fmean
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.examples.demo.formation.world import BROKEN_OFFSET, Snapshot
+from swarm_consensus.examples.demo.formation.world import BROKEN_OFFSET, FormationSnapshot
 from swarm_consensus.examples.formation import DEVIATION_M
 
 # The formation holds while each live robot is this near to its place. The tolerance and the lag of
@@ -31,7 +31,7 @@ class FormationScore:
     faults: list[str]
 
 
-def score(run: Sequence[Snapshot]) -> FormationScore:
+def score(run: Sequence[FormationSnapshot]) -> FormationScore:
     """Return the result of a run that has at least one snapshot."""
     last = run[-1]
     answer_errors = [math.dist(at, now.target) for now in run for at in now.answers.values()]
@@ -65,11 +65,11 @@ def _mean_and_max(errors: Sequence[float]) -> str:
     return f'mean {fmean(errors):.2f} m, max {max(errors):.2f} m' if errors else 'no answer'
 
 
-def _since(run: Sequence[Snapshot], now: Snapshot) -> float:
+def _since(run: Sequence[FormationSnapshot], now: FormationSnapshot) -> float:
     return now.time_s - run[0].time_s
 
 
-def _longest_without_answer_s(run: Sequence[Snapshot]) -> float:
+def _longest_without_answer_s(run: Sequence[FormationSnapshot]) -> float:
     """Return the longest time for which one live robot had no answer, rounded up to snapshots."""
     longest_s = 0.0
     answered_s = dict.fromkeys(run[0].positions, run[0].time_s)
@@ -82,10 +82,10 @@ def _longest_without_answer_s(run: Sequence[Snapshot]) -> float:
     return longest_s
 
 
-def _after_the_kill(after: Sequence[Snapshot]) -> list[str]:
+def _after_the_kill(after: Sequence[FormationSnapshot]) -> list[str]:
     killed = after[0].killed
 
-    def first(holds: Callable[[Snapshot], bool]) -> str:
+    def first(holds: Callable[[FormationSnapshot], bool]) -> str:
         times = (f'after {_since(after, now):.1f} s' for now in after if holds(now))
         return next(times, 'not before the end')
 

@@ -13,7 +13,7 @@ from swarm_consensus.core.decisions.types import Decision, Status
 from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.core.ros.context import make_context, make_executor
 from swarm_consensus.core.ros.convert import decision_from_message
-from swarm_consensus.examples.demo.formation.world import ROBOTS, Point, World
+from swarm_consensus.examples.demo.formation.world import ROBOTS, FormationWorld, Point
 from swarm_consensus.msg import Decision as DecisionMessage
 from swarm_consensus.msg import SwarmStatus
 
@@ -25,7 +25,7 @@ class WorldTopics:
     :ivar answers: the answer of each robot, while it is DECIDED.
     """
 
-    def __init__(self, world: World) -> None:
+    def __init__(self, world: FormationWorld) -> None:
         self._world = world
         self._context = make_context()
         self._node = node = Node(

@@ -28,7 +28,7 @@ def place_of(robot: str, target: Point, radius_m: float = RADIUS_M) -> Point:
 
 
 @value
-class Snapshot:
+class FormationSnapshot:
     """
     The world and the swarm at one time.
 
@@ -62,7 +62,7 @@ class Snapshot:
         ]
 
 
-class World:
+class FormationWorld:
     """
     The true state. A base keeps its last velocity, so only its robot's program can stop it.
 

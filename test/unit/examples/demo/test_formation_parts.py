@@ -20,21 +20,21 @@ from swarm_consensus.examples.demo.formation.score import score
 from swarm_consensus.examples.demo.formation.world import (
     BROKEN_OFFSET,
     ROBOTS,
-    Snapshot,
-    World,
+    FormationSnapshot,
+    FormationWorld,
     place_of,
 )
 
 KILLED = 'robot_2'
 
 
-def snapshot(time_s: float) -> Snapshot:
+def snapshot(time_s: float) -> FormationSnapshot:
     """Return a time of a good run: the leader is killed at 4 s, and stays where it was."""
     target = (0.3 * time_s, 0.0)
     killed = KILLED if time_s >= 4 else ''
     positions = {robot: place_of(robot, target) for robot in ROBOTS}
     positions[KILLED] = place_of(KILLED, (0.3 * min(time_s, 4), 0.0))
-    return Snapshot(
+    return FormationSnapshot(
         time_s=time_s,
         target=target,
         positions=positions,
@@ -49,7 +49,7 @@ def snapshot(time_s: float) -> Snapshot:
     )
 
 
-def run_with(*times_s: float, **changes: Any) -> list[Snapshot]:
+def run_with(*times_s: float, **changes: Any) -> list[FormationSnapshot]:
     """Return a good run of 10 s, with changes at some times."""
     run = [snapshot(step / 2) for step in range(21)]
     return [replace(now, **changes) if now.time_s in times_s else now for now in run]
@@ -65,7 +65,7 @@ def test_manual_shows_the_yaml_that_runs(repository: Path) -> None:
 
 
 def test_sensors_have_the_claimed_noise_and_only_the_broken_one_is_off() -> None:
-    world = World(seed=1)
+    world = FormationWorld(seed=1)
     world.broken = 'robot_1'
     for robot, offset in (('robot_1', BROKEN_OFFSET), ('robot_2', (0.0, 0.0))):
         sightings = [world.sighting(robot) for _ in range(500)]
@@ -75,7 +75,7 @@ def test_sensors_have_the_claimed_noise_and_only_the_broken_one_is_off() -> None
 
 
 def test_base_keeps_its_velocity_and_target_has_its_speed() -> None:
-    world = World(seed=1)
+    world = FormationWorld(seed=1)
     target = world.target
     x, y = world.positions['robot_1']
     world.velocities = {'robot_1': (1.0, -0.5), 'robot_2': (0.0, 0.0)}
