@@ -10,33 +10,24 @@ subject has that level, and to `EvidenceExchange.on_own_belief` if its policy ex
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
-from dataclasses import replace
 
 from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
-from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.belief_flow import BeliefFlow
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.subjects import EvidenceResult
-from swarm_consensus.core.decisions.types import (
-    LIVE_FORMAT,
-    Command,
-    Decision,
-    Level,
-    Status,
-    no_answer,
-)
+from swarm_consensus.core.decisions.types import LIVE_FORMAT, Decision, Level, Status, no_answer
 from swarm_consensus.core.fusion.evidence_exchange import EvidenceExchange
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.health.finding_kinds import SUBJECT_NEEDS_UPDATE
+from swarm_consensus.core.loop.decision_commands import DecisionCommands, DecisionProposal
 from swarm_consensus.core.membership.admission import Admission
 from swarm_consensus.core.runtime.agreed_level import AgreedLevel, AgreedRequestHandler
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import NEVER, Feature, ticks_until
 from swarm_consensus.core.runtime.log_writer import DISK_FULL
-from swarm_consensus.core.runtime.proposals import ID_USED
 from swarm_consensus.core.runtime.requests import REQUESTS_MAX
 from swarm_consensus.core.runtime_types.events import Output
-from swarm_consensus.core.state.replicated import Event, Outcome
+from swarm_consensus.core.state.replicated import Event
 from swarm_consensus.core.subjects.belief_health import listed
 from swarm_consensus.core.subjects.belief_timing import BeliefTiming
 from swarm_consensus.core.subjects.messages import (
@@ -65,63 +56,6 @@ NO_QUORUM = 'this robot is not in contact with a quorum of the voters'
 
 # Enum member lookup is relatively slow, and this code runs for every proposal.
 _AGREEMENT = TrafficClass.AGREEMENT
-
-
-@value
-class _Proposal:
-    """
-    A user's proposal, in the form that `Proposals` expects.
-
-    :param key: the request and its arrival time.
-    """
-
-    key: tuple[ProposeRequest, int]
-    operation: ProposeRequest
-    request_id: str
-    timeout_ns: int
-
-
-class _Decisions:
-    """Command kind for decision proposals; each response has its own latency."""
-
-    applied_as_made = False
-
-    def __init__(self, robot: str) -> None:
-        self._robot = robot
-
-    def command(
-        self, request_id: str, request: ProposeRequest, acked: int, base_index: int
-    ) -> Command:
-        """See `CommandKind`."""
-        return Command(
-            request_id=request_id,
-            proposer=self._robot,
-            subject=request.subject,
-            expected_revision=request.expected_revision,
-            status=Status.DECIDED,
-            choice=request.choice,
-            value=request.value,
-            confidence=1.0,
-            voters=(),
-            elapsed_us=0,
-            acked=acked,
-            base_index=base_index,
-        )
-
-    def answer(self, key: tuple[ProposeRequest, int], outcome: Outcome, now_ns: int) -> Output:
-        """See `CommandKind`."""
-        if not isinstance(outcome, Decision):
-            return self.refuse(key, Status.REFUSED, ID_USED, now_ns)
-        request, asked_ns = key
-        latency_s = (now_ns - asked_ns) * 1e-9
-        decision = replace(outcome, subject=request.subject, latency_s=latency_s)
-        return ProposeResponse(request.key, decision)
-
-    def refuse(
-        self, key: tuple[ProposeRequest, int], status: Status, reason: str, now_ns: int
-    ) -> Output:
-        """See `CommandKind`."""
-        return self.answer(key, no_answer('', Level.COMMITTED, status, reason), now_ns)
 
 
 class SubjectRequests(Feature):
@@ -155,7 +89,7 @@ class SubjectRequests(Feature):
         self._coordinator = core.coordinator
         self._requests = core.requests
         self._proposals = core.proposals
-        self._decisions = _Decisions(core.config.robot)
+        self._decisions = DecisionCommands(core.config.robot)
         self._request_ids = core.request_ids
         self._touched = core.touched
         self._agreed_level = agreed
@@ -339,7 +273,9 @@ class SubjectRequests(Feature):
         if level is Level.AGREED:
             self._agreed_handler.propose(request, now_ns, outputs)
             return
-        proposal = _Proposal((request, now_ns), request, request.request_id, request.timeout_ns)
+        proposal = DecisionProposal(
+            (request, now_ns), request, request.request_id, request.timeout_ns
+        )
         self._proposals.request(self._decisions, proposal, now_ns, outputs)
 
     def _refusal_reason(self, request: ProposeRequest) -> str:

@@ -104,6 +104,24 @@ def _swarm_is_not_too_large(draft: SwarmDraft) -> Iterator[Problem]:
 
 
 def _warnings(swarm: Swarm) -> Iterator[str]:
+    yield from _numbers_that_a_liar_controls(swarm)
+    yield from _subjects_of_too_many_robots(swarm)
+
+
+def _numbers_that_a_liar_controls(swarm: Swarm) -> Iterator[str]:
+    assumption = swarm.robots[0].consensus.get('agreed_faults', 'auto')
+    if assumption != 'byzantine' and not (assumption == 'auto' and swarm.keys_folder):
+        return
+    for name, values in swarm.subjects.items():
+        is_mean = bool(values.get('numbers')) and values.get('fusion') != 'median'
+        if is_mean and values.get('level') == 'agreed':
+            yield (
+                f'subjects.{name}.fusion: one robot that lies can move a mean of `numbers` '
+                'anywhere; write `fusion: median`'
+            )
+
+
+def _subjects_of_too_many_robots(swarm: Swarm) -> Iterator[str]:
     if len(swarm.robots) <= ROBOTS_MEANT_MAX:
         return
     for name, values in swarm.subjects.items():

@@ -18,6 +18,7 @@ from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.core.subjects.messages import BeliefSeen
 from swarm_consensus.core.transport.hashes import numbers_hash
+from swarm_consensus.features.agreed.checks import SCHEMA
 from swarm_consensus.features.agreed.settings import AgreedSettings
 
 LEVELS = ('fused', 'agreed', 'committed')
@@ -140,6 +141,17 @@ def test_liar_neither_moves_nor_blocks_an_agreed_median():
             decision = answer(swarm, robot)
             assert decision.status is Status.DECIDED
             assert truth <= height(decision).value <= truth + 0.01
+
+
+@pytest.mark.parametrize(
+    ('faults', 'fusion', 'warnings'),
+    [('byzantine', 'log_linear', 1), ('byzantine', 'median', 0), ('auto', 'log_linear', 0)],
+)
+def test_check_warns_of_a_mean_among_liars(faults, fusion, warnings):
+    keys = {'numbers': ['height'], 'tolerance': 1, 'level': 'agreed', 'fusion': fusion}
+    swarm = {'swarm': 'tank', 'robots': 4, 'subjects': {'level': keys}}
+    text = json.dumps({**swarm, 'consensus': {'agreed_faults': faults}})
+    assert len(list(SCHEMA.warnings(parse_swarm(text, 'swarm.yaml')))) == warnings
 
 
 def test_noise_of_a_steady_value_is_hardly_sent_and_costs_no_log_entry():
