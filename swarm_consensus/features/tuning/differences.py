@@ -80,7 +80,9 @@ def _of_subject(
     if 'labels' in keys and labels_hash(keys['labels']) not in running.labels_hashes:
         text = f'subjects.{subject}.labels differ between the file and the swarm'
         yield PolicyDifference(subject, text, needs_restart=True)
-    for key, in_force in running.keys.items():
+    for key, listed in running.keys.items():
+        # A robot's profile has tuples where the file has lists.
+        in_force = list(listed) if isinstance(listed, tuple) else listed
         if keys.get(key, in_force) != in_force:
             text = _both(f'subjects.{subject}.{key}', keys[key], in_force)
             yield PolicyDifference(subject, text, needs_restart(key, keys[key], running.keys))
