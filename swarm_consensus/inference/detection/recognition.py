@@ -414,12 +414,15 @@ def _scored(
     rfdetr = (boxes.name, scores.name) == RFDETR_OUTPUTS
     spare = blank.shape[-1] > len(labels)
     grid = grid_of(len(table), height, width)
+    # On a small blank image, all boxes of a DETR may be so large that they look like corners.
+    is_centred = raw and (rfdetr or boxes.name == 'pred_boxes')
+    forms = (Form.CENTRE,) if is_centred else (Form.CORNERS, Form.CENTRE)
     return AnswerLayout(
         kind=DetectorKind.DETR if raw else DetectorKind.SSD,
         outputs=(boxes.name, scores.name),
         batched=batched,
         head=head,
-        encoding=find_encoding(table, grid, height, width, (Form.CORNERS, Form.CENTRE)),
+        encoding=find_encoding(table, grid, height, width, forms),
         # Logits for thousands of anchors come from an SSD, whose boxes overlap.
         suppressed=raw and grid is None and len(table) <= FINAL_MAX,
         candidates=len(table),
