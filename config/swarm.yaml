@@ -729,10 +729,22 @@ inference:
   # Configure and activate at start, without a lifecycle manager.
   #autostart: true
   # Task of the model. `classification`: it gives evidence on `subject`. `detection`: it finds
-  # objects in images, and publishes them on `detections`. One of classification, detection.
+  # objects in images, and publishes them on `detections`. `regression`: it measures the `numbers`
+  # of `subject`. In swarm.yaml, a subject with `detect` implies `detection`. One of classification,
+  # detection, regression.
   #task: classification
-  # The subject on which a classifier gives evidence. A detector has none.
+  # The subject on which the model gives evidence. In swarm.yaml, a detector without one answers
+  # each subject with `detect` that no other entry of the robot names.
   #subject: ""
+  # Standard deviation of a regression's error: one for all numbers, or one for each. Between 1e-09
+  # and 1000000000000.
+  #deviation: []
+  # `setting`: a regression needs `deviation`. The others say in which form the model itself gives
+  # the uncertainty of each number; logarithms are natural. One of setting, deviations, variances,
+  # log_deviations, log_variances.
+  #deviation_from: setting
+  # Name of the output with these uncertainties. Empty: they follow the values in `output`.
+  #deviation_output: ""
   # `frame_id`: the subject is `<subject>/<frame_id>`, for trackers that name each object in the
   # `frame_id` of its image. `fixed`: it is always `subject`. One of fixed, frame_id.
   #subject_from: fixed
@@ -770,7 +782,7 @@ inference:
   # Time after which the building of a TensorRT engine counts as hung. Between 1 and 86400 s.
   #engine_timeout: 3600.0
   # Names of the model's outputs, in order. In swarm.yaml the default is the subject's labels. A
-  # detector may provide its own.
+  # detector, or a classifier with `select`, may provide its own.
   #labels: []
   # Path of a text file with one label per line, or of a JSON file, instead of `labels`.
   #labels_file: ""
@@ -804,7 +816,8 @@ inference:
   # Divisor of the logits. Set it above 1 if the model is overconfident. Between 0.01 and 100. Can
   # be changed while the node runs.
   #temperature: 1.0
-  # Frequency of each label in training; the output is divided by it. Empty: uniform. At least 0.
+  # Frequency of each label in training; the output is divided by it. With `detect`, the labels are
+  # `absent` and `present`. Empty: uniform. At least 0.
   #prior: []
   # Lower bound for the log-likelihood of a label, so that no robot can rule one out completely.
   # Between -1000 and -0.1 nats. Can be changed while the node runs.
@@ -884,8 +897,9 @@ inference:
   # 10000 Hz. Can be changed while the node runs.
   #rate_max: 30.0
   # For images that are dark, covered, saturated or frozen. `report`: there is a finding, and they
-  # search no floor. `drop`: they also give no beliefs or detections. `ignore`: no check. One of
-  # report, drop, ignore.
+  # search no floor. `drop`: they also give no beliefs or detections. `ignore`: no check. Only with
+  # `ignore` can they give the belief `absent` on a subject with `detect`. One of report, drop,
+  # ignore.
   #blind_camera: report
   # Time without a frame, or spent on one frame, after which diagnostics warn. 0: never. Between 0
   # and 86400 s. Can be changed while the node runs.
@@ -964,6 +978,32 @@ judges:
   # Longest side of an image; larger images are scaled down before they are sent. Between 16 and
   # 8192 pixels.
   #picture_side_max: 1024
+
+# Topics whose fields measure a subject of numbers: one measurement_node for each entry. For each:
+measurements:
+#- name: measurement_node
+  # Configure and activate at start, without a lifecycle manager.
+  #autostart: true
+  # The subject of numbers that the topic measures. Required.
+  #subject: ""
+  # Topic of the sensor, relative to the namespace. Its type is that of its publisher. Required.
+  #topic: ""
+  # The field of each number, such as `pose.pose.position.x` or `data[0]`. A quaternion gives its
+  # heading. Required.
+  #fields: []
+  # Standard deviation of the sensor's error: one for all numbers, or one for each. With
+  # `deviation_fields` or `variance_fields`, it applies where they are 0. Between 1e-09 and
+  # 1000000000000.
+  #deviation: []
+  # The fields with the standard deviations: one for all numbers, or one for each.
+  #deviation_fields: []
+  # Instead of `deviation_fields`: those with the variances, such as `pose.covariance[0]`.
+  #variance_fields: []
+  # Maximum rate of measurements; only the newest message is used. 0: no limit. Between 0 and 1000
+  # Hz.
+  #rate_max: 10.0
+  # DDS reliability of the subscription, as for inference_node. One of auto, best_effort, reliable.
+  #reliability: auto
 
 # The floor plan, the size of the robots, and named locations.
 site:
@@ -1250,6 +1290,16 @@ subjects:
     labels: [stop, yield, go]
     # Path of a text file with one label per line, or of a JSON file, instead of `labels`.
     #labels_file: ""
+    # Only in swarm.yaml, instead of `labels`: one or more labels of a detector. The answer is
+    # `present` if the robots see such an object, and otherwise `absent`. It changes the defaults of
+    # other keys, as docs/detectors.md lists.
+    #detect: []
+    # With `detect`: the robots look at the same place, so their evidence is fused. False: one sure
+    # sighting is enough, and `absent` needs every robot that has the detector.
+    #same_place: false
+    # Only in swarm.yaml, instead of `labels`: some labels of a classifier, or a mapping from each
+    # answer to its labels. All remaining labels are the answer `other`.
+    #select: []
     # Instead of `labels`: the names of the numbers that the robots measure. The answer has a value
     # and a 95 % interval for each.
     #numbers: []

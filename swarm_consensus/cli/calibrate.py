@@ -133,7 +133,7 @@ def _calibrate(arguments: argparse.Namespace) -> int:
     plot = arguments.plot or Path(arguments.file).with_name('calibration.png')
     if plot.suffix.lower() != '.png' or not plot.parent.is_dir():
         raise CalibrationError(f'--plot must be a .png file in an existing directory, not {plot}')
-    examples, corrections = _read_data(arguments, target)
+    target, examples, corrections = _read_data(arguments, target)
     _say(report.data_summary(examples))
     requirement = Requirement(arguments.right, arguments.risk, arguments.known_only)
     study = calibrate(target, examples, requirement, _say)
@@ -160,8 +160,8 @@ def _calibrate(arguments: argparse.Namespace) -> int:
 
 def _read_data(
     arguments: argparse.Namespace, target: CalibrationTarget
-) -> tuple[Examples, list[KeyValues]]:
-    """Return the examples, and the changes to the pre-processing of each classifier."""
+) -> tuple[CalibrationTarget, Examples, list[KeyValues]]:
+    """Return the target for these data, the examples, and each classifier's corrections."""
     data = arguments.data
     if not data.exists():
         raise CalibrationError(f'{data}: no such file or directory')
@@ -171,11 +171,17 @@ def _read_data(
         # Imported late, because only images need onnxruntime.
         from swarm_consensus.operations.calibration.photographs import PhotographRun
 
-        photographs = PhotographRun(target, random, _say, _progress)
+        photographs = PhotographRun(target.for_images(), random, _say, _progress)
         things = find_things(
             data, arguments.truth, matcher, _say, single_views=arguments.single_views
         )
-        return photographs.examples(things), photographs.corrections
+        examples = photographs.examples(things)
+        return photographs.target, examples, photographs.corrections
+    fitted = target.for_beliefs()
+    if fitted != target and arguments.recorded_temperature:
+        raise CalibrationError(
+            'these beliefs are used as they are; leave out --recorded-temperature'
+        )
     if data.suffix.lower() == '.npz':
         if arguments.truth or arguments.recorded_temperature:
             raise CalibrationError('a .npz file takes neither --truth nor --recorded-temperature')
@@ -183,10 +189,15 @@ def _read_data(
     else:
         beliefs = _read_beliefs(data, arguments.truth, target, matcher)
         examples = recorded.recorded_examples(beliefs, matcher, random, _say)
-        examples = recorded.without_temperature(examples, target, arguments.recorded_temperature)
+        examples = recorded.without_temperature(examples, fitted, arguments.recorded_temperature)
     if not target.classifiers:
         _say('No temperature is fitted, because the subject has no classifier under `inference`.')
-    return examples, [{} for _ in target.classifiers]
+    elif not fitted.classifiers:
+        _say(
+            'No temperature is fitted, because this subject needs images for that. The result '
+            'holds only for the settings under `inference` with which the beliefs were made.'
+        )
+    return fitted, examples, [{} for _ in fitted.classifiers]
 
 
 def _read_beliefs(

@@ -13,6 +13,9 @@ from swarm_consensus.cli._support.validation import validate_nodes
 from swarm_consensus.core.base.node_spec import NodeSpec
 from swarm_consensus.core.cli.arguments import file_name
 from swarm_consensus.core.cli.input import PICTURE_FILE, read_file
+from swarm_consensus.core.decisions.policy import quorum_of
+from swarm_consensus.core.decisions.rule_names import ANY
+from swarm_consensus.core.decisions.settings import SubjectSettings
 from swarm_consensus.core.processes.domains import domain_for, link_domain
 from swarm_consensus.core.processes.parameter_file import parameter_yaml
 from swarm_consensus.core.settings.compose import compose
@@ -141,13 +144,23 @@ def _summary(swarm: Swarm, specs: list[NodeSpec]) -> list[str]:
         )
     if swarm.keys_folder:
         lines.append(f'  signs with the keys in {swarm.keys_folder}')
-    for subject, policy in swarm.subjects.items():
-        labels = policy.get('labels')
-        among = 'by proposals'
-        if isinstance(labels, list) and labels:
-            among = f'among {abridged([str(label) for label in labels])}'
-        lines.append(f'  decides {subject} {among}')
+    lines += [f'  decides {subject} {_answers(swarm, subject)}' for subject in swarm.subjects]
     return lines + [f'  {line}' for schema in schemas() for line in schema.summary(swarm)]
+
+
+def _answers(swarm: Swarm, subject: str) -> str:
+    """Describe the possible answers of a subject."""
+    policy = SubjectSettings.from_values(swarm.subjects[subject])
+    if policy.numbers:
+        return f'as the numbers {", ".join(policy.numbers)}'
+    if not policy.labels:
+        return 'by proposals'
+    among = f'among {abridged(policy.labels)}'
+    if policy.fusion != ANY:
+        return among
+    absent, present = policy.labels
+    robots = quorum_of(policy.quorum, len(swarm.robots), ANY)
+    return f'{among}: {present} needs one sure robot, and {absent} needs {robots}'
 
 
 def _node(spec: NodeSpec) -> str:

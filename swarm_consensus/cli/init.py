@@ -62,7 +62,7 @@ _LABELS_INLINE_MAX = 20
 _LABELS_FILE = 'swarm_labels.txt'
 _LABELS_SUFFIXES = ('.txt', '.json', '.names')
 _LABELS_HINT = 'give the labels of the model with --labels, as a list or a file'
-_MODEL_OPTIONS = ('detector', 'subject', 'labels', 'normalisation', 'topic')
+_MODEL_OPTIONS = ('detector', 'detect', 'select', 'subject', 'labels', 'normalisation', 'topic')
 _SITE_OPTIONS = ('map', 'radius', 'footprint')
 _ROBOT_OPTIONS = ('namespace', 'timeout')
 _OPTIONS = (
@@ -103,7 +103,14 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         action='store_true',
         help='the model is an object detector (default: found from its outputs)',
     )
-    parser.add_argument('--subject', help=f'what the classifier decides (default: {SUBJECT})')
+    question = parser.add_mutually_exclusive_group()
+    question.add_argument(
+        '--detect', help='comma-separated labels of a detector: decide whether one is present'
+    )
+    question.add_argument(
+        '--select', help='comma-separated labels of a classifier: decide among these and `other`'
+    )
+    parser.add_argument('--subject', help=f'what the model decides (default: {SUBJECT})')
     parser.add_argument(
         '--labels',
         help="labels of the model's outputs, comma-separated or in a .txt, .names or .json file "
@@ -244,8 +251,8 @@ def _confirmed(question: str) -> bool:
 def _chosen(arguments: argparse.Namespace, file: Path) -> NewSwarm:
     if not arguments.model and (given := [x for x in _MODEL_OPTIONS if vars(arguments)[x]]):
         raise ValueError(f'--{given[0]} needs --model')
-    if arguments.detector and arguments.subject:
-        raise ValueError('--subject is for a classifier; a detector has none')
+    if arguments.detector and arguments.subject and not arguments.detect:
+        raise ValueError('--subject is for a classifier; a detector has none without --detect')
     for option in _ROBOT_OPTIONS:
         if vars(arguments)[option] is not None and not arguments.from_robot:
             raise ValueError(f'--{option} needs --from-robot')
@@ -261,7 +268,9 @@ def _chosen(arguments: argparse.Namespace, file: Path) -> NewSwarm:
         network=arguments.network or bool(hosts) or arguments.from_robot,
         hosts=hosts,
         model=_named_path(arguments.model, file.parent) if arguments.model else '',
-        detector=arguments.detector,
+        detector=arguments.detector or bool(arguments.detect),
+        detect=_listed(arguments.detect),
+        select=_listed(arguments.select),
         subject=arguments.subject or SUBJECT,
         labels=_labels(arguments.labels or ''),
         topic=arguments.topic or DEFAULT_TOPIC,
@@ -305,10 +314,12 @@ def _with_model(
         normalisation=Normalisation(arguments.normalisation) if arguments.normalisation else None,
         ask=_ask_normalisation if can_ask else None,
     )
-    if found.is_detector and arguments.subject:
+    if found.is_detector and new.select:
+        raise ValueError('--select is for a classifier; a detector takes --detect')
+    if found.is_detector and arguments.subject and not new.detect:
         raise ValueError(
             'the model looks like a detector, which gets `task: detection` and has no subject: '
-            'leave out --subject'
+            'leave out --subject, or name a label with --detect'
         )
     labels = new.labels
     if not found.is_detector and _is_labels_file(arguments.labels or ''):
@@ -320,6 +331,8 @@ def _with_model(
         model_settings=tuple(found.settings),
         weight_files=found.weight_files,
     )
+    if new.detector and not new.detect:
+        found.notes.append('To decide whether an object is present, enable `detect` in the file.')
     return new, found.notes
 
 
@@ -399,13 +412,13 @@ def _checked(new: NewSwarm, file: Path) -> NewSwarm:
     models = try_models(specs)
     if models.wrong:
         reason = '\n'.join(models.wrong)
-        lacks_labels = 'labels' in reason and not new.labels
+        lacks_labels = 'labels' in reason and not new.labels and 'not a label' not in reason
         raise ValueError(f'{reason}\n{_LABELS_HINT}' if lacks_labels else reason)
     # The assumption for a classifier is among the notes on its model.
     for doubt in models.doubtful + (models.assumed if new.detector else []):
         print(doubt, file=sys.stderr)
     labels = new.labels
-    if new.model and not new.detector and not labels:
+    if new.model and not new.detector and not new.select and not labels:
         # A laptop reads the file without the model, so the file must have the labels.
         found = swarm.subjects[new.subject].get('labels')
         labels = tuple(map(str, found)) if isinstance(found, list) else ()

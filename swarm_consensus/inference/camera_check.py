@@ -2,7 +2,7 @@
 Recognizes images that show nothing: dark, covered, saturated, or frozen.
 
 It reads a fixed grid of pixels, so its cost hardly grows with the image. A cover that lets much
-light through looks like a plain wall, and is not found.
+light through looks like a plain wall, and is found only if the check `needs_detail`.
 """
 
 from __future__ import annotations
@@ -46,6 +46,7 @@ class CameraFault(Enum):
     DARK = 'is dark or covered'
     COVERED = 'is covered'
     SATURATED = 'is saturated'
+    FEATURELESS = 'shows no detail'
     FROZEN = 'is frozen on one image'
 
 
@@ -54,11 +55,13 @@ class CameraCheck:
     Checks the images of one camera.
 
     :param may_repeat: whether equal images are normal, as from a simulator without noise.
+    :param needs_detail: whether a plain image is a fault at any brightness.
     :ivar lasting_fault: the fault to report, or None.
     :ivar is_repeat: whether the last image was a copy of the one before it.
     """
 
-    def __init__(self, may_repeat: bool = False) -> None:
+    def __init__(self, may_repeat: bool = False, *, needs_detail: bool = False) -> None:
+        self._needs_detail = needs_detail
         self.lasting_fault: CameraFault | None = None
         self.is_repeat = False
         self._may_repeat = may_repeat
@@ -74,7 +77,9 @@ class CameraCheck:
             samples = _samples(pixels)
             # Depth and thermal images have no fixed range of brightness.
             if samples.dtype == np.uint8:
-                fault = _exposure_fault(samples @ _LUMA[pixels.geometry.color])
+                fault = _exposure_fault(samples @ _LUMA[pixels.geometry.color], self._needs_detail)
+            elif self._needs_detail and len(np.unique(samples)) == 1:
+                fault = CameraFault.FEATURELESS
             self.is_repeat = self._is_frozen(samples, now_s)
             if self.is_repeat and now_s - self._changed_s >= FROZEN_S and fault is None:
                 fault = CameraFault.FROZEN
@@ -103,7 +108,7 @@ def _samples(pixels: Pixels) -> NDArray[Any]:
     return rows.take((centres * shape.width).astype(np.intp), axis=1)[..., : shape.color.channels]
 
 
-def _exposure_fault(luma: NDArray[np.float32]) -> CameraFault | None:
+def _exposure_fault(luma: NDArray[np.float32], needs_detail: bool) -> CameraFault | None:
     blocks = luma.reshape(BLOCKS, BLOCK_SAMPLES, BLOCKS, BLOCK_SAMPLES).mean(axis=(1, 3))
     levels = np.sort(blocks, axis=None)
     if levels[OUTLIERS] >= SATURATED_MIN:
@@ -111,8 +116,10 @@ def _exposure_fault(luma: NDArray[np.float32]) -> CameraFault | None:
     brightest = levels[-1 - OUTLIERS]
     if brightest <= DARK_MAX:
         return CameraFault.DARK
-    if brightest > COVERED_MAX:
+    if brightest > COVERED_MAX and not needs_detail:
         return None
     steps = np.sort(np.abs([np.diff(blocks), np.diff(blocks.T)]), axis=None)
     noise = np.median(np.abs(np.diff(luma)))
-    return CameraFault.COVERED if steps[-1 - OUTLIERS] < EDGE_MIN + noise else None
+    if steps[-1 - OUTLIERS] >= EDGE_MIN + noise:
+        return None
+    return CameraFault.FEATURELESS if brightest > COVERED_MAX else CameraFault.COVERED

@@ -27,9 +27,17 @@ from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.labels import distinct, read_label_file
 from swarm_consensus.inference.manifest import INFERENCE_NODE
 from swarm_consensus.inference.model_files import read_graph_file
+from swarm_consensus.inference.questions import has_subject_labels
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
+from swarm_consensus.inference.subject_keys import (
+    one_detector_a_subject,
+    with_listed_groups,
+    with_questions,
+)
 
 KEY = 'labels_file'
+# The parameters that only the subject of a node can set.
+_FROM_SUBJECT = ('detect', 'select', 'numbers')
 # Sections of swarm.yaml that can contain labels.
 _SECTIONS = ('subjects', 'inference', 'robots')
 
@@ -59,7 +67,7 @@ def with_model_labels(draft: SwarmDraft, state: ReadingState) -> SwarmDraft:
 def _from_models(state: ReadingState, draft: SwarmDraft, subject: EntryDraft) -> EntryDraft:
     path = f'{subject.path}.labels'
     line = subject.name.line
-    if 'labels' in subject.settings or path in draft.unread:
+    if subject.settings.keys() & {'labels', 'numbers'} or path in draft.unread:
         return subject
     try:
         labels = _recorded_labels(_classifiers(state, draft, subject), draft)
@@ -151,17 +159,19 @@ UNKNOWN_SHOWN_MAX = 10
 
 
 def subject_labels(swarm: Swarm, values: Values) -> Values:
-    """Return the labels of a node's subject, which the file defines once, under the subject."""
-    if values.get('task') == 'detection':
+    """Return the labels or numbers of a node's subject, which the file defines only there."""
+    is_regression = values.get('task') == 'regression'
+    if not is_regression and not has_subject_labels(values):
         return {}
-    return {'labels': swarm.subjects[serving(swarm.subjects, str(values['subject']))]['labels']}
+    key = 'numbers' if is_regression else 'labels'
+    return {key: swarm.subjects[serving(swarm.subjects, str(values['subject']))][key]}
 
 
 INFERENCE = NodeList(
     'inference',
     'One inference_node for each entry.',
     INFERENCE_PARAMETERS,
-    {'robot': 'robots'},
+    {'robot': 'robots', **{key: f'subjects.<name>.{key}' for key in _FROM_SUBJECT}},
     INFERENCE_NODE,
     derived=subject_labels,
     override='{rate_max: 5 Hz}',
@@ -174,8 +184,8 @@ def _classifiers_have_subjects(draft: SwarmDraft) -> Iterator[Problem]:
         path = f'{node.path}.subject'
         if detects(node):
             setting = node.settings.get('subject')
-            if setting is not None and text(setting):
-                message = 'has no effect with `task: detection`; leave it out'
+            if setting is not None and text(setting) and 'detect' not in node.settings:
+                message = 'has no effect with `task: detection`; leave it out, or give it `detect`'
                 yield Problem(setting.line, f'{setting.path} {message}')
         elif 'subject' not in node.settings and path not in draft.unread:
             message = 'missing. The subject on which the model gives evidence.'
@@ -195,6 +205,11 @@ def beliefs_have_subjects(draft: SwarmDraft, key: str = INFERENCE.key) -> Iterat
             hint = did_you_mean(name, known) or f'; there are {listed(known) or "none"}'
             message = f'{setting.path} is "{name}", which is not under `subjects`{hint}'
             yield Problem(setting.line, message)
+            continue
+        if key == INFERENCE.key and (problem := _task_problem(node, subject)):
+            yield Problem(setting.line, f'{setting.path} is "{name}", which {problem}')
+            continue
+        if _task(node) == 'regression' or 'select' in node.settings:
             continue
         labels = texts(subject.settings.get('labels'))
         if f'{subject.path}.labels' in draft.unread:
@@ -216,6 +231,25 @@ def beliefs_have_subjects(draft: SwarmDraft, key: str = INFERENCE.key) -> Iterat
             # Evidence can be fused only if the labels and their order are identical.
             message = f'must be {subject.path}.labels in their order; leave it out'
             yield Problem(own.line, f'{own.path} {message}')
+
+
+def _task(node: EntryDraft) -> str:
+    return text(node.settings['task']) if 'task' in node.settings else 'classification'
+
+
+def _task_problem(node: EntryDraft, subject: EntryDraft) -> str:
+    """Return why a node that is no detector cannot answer its subject, or ''."""
+    has_numbers = bool(texts(subject.settings.get('numbers')))
+    if 'detect' in node.settings:
+        return 'has `detect`, and so needs a detector; leave out `task`, or use `select`'
+    if _task(node) == 'regression':
+        return '' if has_numbers else 'has no `numbers`; a regression needs them'
+    if has_numbers:
+        return (
+            'has `numbers`, but a classifier gives labels; if the model gives these numbers, set '
+            '`task: regression`'
+        )
+    return ''
 
 
 def _model_entries(swarm: Swarm, robot: Robot) -> Values:
@@ -256,15 +290,16 @@ def _weight_files(model: Path) -> tuple[str, ...]:
 _TABLE = ParameterTable(
     '`inference_node` (each entry of section `inference`)',
     INFERENCE.parameters,
-    'The launch files and `swarm up` set `robot`, and take `labels` from the subject.',
+    'The launch files and `swarm up` set `robot`, and take `labels`, `detect`, `select` and '
+    '`numbers` from the subject.',
     rank=10,
 )
 SCHEMA = YamlSchema(
     sections=(INFERENCE,),
     tables=(_TABLE,),
-    prepare=with_file_labels,
-    complete=with_model_labels,
-    checks=(_classifiers_have_subjects, beliefs_have_subjects),
+    prepare=lambda tree, state: with_listed_groups(with_file_labels(tree, state), state),
+    complete=lambda draft, state: with_model_labels(with_questions(draft, state), state),
+    checks=(_classifiers_have_subjects, beliefs_have_subjects, one_detector_a_subject),
     consensus=_model_entries,
     owned=dict.fromkeys(('model_entries', 'model_entry_files'), 'inference.model'),
 )

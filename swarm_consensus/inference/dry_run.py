@@ -7,20 +7,23 @@ but it shows what kind of values it outputs. `describe_results` describes its re
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.core.base.confidence import format_confidence
+from swarm_consensus.inference.camera_check import CameraCheck
 from swarm_consensus.inference.compressed import decode_file
-from swarm_consensus.inference.detection.detector import Thresholds
+from swarm_consensus.inference.detection.detector import Detector, Thresholds
 from swarm_consensus.inference.errors import InvalidOutputError, ModelError, NonFiniteOutputError
 from swarm_consensus.inference.exported import describe_assumption, find_metadata
-from swarm_consensus.inference.likelihood import SUM_TOLERANCE, LikelihoodRule, as_logits
+from swarm_consensus.inference.likelihood import SUM_TOLERANCE, as_logits, presence_logits, rule_for
 from swarm_consensus.inference.loading import Network
 from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.preprocess import ImagePreprocessor
+from swarm_consensus.inference.regression import Regressor
 from swarm_consensus.inference.spec import DetectorKind, OutputKind, Spec
 
 # Maximum number of classifier labels to show.
@@ -38,7 +41,7 @@ def describe_results(
     Run a model on an image and return one line per result.
 
     :param picture: contents of an image file.
-    :param temperature: used only by a classifier.
+    :param temperature: of the beliefs.
     :param thresholds: used only by a detector.
     :raises FrameError: the image is invalid for this model.
     :raises NonFiniteOutputError: the output contains NaN or infinity.
@@ -47,18 +50,19 @@ def describe_results(
     preprocessor = network.preprocessor
     if not isinstance(preprocessor, ImagePreprocessor):
         return []
-    preprocessor.write(decode_file(picture, network.spec.image_pixels_max))
-    labels = network.spec.labels
+    pixels = decode_file(picture, network.spec.image_pixels_max)
+    preprocessor.write(pixels)
+    spec = network.spec
+    if isinstance(network, Regressor):
+        measured = network.measure(network.run())
+        rows = zip(spec.numbers, measured.values, measured.deviations, strict=True)
+        return [f'{name} = {number:g}, deviation {error:g}' for name, number, error in rows]
+    rule = rule_for(spec, temperature)
     if isinstance(network, LoadedModel):
-        rule = LikelihoodRule(network.spec.output_kind, prior=network.spec.prior)
-        rule.temperature = temperature
-        shares = np.exp(rule.apply(network.run()))
-        best = np.argsort(-shares)[:LABELS_TOLD_MAX]
-        return [
-            f'{format_confidence(shares[number] / shares.sum())} {labels[number]}'
-            for number in best
-        ]
-    boxes = network.decode_boxes(network.run(), thresholds)
+        return _likeliest(rule.apply(network.run()), spec)[:LABELS_TOLD_MAX]
+    answers = network.run()
+    boxes = network.decode_boxes(answers, thresholds)
+    labels = spec.labels
     lines = [
         f'{format_confidence(score)} {labels[number]}, '
         f'pixels {left:.0f}, {top:.0f} to {right:.0f}, {bottom:.0f}'
@@ -68,12 +72,25 @@ def describe_results(
     ]
     if boxes.refused:
         lines.append(f'{boxes.refused} boxes not used: {boxes.reason}')
-    return lines or [f'nothing with a score above {thresholds.score_min:g}']
+    lines = lines or [f'nothing with a score above {thresholds.score_min:g}']
+    fault = CameraCheck(needs_detail=True).check(pixels, now_s=0.0)
+    for subject, score in network.best_scores(answers).items():
+        belief = _likeliest(rule.from_logits(presence_logits(score)), spec)[0]
+        doubt = f', but a camera that {fault.value} gives no evidence of absence' if fault else ''
+        lines.append(f'{belief} for {subject}{doubt}')
+    return lines
+
+
+def _likeliest(log_likelihood: NDArray[np.float32], spec: Spec) -> list[str]:
+    """Return each answer with its probability, the likeliest first."""
+    shares = np.exp(log_likelihood)
+    shares /= shares.sum()
+    return [f'{format_confidence(shares[n])} {spec.answers[n]}' for n in np.argsort(-shares)]
 
 
 def assumed_normalisation(network: Network) -> str:
     """Return a warning if nothing states how the pixels of a model are scaled, otherwise ''."""
-    if isinstance(network, LoadedModel):
+    if not isinstance(network, Detector):
         return network.assumption
     # The other layouts belong to one family of networks each, which has a convention.
     if network.layout.kind not in (DetectorKind.SSD, DetectorKind.DETR):
@@ -111,21 +128,17 @@ def narrow_range_warning(spec: Spec, picture: bytes) -> str:
 RUNS = 3
 
 
-def dry_run(model: LoadedModel) -> str:
+def dry_run(model: LoadedModel | Regressor) -> str:
     """
-    Run a classifier on random input.
+    Run a classifier or a regression on random input.
 
     :returns: a warning about a non-fatal problem, or ''.
     :raises ModelError: the model is unusable; the message suggests a fix.
     """
     spec = model.spec
-    source = model.preprocessor.buffer
-    random = np.random.default_rng(1)
-    answers = []
-    for _ in range(RUNS):
-        noise = random.random(source.shape)
-        source[...] = noise * 255.0 if source.dtype == np.uint8 else noise
-        answers.append(model.run().copy())
+    if isinstance(model, Regressor):
+        return _regression_warning(model)
+    answers = [model.run().copy() for _ in _random_inputs(model)]
     try:
         for answer in answers:
             as_logits(answer, spec.output_kind)
@@ -138,6 +151,27 @@ def dry_run(model: LoadedModel) -> str:
     else:
         doubt = _output_kind_warning(np.stack(answers), spec.output_kind)
     return f'model {spec.model}: {doubt}' if doubt else ''
+
+
+def _random_inputs(model: LoadedModel | Regressor) -> Iterator[None]:
+    """Fill the model's input with new noise before each step."""
+    source = model.preprocessor.buffer
+    random = np.random.default_rng(1)
+    for _ in range(RUNS):
+        noise = random.random(source.shape)
+        source[...] = noise * 255.0 if source.dtype == np.uint8 else noise
+        yield
+
+
+def _regression_warning(model: Regressor) -> str:
+    try:
+        values = np.array([model.measure(model.run()).values for _ in _random_inputs(model)])
+    except (InvalidOutputError, NonFiniteOutputError) as error:
+        return f'model {model.spec.model}: {error}, on noise between 0 and 1'
+    is_distribution = values.min() >= 0.0 and np.abs(values.sum(axis=1) - 1.0).max() < SUM_TOLERANCE
+    if values.shape[1] > 1 and is_distribution:
+        return f'model {model.spec.model}: its outputs sum to 1, so it may be a classifier'
+    return ''
 
 
 def _single_output_warning(spec: Spec) -> str:

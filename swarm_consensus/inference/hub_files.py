@@ -135,7 +135,7 @@ def _from_transformers(metadata: Metadata, config: Mapping[str, Any], task: Mode
     size = config.get('size')
     if not config.get('do_resize', True) or size is None:
         return metadata
-    if task is ModelTask.CLASSIFICATION:
+    if task is not ModelTask.DETECTION:
         return _classifier_size(metadata, config)
     if not isinstance(size, dict):
         size = {'shortest_edge': size, 'longest_edge': config.get('max_size')}

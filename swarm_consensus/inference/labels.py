@@ -109,11 +109,12 @@ def published_classes(labels: Sequence[str], wanted: Sequence[str]) -> list[int]
         raise ModelError(f'all labels ({abridged(labels)}) mean background: name an object class')
     for name in wanted:
         if name not in objects.values():
-            raise ModelError(f'classes has {name!r}, {_why_not(name, labels, objects)}')
+            raise ModelError(f'classes has {name!r}, {why_not_a_label(name, labels, objects)}')
     return [number for number, label in objects.items() if not wanted or label in wanted]
 
 
-def _why_not(name: str, labels: Sequence[str], objects: Mapping[int, str]) -> str:
+def why_not_a_label(name: str, labels: Sequence[str], objects: Mapping[int, str]) -> str:
+    """Return a clause on why a name is none of the `objects` among the labels, with a hint."""
     if name in labels:
         return 'which is a background class and is never published: remove it'
     if name.isdecimal() and int(name) in objects:

@@ -9,6 +9,9 @@ which is what robots fuse.
 Scores are per-label posteriors, s_k = p(label k | frame) against the label's absence. If they are
 independent given the frame and exactly one label is true, its probability is proportional to s_k *
 prod_{j != k} (1 - s_j), and thus to the odds s_k / (1 - s_k).
+
+With `select`, an answer has the summed probability of its labels. Temperature and prior belong to
+the model's labels, and come before the sum. The floor comes after it.
 """
 
 from __future__ import annotations
@@ -21,7 +24,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.inference.errors import InvalidOutputError, NonFiniteOutputError
-from swarm_consensus.inference.spec import OutputKind
+from swarm_consensus.inference.questions import selected_answers
+from swarm_consensus.inference.spec import OutputKind, Spec
 
 # Tolerance for probabilities summing to 1. Half precision with a thousand labels stays within it;
 # logits declared as probabilities do not.
@@ -30,6 +34,9 @@ SUM_TOLERANCE = 0.02
 PROBABILITY_MIN = 1e-30
 # Scores are clamped this far from 0 and 1, the resolution of single precision near 1.
 SCORE_MARGIN = 1e-7
+# A detector misses small and hidden objects, so an image without a box is not proof of absence.
+PRESENCE_MIN = 0.05
+PRESENCE_MAX = 0.99
 
 
 def log_softmax(logits: NDArray[np.float64]) -> NDArray[np.float64]:
@@ -98,6 +105,12 @@ def for_two_labels(number: float, kind: OutputKind) -> NDArray[np.float64]:
     return np.maximum([1.0 - number, number], SCORE_MARGIN)
 
 
+def presence_logits(score: float) -> NDArray[np.float64]:
+    """Return the logits of `absent` and `present`, given a detector's best score in an image."""
+    probability = min(max(score, PRESENCE_MIN), PRESENCE_MAX)
+    return np.array([0.0, math.log(probability / (1.0 - probability))])
+
+
 def _log_odds(scores: NDArray[np.float64]) -> NDArray[np.float64]:
     lowest = float(scores.min())
     highest = float(scores.max())
@@ -117,6 +130,8 @@ class LikelihoodRule:
     :param temperature: divisor of the logits, > 0; values above 1 reduce the confidence.
     :param prior: frequency of each label in training; empty means uniform.
     :param floor: minimum log-likelihood of a label, < 0, so that no robot has a permanent veto.
+    :param membership: shape (labels, answers), 1 where a label belongs to an answer. The results
+        then have one value for each answer.
     """
 
     def __init__(
@@ -126,10 +141,12 @@ class LikelihoodRule:
         temperature: float = 1.0,
         prior: Sequence[float] = (),
         floor: float = -30.0,
+        membership: NDArray[np.float64] | None = None,
     ) -> None:
         self.kind = kind
         self.temperature = temperature
         self.floor = floor
+        self._membership = membership
         self._log_prior: NDArray[np.float64] | None = None
         if prior:
             shares = np.asarray(prior, np.float64)
@@ -155,10 +172,24 @@ class LikelihoodRule:
         likelihood = log_softmax(logits / self.temperature)
         if self._log_prior is not None:
             likelihood = log_softmax(likelihood - self._log_prior)
+        if self._membership is not None:
+            sums = np.exp(likelihood) @ self._membership
+            likelihood = np.log(np.maximum(sums, np.finfo(np.float64).tiny))
         return np.maximum(likelihood, self.floor).astype(np.float32)
 
     def to_logits(self, log_likelihood: NDArray[np.float64]) -> NDArray[np.float64]:
-        """Invert `from_logits`, up to a constant and except for values at the floor."""
+        """Invert `from_logits` without `membership`, up to a constant and above the floor."""
         if self._log_prior is not None:
             log_likelihood = log_likelihood + self._log_prior
         return log_likelihood * self.temperature
+
+
+def rule_for(spec: Spec, temperature: float = 1.0, floor: float = -30.0) -> LikelihoodRule:
+    """Return the rule that gives the beliefs of a loaded model, over `spec.answers`."""
+    membership = None
+    if spec.select:
+        membership = np.eye(len(spec.answers))[selected_answers(spec.labels, spec.select)]
+    kind = OutputKind.LOGITS if spec.detect else spec.output_kind
+    return LikelihoodRule(
+        kind, temperature=temperature, prior=spec.prior, floor=floor, membership=membership
+    )

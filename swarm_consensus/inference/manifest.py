@@ -25,6 +25,7 @@ MANIFEST = Manifest(
                 'diagnostics',
                 'model_status',
                 'blind_images',
+                'measurement',
             ),
             subscribes=(
                 'flow',

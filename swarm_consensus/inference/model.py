@@ -42,6 +42,7 @@ from swarm_consensus.inference.preprocess import (
     ScanPreprocessor,
     TensorPreprocessor,
 )
+from swarm_consensus.inference.questions import selected_answers
 from swarm_consensus.inference.session import ModelInfo, OpenedModel
 from swarm_consensus.inference.shapes import check_output, format_shape, input_shape, picture_size
 from swarm_consensus.inference.spec import InputKind, OutputKind, Spec, exact_fraction
@@ -52,6 +53,36 @@ if TYPE_CHECKING:
 Preprocessor = ImagePreprocessor | ScanPreprocessor | TensorPreprocessor
 
 OUTPUT_TYPES = ('tensor(float)', 'tensor(float16)', 'tensor(double)')
+
+
+class ModelInput:
+    """
+    The input of a classifier or a regression.
+
+    :ivar spec: the settings, with the size and the preprocessing that the metadata adds.
+    :ivar assumption: see `LoadedModel`.
+    """
+
+    def __init__(self, spec: Spec, opened: OpenedModel, metadata: Metadata) -> None:
+        source = opened.source
+        self._dtype = opened.input_dtype
+        self._brightest = 1.0 if metadata.pixels is None else metadata.pixels.brightest
+        takes_bytes = self._dtype == np.uint8
+        spec = with_preprocessing(with_size(spec, source.shape, metadata), metadata, takes_bytes)
+        self.assumption = describe_assumption(spec, metadata, takes_bytes)
+        self.shape = input_shape(spec, source.name, source.shape)
+        if spec.crop_fraction and spec.input.is_picture:
+            fraction = exact_fraction(picture_size(spec, self.shape)[0], spec.crop_fraction)
+            spec = replace(spec, centre_crop=replace(spec.centre_crop, fraction=fraction))
+        self.spec = spec
+
+    def make_preprocessor(self) -> Preprocessor:
+        """Return a preprocessor with a buffer of its own."""
+        if self.spec.input.is_picture:
+            return ImagePreprocessor(self.spec, self.shape, self._dtype, self._brightest)
+        if self.spec.input is InputKind.LASER_SCAN:
+            return ScanPreprocessor(self.spec, self.shape, self._dtype)
+        return TensorPreprocessor(self.spec, self.shape, self._dtype)
 
 
 class LoadedModel:
@@ -80,26 +111,24 @@ class LoadedModel:
 
     def _prepare(self, spec: Spec, opened: OpenedModel) -> None:
         self._opened = opened
-        source = opened.source
+        if not spec.labels:
+            spec = replace(spec, labels=_own_labels(spec, opened))
+        # The node must not start if `select` has a label that the model lacks.
+        selected_answers(spec.labels, spec.select)
         metadata, warnings = _checked_metadata(spec, opened)
-        spec = with_size(spec, source.shape, metadata)
-        takes_bytes = opened.input_dtype == np.uint8
-        spec = with_preprocessing(spec, metadata, takes_bytes)
-        self.assumption = describe_assumption(spec, metadata, takes_bytes)
+        model_input = ModelInput(spec, opened, metadata)
+        spec = model_input.spec
+        self.assumption = model_input.assumption
         if metadata.output_kind is not None and 'output_kind' in spec.auto:
             spec = replace(spec, output_kind=metadata.output_kind)
-        shape = input_shape(spec, source.name, source.shape)
-        if spec.crop_fraction and spec.input.is_picture:
-            fraction = exact_fraction(picture_size(spec, shape)[0], spec.crop_fraction)
-            spec = replace(spec, centre_crop=replace(spec.centre_crop, fraction=fraction))
         self.spec = spec
         self._metadata = metadata
-        output = _choose_output(spec, opened.path, self._opened.session.get_outputs())
+        output = choose_output(spec, opened.path, self._opened.session.get_outputs())
         check_output(spec, output.name, output.shape)
-        self.preprocessor = _make_preprocessor(spec, shape, opened.input_dtype, metadata)
+        self.preprocessor = model_input.make_preprocessor()
         self._output_names = [output.name]
-        self._feed = {source.name: self.preprocessor.buffer}
-        self._info = opened.info(shape, output.name, self._warm_up(), warnings)
+        self._feed = {opened.source.name: self.preprocessor.buffer}
+        self._info = opened.info(model_input.shape, output.name, self._warm_up(), warnings)
         if self.has_single_output:
             self.spec = replace(spec, output_kind=self._single_kind())
 
@@ -135,6 +164,8 @@ class LoadedModel:
         """Return a short description of how the model is interpreted."""
         spec = self.spec
         parts = [f'{len(spec.labels)} labels']
+        if spec.select:
+            parts.append(f'summed to {len(spec.answers)} answers')
         if self.has_single_output:
             meaning = 'logit' if spec.output_kind is OutputKind.LOGITS else 'probability'
             parts.append(f'one output for the {meaning} of {spec.labels[1]}')
@@ -216,6 +247,16 @@ def _graph(path: Path) -> ModelGraph | None:
         return None
 
 
+def _own_labels(spec: Spec, opened: OpenedModel) -> tuple[str, ...]:
+    labels = find_metadata(opened.path, opened.properties, spec.task, True).labels
+    if not labels:
+        raise ModelError(
+            'select needs all labels of the model, which records none: set labels or labels_file '
+            'in its entry of `inference`'
+        )
+    return tuple(distinct(labels))
+
+
 def _checked_metadata(spec: Spec, opened: OpenedModel) -> tuple[Metadata, tuple[str, ...]]:
     """Return an image classifier's metadata, and warnings if it contradicts the labels."""
     if not spec.input.is_picture:
@@ -237,7 +278,9 @@ def _checked_metadata(spec: Spec, opened: OpenedModel) -> tuple[Metadata, tuple[
     return metadata, ()
 
 
-def _choose_output(spec: Spec, path: Path, outputs: Sequence[Any]) -> Any:
+def choose_output(spec: Spec, path: Path, outputs: Sequence[Any]) -> Any:
+    """Return the output that `spec.output` names, or the only one; may raise ModelError."""
+    each = 'name in `numbers`' if spec.numbers else 'label'
     listed = ', '.join(
         f'{output.name} {format_shape(output.shape)} {output.type}' for output in outputs
     )
@@ -253,22 +296,11 @@ def _choose_output(spec: Spec, path: Path, outputs: Sequence[Any]) -> Any:
     else:
         raise ModelError(
             f'model {path} has {len(outputs)} outputs: set output to the name of the one with a '
-            f'number for each label: {listed}'
+            f'number for each {each}: {listed}'
         )
     if chosen[0].type not in OUTPUT_TYPES:
         raise ModelError(
             f'output {chosen[0].name!r} of model {path} is {chosen[0].type}, not one number for '
-            f'each label: set output to another one of {listed}'
+            f'each {each}: set output to another one of {listed}'
         )
     return chosen[0]
-
-
-def _make_preprocessor(
-    spec: Spec, shape: Sequence[int], dtype: np.dtype[Any], metadata: Metadata
-) -> Preprocessor:
-    if spec.input.is_picture:
-        brightest = 1.0 if metadata.pixels is None else metadata.pixels.brightest
-        return ImagePreprocessor(spec, shape, dtype, brightest)
-    if spec.input is InputKind.LASER_SCAN:
-        return ScanPreprocessor(spec, shape, dtype)
-    return TensorPreprocessor(spec, shape, dtype)

@@ -14,11 +14,29 @@ class InferenceSettings(SettingsGroup):
     """Configure and activate at start, without a lifecycle manager."""
     robot: str = ''
     """Name of this robot in its beliefs. Empty: the last part of the namespace."""
-    task: Literal['classification', 'detection'] = 'classification'
+    task: Literal['classification', 'detection', 'regression'] = 'classification'
     """Task of the model. `classification`: it gives evidence on `subject`. `detection`: it finds
-    objects in images, and publishes them on `detections`."""
+    objects in images, and publishes them on `detections`. `regression`: it measures the `numbers`
+    of `subject`. In swarm.yaml, a subject with `detect` implies `detection`."""
     subject: str = ''
-    """The subject on which a classifier gives evidence. A detector has none."""
+    """The subject on which the model gives evidence. In swarm.yaml, a detector without one answers
+    each subject with `detect` that no other entry of the robot names."""
+    detect: tuple[str, ...] = ()
+    """The subjects that a detector answers, as `<subject>=<label>` for each label that counts."""
+    select: tuple[str, ...] = ()
+    """The answers of a classifier, as `<label>` or `<answer>=<label>`. The remaining labels are the
+    answer `other`. Empty: each label is an answer."""
+    numbers: tuple[str, ...] = ()
+    """Names of the outputs of a regression, in order."""
+    deviation: Annotated[tuple[float, ...], Option(1e-9, 1e12, may_be_single=True)] = ()
+    """Standard deviation of a regression's error: one for all numbers, or one for each."""
+    deviation_from: Literal[
+        'setting', 'deviations', 'variances', 'log_deviations', 'log_variances'
+    ] = 'setting'
+    """`setting`: a regression needs `deviation`. The others say in which form the model itself
+    gives the uncertainty of each number; logarithms are natural."""
+    deviation_output: str = ''
+    """Name of the output with these uncertainties. Empty: they follow the values in `output`."""
     subject_from: Literal['fixed', 'frame_id'] = 'fixed'
     """`frame_id`: the subject is `<subject>/<frame_id>`, for trackers that name each object in the
     `frame_id` of its image. `fixed`: it is always `subject`."""
@@ -54,7 +72,7 @@ class InferenceSettings(SettingsGroup):
     """Time after which the building of a TensorRT engine counts as hung."""
     labels: tuple[str, ...] = ()
     """Names of the model's outputs, in order. In swarm.yaml the default is the subject's labels. A
-    detector may provide its own."""
+    detector, or a classifier with `select`, may provide its own."""
     labels_file: Annotated[str, Option(file=True)] = ''
     """Path of a text file with one label per line, or of a JSON file, instead of `labels`."""
     send_labels: Annotated[bool, Option(tunable=True)] = True
@@ -86,7 +104,8 @@ class InferenceSettings(SettingsGroup):
     temperature: Annotated[float, Option(0.01, 100.0, tunable=True)] = 1.0
     """Divisor of the logits. Set it above 1 if the model is overconfident."""
     prior: Annotated[tuple[float, ...], Option(0.0)] = ()
-    """Frequency of each label in training; the output is divided by it. Empty: uniform."""
+    """Frequency of each label in training; the output is divided by it. With `detect`, the labels
+    are `absent` and `present`. Empty: uniform."""
     log_likelihood_min: Annotated[float, Option(-1000.0, -0.1, 'nats', tunable=True)] = -30.0
     """Lower bound for the log-likelihood of a label, so that no robot can rule one out
     completely."""
@@ -163,7 +182,8 @@ class InferenceSettings(SettingsGroup):
     """Maximum inference rate. If frames arrive faster, the newest is used. 0: no limit."""
     blind_camera: Literal['report', 'drop', 'ignore'] = 'report'
     """For images that are dark, covered, saturated or frozen. `report`: there is a finding, and
-    they search no floor. `drop`: they also give no beliefs or detections. `ignore`: no check."""
+    they search no floor. `drop`: they also give no beliefs or detections. `ignore`: no check.
+    Only with `ignore` can they give the belief `absent` on a subject with `detect`."""
     input_timeout: Annotated[float, Option(0.0, 86_400.0, 's', tunable=True)] = 5.0
     """Time without a frame, or spent on one frame, after which diagnostics warn. 0: never."""
 

@@ -16,6 +16,7 @@ from typing import Any
 from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.labels import distinct
+from swarm_consensus.inference.questions import PRESENCE_LABELS, selected_labels
 
 # Lets the model determine a value: the default here, or the convention of its detector family.
 AUTO = 'auto'
@@ -27,6 +28,17 @@ class ModelTask(Enum):
 
     CLASSIFICATION = 'classification'
     DETECTION = 'detection'
+    REGRESSION = 'regression'
+
+
+class DeviationSource(Enum):
+    """Source of a regression's standard deviations: a parameter, or a form of model output."""
+
+    SETTING = 'setting'
+    DEVIATIONS = 'deviations'
+    VARIANCES = 'variances'
+    LOG_DEVIATIONS = 'log_deviations'
+    LOG_VARIANCES = 'log_variances'
 
 
 class DetectorKind(Enum):
@@ -190,6 +202,19 @@ class Spec:
     normalisation_assumed: bool = False
     centre_crop: CentreCrop = CentreCrop()
     auto: tuple[str, ...] = ()
+    detect: tuple[str, ...] = ()
+    select: tuple[str, ...] = ()
+    numbers: tuple[str, ...] = ()
+    deviation: tuple[float, ...] = ()
+    deviation_from: DeviationSource = DeviationSource.SETTING
+    deviation_output: str = ''
+
+    @property
+    def answers(self) -> tuple[str, ...]:
+        """Return the labels of the beliefs."""
+        if self.detect:
+            return PRESENCE_LABELS
+        return selected_labels(self.select) if self.select else self.labels
 
     @property
     def normalises(self) -> bool:
@@ -197,18 +222,7 @@ class Spec:
         return bool(self.scale or self.mean or self.std)
 
     def __post_init__(self) -> None:
-        if self.task is ModelTask.CLASSIFICATION:
-            _check_labels(self.labels)
-            for name in ('classes', 'activation'):
-                if getattr(self, name):
-                    raise ModelError(f'{name} is for detectors: remove it, or set task: detection')
-        elif not self.input.is_picture:
-            raise ModelError(
-                f'input is {self.input.value!r}, but a detector needs images: set it to '
-                "'image' or 'compressed_image'"
-            )
-        elif self.crop_fraction:
-            raise ModelError('crop_fraction is for classifiers: remove it, or use crop')
+        self._check_task()
         if 0 < self.crop_fraction < CROP_FRACTION_MIN:
             raise ModelError(
                 f'crop_fraction is {self.crop_fraction:g}: give at least {CROP_FRACTION_MIN:g}'
@@ -219,13 +233,7 @@ class Spec:
                 '`swarm check` prints, or leave it empty'
             )
         if self.prior:
-            if len(self.prior) != len(self.labels):
-                raise ModelError(
-                    f'prior has {len(self.prior)} values for {len(self.labels)} labels: give one '
-                    'for each label, in the same order, or leave it empty'
-                )
-            if not all(math.isfinite(p) and p > 0 for p in self.prior):
-                raise ModelError('prior has a value that is not above 0: the log of it is needed')
+            self._check_prior()
         if self.input.is_picture:
             self._check_picture()
         else:
@@ -239,6 +247,59 @@ class Spec:
             raise ModelError('std has a value that is not above 0: the input is divided by std')
         if not self.providers:
             raise ModelError("providers is empty: give at least 'CPUExecutionProvider'")
+
+    def _check_task(self) -> None:
+        for task, (models, names) in _TASK_FIELDS.items():
+            for name in names:
+                if task is not self.task and getattr(self, name):
+                    raise ModelError(
+                        f'{name} is for {models}: remove it, or set task: {task.value}'
+                    )
+        if self.task is ModelTask.REGRESSION:
+            self._check_regression()
+        elif self.task is ModelTask.CLASSIFICATION:
+            # With `select`, the model may provide its labels when it is loaded.
+            if self.labels or not self.select:
+                _check_labels(self.labels)
+        elif not self.input.is_picture:
+            raise ModelError(
+                f'input is {self.input.value!r}, but a detector needs images: set it to '
+                "'image' or 'compressed_image'"
+            )
+        elif self.crop_fraction:
+            raise ModelError('crop_fraction is for classifiers: remove it, or use crop')
+
+    def _check_regression(self) -> None:
+        if not self.numbers:
+            raise ModelError("numbers is empty: name the model's outputs, in order")
+        if self.prior or self.output_kind is not OutputKind.LOGITS:
+            name = 'prior' if self.prior else 'output_kind'
+            raise ModelError(f'{name} is for classifiers; a regression has no labels: remove it')
+        if self.deviation_from is not DeviationSource.SETTING:
+            if self.deviation:
+                raise ModelError('deviation and deviation_from are both set: leave one of them out')
+        elif self.deviation_output:
+            raise ModelError('deviation_output needs deviation_from, which says what it holds')
+        elif not self.deviation:
+            raise ModelError(
+                "deviation is missing: give the standard deviation of the model's error, or set "
+                'deviation_from if the model gives it'
+            )
+        elif len(self.deviation) not in (1, len(self.numbers)):
+            raise ModelError(
+                f'deviation has {len(self.deviation)} values for {len(self.numbers)} numbers: '
+                'give one for all, or one for each'
+            )
+
+    def _check_prior(self) -> None:
+        labels = PRESENCE_LABELS if self.detect else self.labels
+        if len(self.prior) != len(labels) and (labels or not self.select):
+            raise ModelError(
+                f'prior has {len(self.prior)} values for {len(labels)} labels: give one '
+                'for each label, in the same order, or leave it empty'
+            )
+        if not all(math.isfinite(p) and p > 0 for p in self.prior):
+            raise ModelError('prior has a value that is not above 0: the log of it is needed')
 
     def _check_picture(self) -> None:
         channels = self.color.channels
@@ -296,12 +357,20 @@ def spec_from(values: Mapping[str, Any]) -> Spec:
         elif isinstance(value, list):
             value = tuple(value)
         arguments[field.name] = value
-    if values.get('labels_file') and arguments.get('task') is not ModelTask.DETECTION:
+    may_repeat = values.get('labels_file') or values.get('select')
+    if may_repeat and arguments.get('task') is not ModelTask.DETECTION:
         arguments['labels'] = tuple(distinct(arguments['labels']))
     return Spec(**arguments, auto=tuple(left))
 
 
+# The fields that only one task uses.
+_TASK_FIELDS = {
+    ModelTask.CLASSIFICATION: ('classifiers', ('select',)),
+    ModelTask.DETECTION: ('detectors', ('classes', 'activation', 'detect')),
+    ModelTask.REGRESSION: ('regressions', ('numbers', 'deviation', 'deviation_output')),
+}
 _ENUMS: dict[str, type[Enum]] = {
+    'deviation_from': DeviationSource,
     'task': ModelTask,
     'detector': DetectorKind,
     'activation': Activation,

@@ -15,6 +15,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.accelerators.providers import CPU
 from swarm_consensus.inference.labels import abridged
 from swarm_consensus.inference.manifest import INFERENCE_NODE
+from swarm_consensus.inference.questions import grouped
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
 
 
@@ -93,6 +94,8 @@ def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> Model
             lines.append(f'runs on {network.info.providers[0]}')
         if isinstance(network, Detector):
             lines.append(f'finds {abridged(network.published)}')
+            asked = grouped(spec.detect).items()
+            lines += [f'answers {subject} by {abridged(labels)}' for subject, labels in asked]
         if picture is not None:
             try:
                 seen = describe_results(network, picture, temperature, thresholds)

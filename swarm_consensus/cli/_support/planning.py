@@ -26,6 +26,9 @@ from swarm_consensus.inference.manifest import INFERENCE_NODE
 from swarm_consensus.operations.file_findings import start_warnings
 from swarm_consensus.operations.setup.account import require_account
 
+# The topic on which a loaded model publishes, unless it is a classifier.
+_OUTPUT_TOPICS = {'detection': 'detections', 'regression': 'measurement'}
+
 
 def plan_run(
     swarm: Swarm,
@@ -86,7 +89,7 @@ def _awaited(swarm: Swarm, specs: Sequence[NodeSpec], folder: Path) -> Path:
     answers = {
         spec.label: (
             resolve_name(
-                'detections' if spec.parameters.get('task') == 'detection' else 'belief',
+                _OUTPUT_TOPICS.get(str(spec.parameters.get('task')), 'belief'),
                 spec.namespace,
                 swarm.topics,
             ),

@@ -83,6 +83,24 @@ LABELS_FILE = Parameter(
     file=True,
 )
 
+
+class QuestionSettings(SettingsGroup):
+    """Keys that exist only in swarm.yaml; inference/subject_keys.py turns them into a policy."""
+
+    detect: Annotated[tuple[str, ...], Option(may_be_single=True)] = ()
+    """Only in swarm.yaml, instead of `labels`: one or more labels of a detector. The answer is
+    `present` if the robots see such an object, and otherwise `absent`. It changes the defaults of
+    other keys, as docs/detectors.md lists."""
+    same_place: bool = False
+    """With `detect`: the robots look at the same place, so their evidence is fused. False: one sure
+    sighting is enough, and `absent` needs every robot that has the detector."""
+    select: Annotated[tuple[str, ...], Option(may_be_single=True)] = ()
+    """Only in swarm.yaml, instead of `labels`: some labels of a classifier, or a mapping from each
+    answer to its labels. All remaining labels are the answer `other`."""
+
+
+QUESTION_PARAMETERS = QuestionSettings.parameters()
+
 SUBJECT_PREFIX = 'subject.'
 
 

@@ -15,6 +15,7 @@ from typing import Any, TypeVar
 from swarm_consensus.core.base.parameter import Parameter, Value
 from swarm_consensus.core.decisions.settings import (
     LABELS_FILE,
+    QUESTION_PARAMETERS,
     SUBJECT_PARAMETERS,
     subject_parameter_name,
 )
@@ -186,7 +187,7 @@ TOPIC = NamedSection(
 SUBJECT = NamedSection(
     'subjects',
     "What robots decide on, and how. The policy of 'sign' also applies to 'sign/object_17'.",
-    (SUBJECT_PARAMETERS[0], LABELS_FILE, *SUBJECT_PARAMETERS[1:]),
+    (SUBJECT_PARAMETERS[0], LABELS_FILE, *QUESTION_PARAMETERS, *SUBJECT_PARAMETERS[1:]),
     listed_in='subjects',
     parameter_name=subject_parameter_name,
     example='sign',

@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.detection.boxes import Floats, Indices, corners_of, suppress
 from swarm_consensus.inference.detection.recognition import AnswerLayout, Output, recognise
-from swarm_consensus.inference.errors import ModelError, describe_error
+from swarm_consensus.inference.errors import ModelError, NonFiniteOutputError, describe_error
 from swarm_consensus.inference.exported import (
     describe_sources,
     find_metadata,
@@ -24,6 +24,7 @@ from swarm_consensus.inference.exported import (
 from swarm_consensus.inference.labels import published_classes
 from swarm_consensus.inference.metadata import IMAGENET, Metadata
 from swarm_consensus.inference.preprocess import ImagePreprocessor
+from swarm_consensus.inference.questions import detected_classes
 from swarm_consensus.inference.session import MASK_INPUT, SIZE_INPUT, ModelInfo, OpenedModel
 from swarm_consensus.inference.shapes import Axis, input_shape, picture_size
 from swarm_consensus.inference.spec import Color, DetectorKind, Fit, Layout, Spec
@@ -111,6 +112,7 @@ class Detector:
         classes = published_classes(labels, spec.classes)
         self.published = [labels[number] for number in classes]
         self._is_published = np.isin(np.arange(len(labels)), classes)
+        self._asked = detected_classes(labels, spec.detect)
         takes_bytes = opened.input_dtype == np.uint8
         self.spec = _as_trained(replace(spec, labels=labels), layout, metadata, takes_bytes)
         brightest = 255.0 if layout.kind is DetectorKind.YOLOX else 1.0
@@ -182,6 +184,23 @@ class Detector:
             self._set_input(buffer, picture_size(self.spec, buffer.shape))
         answers = self._opened.run(self._names, self._feed)
         return [answer[0] for answer in answers] if self.layout.batched else answers
+
+    def best_scores(self, answers: Sequence[NDArray[Any]]) -> dict[str, float]:
+        """
+        Return the best score of the labels of each subject in `detect`; 0 if there is no box.
+
+        `classes` and the thresholds do not apply, since a hidden box would count as absence.
+
+        :raises NonFiniteOutputError: a score is NaN or infinity.
+        :raises InvalidOutputError: see `Head.candidates`.
+        """
+        best = {
+            subject: float(self.layout.head.label_scores(answers, classes).max(initial=0.0))
+            for subject, classes in self._asked.items()
+        }
+        if not all(map(math.isfinite, best.values())):
+            raise NonFiniteOutputError('the model answered with scores that are not numbers')
+        return best
 
     def decode_boxes(self, answers: Sequence[NDArray[Any]], thresholds: Thresholds) -> Boxes:
         """

@@ -53,6 +53,9 @@ class Head(Protocol):
         :raises InvalidOutputError: a score is outside 0..1, or a class is not an integer.
         """
 
+    def label_scores(self, answers: Answers, classes: Sequence[int]) -> NDArray[Any]:
+        """Return all scores of these classes, also where a box has a better label."""
+
 
 @value
 class TableHead:
@@ -87,6 +90,13 @@ class TableHead:
             classes = classes[enough]
         return Candidates(table[rows, :4], found, classes, rows)
 
+    def label_scores(self, answers: Answers, classes: Sequence[int]) -> NDArray[Any]:
+        """See Head."""
+        table = self._rows(answers)
+        first = 5 if self.objectness else 4
+        scores = activated(table[:, first:][:, classes], self.activation)
+        return scores * activated(table[:, 4:5], self.activation) if self.objectness else scores
+
     def _rows(self, answers: Answers) -> NDArray[Any]:
         table = as_single(answers[0])
         return table.T if self.across else table
@@ -101,6 +111,10 @@ class FinalBoxesHead:
         table = as_single(answers[0])
         rows = above(table[:, 4], score_min, Activation.NONE)
         return Candidates(table[rows, :4], table[rows, 4], as_integers(table[rows, 5]), rows)
+
+    def label_scores(self, answers: Answers, classes: Sequence[int]) -> NDArray[Any]:
+        """See Head."""
+        return _scores_of(self.candidates(answers, 0.0), classes)
 
 
 @value
@@ -119,14 +133,7 @@ class ScoredBoxesHead:
 
     def candidates(self, answers: Answers, score_min: float) -> Candidates:
         """See Head."""
-        scores = as_single(answers[1])
-        activation = self.activation
-        if activation is Activation.SOFTMAX:
-            # The softmax needs all columns of a candidate, including the background.
-            shares = np.exp(scores - scores.max(axis=1, keepdims=True))
-            scores = shares / shares.sum(axis=1, keepdims=True)
-            activation = Activation.NONE
-        scores = scores[:, self.first : self.first + self.labels]
+        scores, activation = self._label_columns(answers)
         if self.background:
             scores = scores.copy()
             scores[:, self.background] = -np.inf
@@ -135,6 +142,22 @@ class ScoredBoxesHead:
         multi_label = activation is Activation.SIGMOID
         rows, classes, found = _labelled(scores, rows, score_min, activation, multi_label)
         return Candidates(answers[0][rows], found, classes, rows)
+
+    def label_scores(self, answers: Answers, classes: Sequence[int]) -> NDArray[Any]:
+        """See Head."""
+        scores, activation = self._label_columns(answers)
+        return activated(scores[:, classes], activation)
+
+    def _label_columns(self, answers: Answers) -> tuple[NDArray[Any], Activation]:
+        """Return the columns of the labels, and the activation that they still need."""
+        scores = as_single(answers[1])
+        activation = self.activation
+        if activation is Activation.SOFTMAX:
+            # The softmax needs all columns of a candidate, including the background.
+            shares = np.exp(scores - scores.max(axis=1, keepdims=True))
+            scores = shares / shares.sum(axis=1, keepdims=True)
+            activation = Activation.NONE
+        return scores[:, self.first : self.first + self.labels], activation
 
 
 @value
@@ -163,6 +186,14 @@ class ListedBoxesHead:
         return Candidates(
             boxes[rows], scores[rows], as_integers(classes[rows]) - self.first_class, rows
         )
+
+    def label_scores(self, answers: Answers, classes: Sequence[int]) -> NDArray[Any]:
+        """See Head."""
+        return _scores_of(self.candidates(answers, 0.0), classes)
+
+
+def _scores_of(candidates: Candidates, classes: Sequence[int]) -> NDArray[Any]:
+    return np.asarray(candidates.scores[np.isin(candidates.classes, classes)])
 
 
 def _labelled(

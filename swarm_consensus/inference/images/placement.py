@@ -58,7 +58,7 @@ def library_crop(spec: Spec, rows: int, columns: int, height: int, width: int) -
     The library resizes the image first and then crops whole pixels, so the bounds in the original
     are fractional.
     """
-    is_whole = spec.task is ModelTask.CLASSIFICATION and not spec.crop
+    is_whole = spec.task is not ModelTask.DETECTION and not spec.crop
     if not is_whole or spec.fit not in (Fit.CROP, Fit.STRETCH):
         return None
     centre = spec.centre_crop

@@ -93,13 +93,15 @@ class Guess:
         if self.kind is Kind.DETECTOR:
             return (
                 f'{model} {self.statement}, not a classifier: set `task: detection` in place '
-                'of `subject`; see docs/detectors.md'
+                'of `subject`, or give the subject `detect`; see docs/detectors.md'
             )
         advice = _ADVICE[self.kind]
         if self.length == 1:
             advice += '. If its one number means no or yes, give two labels in that order'
         elif self.length:
             advice += f'. If it is a classifier, give {self.length} labels'
+        if self.kind is Kind.REGRESSION:
+            return f'{model} {self.statement}, not a classifier: {advice}'
         return f'{model} {self.statement}, which inference_node does not run: {advice}'
 
 
@@ -111,7 +113,7 @@ _ADVICE = {
     Kind.DENSE: _OWN_NODE,
     Kind.KEYPOINTS: f'use a detector to find people or objects, or {_OWN_NODE}',
     Kind.EMBEDDING: 'train a classification layer on its features, and export both as one model',
-    Kind.REGRESSION: f'divide its range into classes, which robots can decide on, or {_OWN_NODE}',
+    Kind.REGRESSION: 'give its subject `numbers`, and set `task: regression` (docs/your-model.md)',
     Kind.TEXT: f'see docs/agents.md for language models, or {_OWN_NODE}',
     Kind.SPEECH: _OWN_NODE,
     Kind.POLICY: 'run it in your controller; the swarm decides among labels, and not on actions',

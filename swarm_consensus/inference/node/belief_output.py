@@ -1,4 +1,4 @@
-"""Belief output of inference_node, built from a classifier's results."""
+"""Belief output of inference_node, built from a classifier's results or a detector's scores."""
 
 from __future__ import annotations
 
@@ -6,12 +6,14 @@ from array import array
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+import numpy as np
+from numpy.typing import NDArray
 from rclpy.qos import HistoryPolicy, QoSProfile, ReliabilityPolicy
 from rclpy.qos_overriding_options import QoSOverridingOptions
 
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.transport.hashes import labels_hash
-from swarm_consensus.inference.likelihood import LikelihoodRule
+from swarm_consensus.inference.likelihood import presence_logits, rule_for
 from swarm_consensus.inference.loading import Network
 from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.node.output import ActiveModel, Arrival
@@ -19,6 +21,8 @@ from swarm_consensus.msg import Belief
 
 # One image may show many objects.
 DEPTH = 100
+# A `prior` alone must not turn a blind image into a sighting.
+SIGHTING_SCORE_MIN = 0.5
 
 
 class BeliefOutput:
@@ -50,10 +54,11 @@ class BeliefOutput:
     def set_model(self, model: Network) -> None:
         """See InferenceOutput."""
         spec = model.spec
-        self._rule = LikelihoodRule(spec.output_kind, prior=spec.prior)
-        self._labels = list(spec.labels)
-        self._belief.labels_hash = labels_hash(spec.labels)
-        assert isinstance(model, LoadedModel)
+        self._rule = rule_for(spec)
+        self._labels = list(spec.answers)
+        self._belief.labels_hash = labels_hash(spec.answers)
+        if not isinstance(model, LoadedModel):
+            return
         # New parameters for the same graph would repeat the warning.
         if model.assumption not in ('', self._assumption):
             self._node.get_logger().warning(f'model {spec.model}: {model.assumption}')
@@ -64,12 +69,34 @@ class BeliefOutput:
 
     def publish(self, arrival: Arrival, loaded: ActiveModel, answer: Any) -> float:
         """See InferenceOutput."""
-        log_likelihood = self._rule.apply(answer)
+        return self._publish(arrival, loaded, arrival.subject, self._rule.apply(answer))
+
+    def publish_presence(
+        self, arrival: Arrival, loaded: ActiveModel, scores: Mapping[str, float]
+    ) -> None:
+        """Publish a belief on each subject with `detect`, given the detector's best scores."""
+        # The new stamp of a repeated image would make old evidence look younger than it is.
+        if arrival.is_repeat:
+            return
+        for subject, score in scores.items():
+            log_likelihood = self._rule.from_logits(presence_logits(score))
+            absent, present = log_likelihood
+            # A blind image cannot show that nothing is there, but a sighting in it counts.
+            if not arrival.is_blind or (present > absent and score > SIGHTING_SCORE_MIN):
+                self._publish(arrival, loaded, subject, log_likelihood)
+
+    def _publish(
+        self,
+        arrival: Arrival,
+        loaded: ActiveModel,
+        subject: str,
+        log_likelihood: NDArray[np.float32],
+    ) -> float:
         # Reuse one message for all beliefs; publish() does not keep a reference to it.
         belief = self._belief
         belief.header.stamp = arrival.stamp
         belief.header.frame_id = arrival.frame_id
-        belief.subject = arrival.subject
+        belief.subject = subject
         belief.model_hash = loaded.model.info.sha256
         belief.log_likelihood = array('f', log_likelihood.tobytes())
         belief.sequence = next(self._numbers)

@@ -8,6 +8,7 @@ from typing import Any
 
 from std_msgs.msg import Header
 
+from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.inference.camera_check import CameraCheck
@@ -27,21 +28,26 @@ class CameraHealth:
         self._checks = values['blind_camera'] != 'ignore' and values['subject_from'] == 'fixed'
         self.drops = values['blind_camera'] == 'drop'
         # The new stamp of a repeated image would make old evidence look younger than it is.
-        self._drops_repeats = self.drops and values['task'] == 'classification'
-        self._check = CameraCheck(may_repeat=node.get_parameter('use_sim_time').value)
+        self._drops_repeats = self.drops and values['task'] != 'detection'
+        self._answers_presence = bool(values['detect'])
+        self._check = CameraCheck(
+            may_repeat=node.get_parameter('use_sim_time').value, needs_detail=self._answers_presence
+        )
         self._publisher = None
         if values['task'] == 'detection':
             self._publisher = node.create_lifecycle_publisher(Header, 'blind_images', DEPTH)
 
-    def accepts_image(self, arrival: Arrival, pixels: Pixels | None) -> bool:
-        """Check a message in the worker's thread; return whether the model may use it."""
+    def checked(self, arrival: Arrival, pixels: Pixels | None) -> Arrival | None:
+        """Check a message in the worker's thread; return None if the model must not use it."""
         if pixels is None or not self._checks:
-            return True
-        if not self._check.check(pixels, time.monotonic()):
-            return not (self._drops_repeats and self._check.is_repeat)
-        if self._publisher is not None:
+            return arrival
+        is_blind = self._check.check(pixels, time.monotonic()) is not None
+        is_repeat = self._check.is_repeat
+        if is_blind and self._publisher is not None:
             self._publisher.publish(Header(stamp=arrival.stamp, frame_id=arrival.frame_id))
-        return not self.drops
+        if (is_blind and self.drops) or (is_repeat and self._drops_repeats):
+            return None
+        return replace(arrival, is_blind=is_blind, is_repeat=is_repeat)
 
     def finding(self, topic: str) -> Finding | None:
         """Return the finding about a lasting fault."""
@@ -49,7 +55,9 @@ class CameraHealth:
             return None
         effect = 'gives no evidence' if self.drops else 'still gives evidence'
         fix = 'check its lens, light and driver'
-        if not self.drops:
+        if self._answers_presence and not self.drops:
+            effect = 'gives no evidence of absence'
+        elif not self.drops:
             fix += '; set `blind_camera` to drop, or to ignore for a feed of still images'
         return CAMERA_BLIND.finding(f'the camera on {topic} {fault.value}, and {effect}', fix)
 

@@ -25,22 +25,32 @@ from swarm_consensus.inference.node.detector_status import RecentResults
 from swarm_consensus.inference.node.output import ActiveModel, Arrival
 
 if TYPE_CHECKING:
+    from swarm_consensus.inference.node.belief_output import BeliefOutput
     from swarm_consensus.inference.node.place_topics import PlaceTopics
 
 DEPTH = 10
 
 
 class DetectionOutput:
-    """Publisher of `detections` and, on demand, `detections_image`; see `InferenceOutput`."""
+    """
+    Publisher of `detections` and, on demand, `detections_image`; see `InferenceOutput`.
+
+    :param beliefs: the publisher for the subjects in `detect`, if there are any.
+    """
 
     unit = 'pictures'
 
     def __init__(
-        self, node: ManagedNode, model: Detector, places: PlaceTopics | None = None
+        self,
+        node: ManagedNode,
+        model: Detector,
+        places: PlaceTopics | None = None,
+        beliefs: BeliefOutput | None = None,
     ) -> None:
         self._node = node
         self._model: Network = model
         self._places = places
+        self._beliefs = beliefs
         self._thresholds: Thresholds | None = None
         self._detected = 0
         self._refused = 0
@@ -63,6 +73,8 @@ class DetectionOutput:
     def set_model(self, model: Network) -> None:
         """See InferenceOutput."""
         self._model = model
+        if self._beliefs is not None:
+            self._beliefs.set_model(model)
 
     def on_inference_start(self, arrival: Arrival) -> None:
         """Retain the depth and transforms for this image while the model runs."""
@@ -74,6 +86,8 @@ class DetectionOutput:
         model = loaded.model
         assert isinstance(model, Detector) and self._thresholds is not None
         boxes = model.decode_boxes(answer, self._thresholds)
+        if self._beliefs is not None:
+            self._beliefs.publish_presence(arrival, loaded, model.best_scores(answer))
         self._detected += len(boxes.scores)
         if boxes.refused:
             self._refused += boxes.refused
@@ -123,6 +137,8 @@ class DetectionOutput:
         self._thresholds = Thresholds(
             values['score_min'], values['overlap_max'], values['detections_max']
         )
+        if self._beliefs is not None:
+            self._beliefs.apply_parameters(values)
 
     def diagnostic_values(self) -> dict[str, str]:
         """See InferenceOutput."""
@@ -146,6 +162,8 @@ class DetectionOutput:
         self._node.destroy_lifecycle_publisher(self._image_publisher)
         if self._places is not None:
             self._places.destroy()
+        if self._beliefs is not None:
+            self._beliefs.destroy()
 
     def _publish_image(
         self, arrival: Arrival, loaded: ActiveModel, boxes: Boxes, labels: Sequence[str]

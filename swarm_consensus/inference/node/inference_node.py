@@ -1,5 +1,5 @@
 """
-inference_node: turns the data of one sensor into beliefs or detections, with any ONNX model.
+inference_node: turns the data of one sensor into evidence or detections, with any ONNX model.
 
 A reader thread only puts the serialized message in a mailbox. A worker thread takes the newest one,
 runs the model and publishes the result. Inference never blocks the executor, and onnxruntime
@@ -12,7 +12,7 @@ from collections.abc import Mapping, Sequence
 import itertools
 import sys
 import time
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from rclpy.callback_groups import MutuallyExclusiveCallbackGroup
 from rclpy.clock import Clock, ClockType
@@ -45,19 +45,18 @@ from swarm_consensus.inference.node.model_adoption import AdoptionRequest, Model
 from swarm_consensus.inference.node.model_following import ModelFollowing, accuracy
 from swarm_consensus.inference.node.model_topics import ModelTopics
 from swarm_consensus.inference.node.output import ActiveModel, Arrival, InferenceOutput
+from swarm_consensus.inference.node.output_factory import make_output
 from swarm_consensus.inference.node.sensor_input import SensorInput
 from swarm_consensus.inference.node.sensor_views import view_message
 from swarm_consensus.inference.node.sensors import TOPICS, Sensor, sensor_for, stamp_and_frame
 from swarm_consensus.inference.node.status import FrameStatistics, InferenceStatusTopics
 from swarm_consensus.inference.node.validation import TEXT_CHARACTERS_MAX, validate_inference
 from swarm_consensus.inference.pushed.offers import FileOffer
+from swarm_consensus.inference.questions import grouped
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
 from swarm_consensus.inference.spec import Spec
 from swarm_consensus.inference.worker import InferenceWorker
 from swarm_consensus.srv import AdoptModel
-
-if TYPE_CHECKING:
-    from swarm_consensus.inference.node.place_topics import PlaceTopics
 
 DIAGNOSTICS_PERIOD = 1.0  # s
 
@@ -154,7 +153,7 @@ class InferenceNode(ManagedNode):
             self._frames.counters.malformed += 1
             self._frames.warn(f'frame dropped: {error}')
             return
-        if not self._camera.accepts_image(arrival, pixels):
+        if (checked := self._camera.checked(arrival, pixels)) is None:
             self._frames.counters.blind += 1
             return
         if (switch := self._model_topics.switch) is not None:
@@ -174,7 +173,7 @@ class InferenceNode(ManagedNode):
         self._frames.preprocess.add(written - begun)
         self._frames.run.add(done - written)
         try:
-            latency = self._output.publish(arrival, loaded, answer)
+            latency = self._output.publish(checked, loaded, answer)
         except NonFiniteOutputError as error:
             self._frames.counters.non_finite += 1
             self._frames.warn(f'answer dropped: {error}')
@@ -222,7 +221,7 @@ class InferenceNode(ManagedNode):
         self._adoption = self._make_model_adoption(spec)
         self._loaded = ActiveModel(model, sensor)
         self._in_use = self._loaded
-        self._output = self._make_output(model)
+        self._output = make_output(self, self._robot, model, values, self._belief_numbers)
         self._create_entities(sensor, values, values['topic'] or TOPICS[spec.input])
         self._apply_parameters(values)
         self._log_ready(model)
@@ -295,28 +294,11 @@ class InferenceNode(ManagedNode):
             self.raise_in_executor,
         )
 
-    def _make_output(self, model: Network) -> InferenceOutput:
-        # Imported lazily: each output has its own message types, which are slow to import.
-        if self._is_detector:
-            from swarm_consensus.inference.detection.detector import Detector
-            from swarm_consensus.inference.node.detection_output import DetectionOutput
-
-            assert isinstance(model, Detector)
-            return DetectionOutput(self, model, self._make_place_topics())
-        from swarm_consensus.inference.node.belief_output import BeliefOutput
-
-        return BeliefOutput(self, self._robot, model, self._belief_numbers)
-
-    def _make_place_topics(self) -> PlaceTopics | None:
-        if self._settings.values['places'] == 'none':
-            return None
-        from swarm_consensus.inference.node.place_topics import PlaceTopics
-
-        return PlaceTopics(self, self._robot, self._settings.values)
-
     def _create_entities(self, source: Sensor, values: Mapping[str, Any], topic: str) -> None:
         assert self._worker is not None
-        self._status = InferenceStatusTopics(self, self._robot, self._subject, self._frames)
+        self._status = InferenceStatusTopics(
+            self, self._robot, self._subject, self._frames, tuple(grouped(values['detect']))
+        )
         group = MutuallyExclusiveCallbackGroup()
         self._input = SensorInput(
             self,

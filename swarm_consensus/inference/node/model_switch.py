@@ -16,6 +16,7 @@ from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.storage.turns import start_thread
 from swarm_consensus.inference.accelerators.engine import missing_engine
 from swarm_consensus.inference.errors import ModelError
+from swarm_consensus.inference.labels import distinct
 from swarm_consensus.inference.loading import Network, load
 from swarm_consensus.inference.node.trial_process import TrialRequest, TrialResult, run_trial
 from swarm_consensus.inference.pushed.offers import (
@@ -81,6 +82,8 @@ class ModelSwitch:
     def is_outdated(self, model: Network) -> bool:
         """Return whether the results of a model must be dropped, since its labels are replaced."""
         labels = self._assignment.current.labels
+        if labels and model.spec.select:
+            labels = tuple(distinct(labels))
         is_replaced = labels != model.spec.labels if labels else bool(self._running.labels)
         return self._is_starting or is_replaced
 

@@ -20,6 +20,7 @@ from swarm_consensus.inference.pushed.offers import (
     RunnerStatus,
     model_name,
 )
+from swarm_consensus.inference.questions import has_subject_labels
 
 if TYPE_CHECKING:
     from swarm_consensus.inference.node.model_switch import ModelSwitch
@@ -79,7 +80,8 @@ class ModelTopics:
             return
         assignment = assignments.get(model_name(self._values), ModelAssignment())
         if self.switch is None:
-            subject = '' if self._values['task'] == 'detection' else self._values['subject']
+            # The subject that is reported here takes the labels of a pushed file.
+            subject = self._values['subject'] if has_subject_labels(self._values) else ''
             status = RunnerStatus(node.get_name(), subject)
             self.switch = ModelSwitch(
                 status, self._values, assignment, self._swap, node.raise_in_executor

@@ -1,4 +1,4 @@
-"""Outputs of inference_node: model results as beliefs or detections."""
+"""Outputs of inference_node: model results as beliefs, detections or measurements."""
 
 from __future__ import annotations
 
@@ -21,6 +21,8 @@ class Arrival:
     :param message: the message, or its view (sensor_views.py).
     :param stamp: capture time, or arrival time if the message has no stamp.
     :param serialized: the message as it was received, for the trial of a new model.
+    :param is_blind: whether the image is dark, covered, saturated, plain or frozen.
+    :param is_repeat: whether the image is a copy of the one before it.
     """
 
     message: Any
@@ -29,6 +31,8 @@ class Arrival:
     frame_id: str
     subject: str
     serialized: bytes = b''
+    is_blind: bool = False
+    is_repeat: bool = False
 
 
 @value

@@ -69,14 +69,34 @@ class FrameStatistics:
         self._last_warning = ''
 
 
+def _for_presence(status: DiagnosticStatus, report: InferenceReport) -> DiagnosticStatus:
+    """Return a detector's status for its subjects: a blind one may detect, but cannot answer."""
+    if report.blind is None or status.level in BLIND:
+        return status
+    return DiagnosticStatus(
+        level=DiagnosticStatus.ERROR, message=report.blind.text, hardware_id=status.hardware_id
+    )
+
+
 class InferenceStatusTopics:
-    """Publishes `/diagnostics` and `inference_status`; `subject` is '' for a detector."""
+    """
+    Publishes `/diagnostics` and `inference_status`.
+
+    :param subject: '' for a detector.
+    :param detected: the subjects that a detector answers.
+    """
 
     def __init__(
-        self, node: ManagedNode, robot: str, subject: str, frames: FrameStatistics
+        self,
+        node: ManagedNode,
+        robot: str,
+        subject: str,
+        frames: FrameStatistics,
+        detected: Sequence[str] = (),
     ) -> None:
         self._node = node
         self._subject = subject
+        self._detected = detected
         self._frames = frames
         self._level = DiagnosticStatus.OK
         self._diagnostics_publisher = node.create_lifecycle_publisher(
@@ -104,6 +124,8 @@ class InferenceStatusTopics:
             self._diagnostics_publisher.publish(message)
         if self._subject:
             self._status_publisher.publish(inference_status(status, self._subject))
+        for subject in self._detected:
+            self._status_publisher.publish(inference_status(_for_presence(status, report), subject))
         self._log_level_change(status, report)
         self.log_new_findings([each for each in result.findings if each.code in _LOGGED_ONCE])
         if report.blind in result.findings:

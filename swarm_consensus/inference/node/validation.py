@@ -15,6 +15,7 @@ from swarm_consensus.core.graph.topic_names import validate_topic
 from swarm_consensus.inference.errors import ModelError, with_model
 from swarm_consensus.inference.image_topics import camera_info_topic, places_topic
 from swarm_consensus.inference.labels import read_label_file
+from swarm_consensus.inference.questions import answered_subjects
 from swarm_consensus.inference.spec import Spec, spec_from
 
 # Every robot refuses a longer label or subject.
@@ -25,13 +26,19 @@ def validate_inference(values: Mapping[str, Any]) -> Spec:
     """Return how the model is to be loaded."""
     labels = _labels_from(values)
     detects = values['task'] == 'detection'
-    if detects and values['held_out']:
-        raise ValueError('held_out is for classifiers: leave it out where task is detection')
+    if values['task'] != 'classification' and values['held_out']:
+        raise ValueError(
+            f'held_out is for classifiers: leave it out where task is {values["task"]}'
+        )
+    if values['task'] == 'regression' and values['temperature'] != 1.0:
+        raise ValueError('temperature has no effect on a regression: remove it')
+    if values['detect'] and values['subject_from'] != 'fixed':
+        raise ValueError('subject_from is not for a subject with `detect`: leave it out')
     if not detects and not values['subject']:
         raise ValueError(
             'subject is empty: set it to what the beliefs are about, or task to detection'
         )
-    for text in ('' if detects else values['subject'], *labels):
+    for text in (*answered_subjects(values), *labels):
         if len(text) > TEXT_CHARACTERS_MAX:
             raise ValueError(
                 f'{text[:40]!r}... has {len(text)} characters; the subject and each of the '

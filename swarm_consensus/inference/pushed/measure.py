@@ -15,7 +15,7 @@ from typing import Any
 import numpy as np
 
 from swarm_consensus.core.base.units import MS_PER_S
-from swarm_consensus.inference.detection.detector import Thresholds
+from swarm_consensus.inference.detection.detector import Detector, Thresholds
 from swarm_consensus.inference.dry_run import dry_run
 from swarm_consensus.inference.errors import ModelError, describe_error
 from swarm_consensus.inference.likelihood import as_logits
@@ -23,6 +23,7 @@ from swarm_consensus.inference.loading import Network, load
 from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.pushed.offers import describe_agreement
 from swarm_consensus.inference.pushed.preprocessing import spec_of
+from swarm_consensus.inference.regression import Regressor
 from swarm_consensus.inference.spec import OutputKind
 from swarm_consensus.inference.trial import HeldOut, load_held_out, rejection_reason, score
 
@@ -40,7 +41,7 @@ _Feed = Callable[[Network], None]
 def checked_model(values: _Values, feeds: Sequence[_Feed]) -> tuple[Network, list[list[str]]]:
     """Return a model, and its labels for each message; raise ModelError if it fails."""
     model = load(spec_of(values))
-    if isinstance(model, LoadedModel) and not feeds:
+    if not isinstance(model, Detector) and not feeds:
         dry_run(model)
     answers = []
     for feed in feeds:
@@ -80,11 +81,16 @@ def compare(
         )
     timing = _timing(model, old_model.info.run_time, time_max_s)
     found = [f'{len(model.spec.labels)} labels', timing, f'{memory_mb:.0f} MB']
+    if isinstance(model, Regressor):
+        # The deviation of swarm.yaml was measured for another file, so the verdict names it.
+        return ', '.join(filter(None, [model.description, *found[1:], model.info.fallback]))
     if original['held_out']:
         found.append(_accuracy(model, old_model, original))
     same = sum(ours == theirs for ours, theirs in zip(answers, old_answers, strict=True))
     has_same_labels = set(model.spec.labels) == set(old_model.spec.labels)
     found.append(describe_agreement(same, len(feeds), has_same_labels=has_same_labels))
+    if model.spec.detect:
+        found.append(_temperature(new, running, stated))
     if isinstance(model, LoadedModel) and isinstance(old_model, LoadedModel):
         found.append(_temperature(new, running, stated))
         if 'output_kind' not in stated:
@@ -146,6 +152,9 @@ def _graph_ending(model: LoadedModel) -> OutputKind | None:
 def _labels_seen(model: Network, values: _Values) -> list[str]:
     """Run a model; return its most likely label, or the sorted labels of its detections."""
     labels = model.spec.labels
+    if isinstance(model, Regressor):
+        model.measure(model.run())
+        return []
     if isinstance(model, LoadedModel):
         return [labels[int(as_logits(model.run(), model.spec.output_kind).argmax())]]
     thresholds = Thresholds(values['score_min'], values['overlap_max'], values['detections_max'])

@@ -36,6 +36,9 @@ FILE_SETTINGS = (
     'std',
     'stretch_range',
     'stretch_limits',
+    'deviation',
+    'deviation_from',
+    'deviation_output',
 )
 # The `verdict` of a node that has not tried the candidate yet, for this reason.
 BUILDING_ENGINE = 'building a TensorRT engine'

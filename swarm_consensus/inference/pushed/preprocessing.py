@@ -24,6 +24,7 @@ from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.model_files import NotOnnxError, read_graph_file
 from swarm_consensus.inference.node.validation import validate_inference
 from swarm_consensus.inference.pushed.offers import FileOffer, file_settings
+from swarm_consensus.inference.regression import Regressor
 from swarm_consensus.inference.spec import CentreCrop, ModelTask, Spec
 
 NORMALISATION = ('scale', 'mean', 'std')
@@ -221,7 +222,7 @@ def _read_metadata(spec: Spec) -> Metadata:
         properties = {}
     metadata = find_metadata(path, properties, spec.task, False)
     # A classifier ignores files that were written for another number of classes.
-    is_foreign = metadata.class_count not in (0, len(spec.labels))
+    is_foreign = bool(spec.labels) and metadata.class_count not in (0, len(spec.labels))
     return Metadata() if is_foreign and spec.task is ModelTask.CLASSIFICATION else metadata
 
 
@@ -253,7 +254,10 @@ def _as_json(values: _Values) -> str:
 
 
 def _input_kind(model: Network) -> str:
-    network = 'a classifier' if isinstance(model, LoadedModel) else model.layout.kind.value
+    if isinstance(model, Regressor):
+        network = 'a regression'
+    else:
+        network = 'a classifier' if isinstance(model, LoadedModel) else model.layout.kind.value
     takes_floats = model.preprocessor.buffer.dtype.kind == 'f'
     return f'{network} with {"float" if takes_floats else "integer"} input'
 

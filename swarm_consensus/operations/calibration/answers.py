@@ -54,10 +54,10 @@ def beliefs_of(
     target: CalibrationTarget, examples: Examples, temperatures: Sequence[float]
 ) -> Floats:
     """Return the log-likelihoods that the robots publish, shape (things, views, labels)."""
-    beliefs = examples.logits.copy()
+    beliefs = examples.logits[..., : len(target.policy.labels)].copy()
     for entry, temperature in zip(target.classifiers, temperatures, strict=True):
         is_own = np.isin(examples.robots, entry.robots)
-        beliefs[is_own] = entry.rule(temperature).from_logits(beliefs[is_own])
+        beliefs[is_own] = entry.beliefs(examples.logits[is_own], temperature)
     return beliefs
 
 

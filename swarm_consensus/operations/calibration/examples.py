@@ -30,7 +30,8 @@ class Examples:
     """
     What the robots' models say about each thing.
 
-    :param logits: shape (things, views, labels), before temperature and prior.
+    :param logits: shape (things, views, labels), before temperature and prior. With `select`, they
+        are for the model's labels, and padded to the widest model or the subject.
     :param robots: shape (things, views), the index of each view's robot. The order is random, so
         the first n views are those of a random team of n robots.
     :param truth: shape (things,), the index of the true label, or UNKNOWN.

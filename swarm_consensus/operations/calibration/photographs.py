@@ -1,21 +1,28 @@
-"""Turns photographs into examples: each robot's classifier gets its own view of each thing."""
+"""Turns photographs into examples: each robot's model gets its own view of each thing."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import replace
+from functools import partial
 from itertools import compress, islice
 from pathlib import Path
 
 import numpy as np
 
 from swarm_consensus.core.decisions.fusion import Floats
+from swarm_consensus.core.decisions.settings import serving
 from swarm_consensus.inference.camera_check import CameraCheck
 from swarm_consensus.inference.compressed import decode_file
-from swarm_consensus.inference.dry_run import dry_run
+from swarm_consensus.inference.detection.detector import Detector
+from swarm_consensus.inference.dry_run import assumed_normalisation, dry_run
 from swarm_consensus.inference.errors import FrameError, InvalidOutputError, NonFiniteOutputError
 from swarm_consensus.inference.labels import abridged
+from swarm_consensus.inference.likelihood import presence_logits
 from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.pixels import Pixels, pixels_of
+from swarm_consensus.inference.questions import answered_subjects
+from swarm_consensus.inference.spec import spec_from
 from swarm_consensus.operations.calibration.examples import (
     UNKNOWN,
     CalibrationError,
@@ -37,6 +44,8 @@ from swarm_consensus.operations.calibration.target import (
 
 # Yields the things, and shows the progress under a title.
 ShowProgress = Callable[[Sequence[PhotographedThing], str], Iterable[PhotographedThing]]
+# Returns the logits of an image; raises the errors of `logits_of`.
+_Model = Callable[[Pixels], Floats]
 
 # Phones exceed `image_pixels_max`, which protects a robot from the network.
 PIXELS_MAX = 2**27
@@ -50,6 +59,7 @@ class PhotographRun:
     One run of the classifiers over a set of things.
 
     :ivar corrections: for each classifier, the changes to its pre-processing that the run used.
+    :ivar target: after `examples`, it has the labels of the models with `select`.
     :raises CalibrationError: the subject has no classifier.
     """
 
@@ -66,12 +76,14 @@ class PhotographRun:
                 'recorded beliefs'
             )
         self.corrections: list[KeyValues] = []
-        self._target = target
+        self.target = target
         self._random = random
         self._note = note
         self._progress = progress
+        self._detects = any(entry.values['detect'] for entry in target.classifiers)
+        dropping = ('drop', 'report') if self._detects else ('drop',)
         self._drops_blind = all(
-            entry.values['blind_camera'] == 'drop' for entry in target.classifiers
+            entry.values['blind_camera'] in dropping for entry in target.classifiers
         )
         self._skipped: dict[Path, str] = {}
         self._cropped = 0
@@ -79,22 +91,47 @@ class PhotographRun:
     def examples(self, things: Sequence[PhotographedThing]) -> Examples:
         """Run the models; raise CalibrationError or ModelError if they or all images fail."""
         is_fitting = random_split(len(things), self._random)
-        models: dict[int, LoadedModel] = {}
-        for entry in self._target.classifiers:
-            model = self._checked_model(entry, list(compress(things, is_fitting)))
-            models |= dict.fromkeys(entry.robots, model)
-        robots = np.array([self._random.permutation(list(models)) for _ in things])
-        logits = np.zeros((*robots.shape, len(self._target.policy.labels)))
+        models: dict[int, _Model] = {}
+        entries = []
+        width = len(self.target.policy.labels)
+        for entry in self.target.classifiers:
+            if self._detects:
+                models |= dict.fromkeys(entry.robots, self._detector(entry))
+                entries.append(entry)
+            else:
+                model = self._checked_model(entry, list(compress(things, is_fitting)))
+                models |= dict.fromkeys(entry.robots, partial(logits_of, model))
+                entries.append(entry.with_values({'labels': model.spec.labels}))
+                width = max(width, len(model.spec.labels))
+        self.target = replace(self.target, classifiers=tuple(entries))
+        views = 1 if self.target.is_single_look else len(models)
+        robots = np.array([self._random.permutation(list(models))[:views] for _ in things])
+        logits = np.zeros((*robots.shape, width))
         is_usable = np.zeros(len(things), bool)
         for index, thing in enumerate(self._progress(things, 'running the model')):
-            if rows := self._logits(thing, [models[robot] for robot in robots[index]]):
-                logits[index] = rows
-                is_usable[index] = True
-        self._report(len(models))
+            rows = self._logits(thing, [models[robot] for robot in robots[index]])
+            for view, row in enumerate(rows):
+                logits[index, view, : len(row)] = row
+            is_usable[index] = bool(rows)
+        self._report(views)
         if not is_usable.any():
             raise CalibrationError('none of the images can be used')
         truth = np.array([thing.truth for thing in things])
         return Examples(logits, robots, truth, is_fitting).subset(is_usable)
+
+    def _detector(self, entry: ClassifierEntry) -> _Model:
+        detector = Detector(spec_from({**entry.values, 'warm_up_runs': 1}))
+        for warning in filter(None, (assumed_normalisation(detector), *detector.info.warnings)):
+            self._note(f'{entry.name}: {warning}')
+        self.corrections.append({})
+        policy = {self.target.policy.name}
+        subject = next(name for name in answered_subjects(entry.values) if serving(policy, name))
+
+        def logits(pixels: Pixels) -> Floats:
+            detector.preprocessor.write(pixels)
+            return presence_logits(detector.best_scores(detector.run())[subject])
+
+        return logits
 
     def _checked_model(
         self, entry: ClassifierEntry, fitting: Sequence[PhotographedThing]
@@ -124,12 +161,13 @@ class PhotographRun:
             except FrameError:
                 self._skipped[file] = 'they are damaged, too large or in another format'
                 continue
-            if self._drops_blind and CameraCheck().check(pixels, now_s=0.0):
-                self._skipped[file] = '`blind_camera: drop` rejects them'
+            if self._drops_blind and CameraCheck(needs_detail=self._detects).check(pixels, 0.0):
+                setting = 'blind_camera' if self._detects else 'blind_camera: drop'
+                self._skipped[file] = f'`{setting}` rejects them'
                 continue
             yield pixels
 
-    def _logits(self, thing: PhotographedThing, models: Sequence[LoadedModel]) -> list[Floats]:
+    def _logits(self, thing: PhotographedThing, models: Sequence[_Model]) -> list[Floats]:
         """Return the logits of each model's view, or [] if the thing has no usable image."""
         images = list(islice(self._images(thing), len(models)))
         if not images:
@@ -138,10 +176,11 @@ class PhotographRun:
         rows = []
         for model, view in zip(models, self._random.permutation(len(models)), strict=True):
             pixels = images[view % len(images)]
-            if view >= len(images):
+            # A crop may cut off the object that makes an image `present`.
+            if view >= len(images) and not self._detects:
                 pixels = self._crop(pixels)
             try:
-                rows.append(logits_of(model, pixels))
+                rows.append(model(pixels))
             except (FrameError, InvalidOutputError, NonFiniteOutputError) as error:
                 raise CalibrationError(f'{thing.files[0]}: {error}') from error
         return rows
@@ -160,7 +199,12 @@ class PhotographRun:
         for reason in sorted(set(self._skipped.values())):
             names = [file.name for file, why in self._skipped.items() if why == reason]
             self._note(f'Skipped, as {reason}: {abridged(names)}')
-        if self._cropped:
+        if self._cropped and self._detects:
+            self._note(
+                f'{self._cropped} things have fewer than {robots} images, so several robots got '
+                'the same image. Real viewpoints differ more.'
+            )
+        elif self._cropped:
             self._note(
                 f'{self._cropped} things have fewer than {robots} images, so their other views '
                 'were made by cropping. All figures hold for such crops; real viewpoints differ '

@@ -11,7 +11,7 @@ import numpy as np
 from swarm_consensus.core.decisions.fusion import Floats
 from swarm_consensus.inference.calibration import fit_temperature
 from swarm_consensus.inference.errors import InvalidOutputError, NonFiniteOutputError
-from swarm_consensus.inference.likelihood import as_logits, log_softmax
+from swarm_consensus.inference.likelihood import as_logits, log_softmax, rule_for
 from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.pixels import Pixels
 from swarm_consensus.inference.preprocess import ImagePreprocessor
@@ -121,10 +121,13 @@ def _tried(model: LoadedModel, preprocessor: ImagePreprocessor, pixels: Pixels) 
     preprocessor.write(pixels)
     model.preprocessor.buffer[...] = preprocessor.buffer
     try:
-        return as_logits(model.run(), model.spec.output_kind)
+        logits = as_logits(model.run(), model.spec.output_kind)
     except (InvalidOutputError, NonFiniteOutputError):
         # Input in the wrong range can overflow the model. That counts as knowing nothing.
-        return np.zeros(len(model.spec.labels))
+        return np.zeros(len(model.spec.answers))
+    if model.spec.select:
+        return rule_for(model.spec).from_logits(logits).astype(np.float64)
+    return logits
 
 
 def _losses(logits: Floats, truth: Indices) -> Floats:

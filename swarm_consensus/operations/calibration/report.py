@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 
 from swarm_consensus.core.decisions.types import Gossip
+from swarm_consensus.inference.questions import PRESENCE_LABELS
 from swarm_consensus.operations.calibration.answers import TeamAnswers
 from swarm_consensus.operations.calibration.examples import FITTING_SHARE, UNKNOWN, Examples
 from swarm_consensus.operations.calibration.guarantee import (
@@ -69,7 +70,30 @@ def conclusion(study: Study) -> list[str]:
         verdict = [f'No `confidence` guarantees {100 * right:g}%. {_obstacle(study, right)}']
     else:
         verdict = _guarantee(study, right)
+    if study.target.policy.labels == PRESENCE_LABELS:
+        return [*_presence_mistakes(study), *verdict]
     return [_unknown_things(study), *verdict]
+
+
+def _presence_mistakes(study: Study) -> list[str]:
+    """Count both kinds of mistake, because the share of right answers can hide the rarer one."""
+    answers = study.teams[max(study.teams)]
+    is_wrong = (answers.confidence >= study.threshold) & ~answers.is_right
+    false_sightings, misses = (
+        _part(int(is_wrong[study.truth == label].sum()), int((study.truth == label).sum()))
+        for label in range(len(PRESENCE_LABELS))
+    )
+    paragraphs = [
+        f'Missed: {misses} of the present things are DECIDED absent. False sightings: '
+        f'{false_sightings} of the absent things are DECIDED present. The share of right answers '
+        f'holds where {(study.truth == 1).mean():.0%} of the things are present.'
+    ]
+    if study.target.is_single_look and (robots := len(study.target.observers)) > 1:
+        paragraphs.append(
+            f'The robots look at different places, so all figures are for one robot. {robots} '
+            f'robots have up to {robots} times as many false sightings.'
+        )
+    return paragraphs
 
 
 def _unknown_things(study: Study) -> str:

@@ -33,10 +33,12 @@ def edits_of(study: Study, corrections: Sequence[KeyValues]) -> Edits:
     :param corrections: changes to the pre-processing of each classifier.
     """
     target = study.target
-    classifiers = zip(target.classifiers, corrections, study.temperatures, strict=True)
+    classifiers = zip(
+        target.classifiers, corrections, study.temperatures, study.priors, strict=True
+    )
     edits = {
-        entry.path: {**changes, 'temperature': temperature}
-        for entry, changes, temperature in classifiers
+        entry.path: {**changes, 'temperature': temperature, **({'prior': prior} if prior else {})}
+        for entry, changes, temperature, prior in classifiers
     }
     policy = {'correlation': study.correlation, 'confidence': study.confidence}
     if fitted := {key: number for key, number in policy.items() if number is not None}:

@@ -8,6 +8,7 @@ before anything is measured, so the figures hold for the numbers that go into sw
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 
 import numpy as np
 from scipy.optimize import minimize_scalar
@@ -15,8 +16,9 @@ from scipy.optimize import minimize_scalar
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.fusion import Floats, fuse
 from swarm_consensus.core.decisions.types import Gossip
-from swarm_consensus.inference.calibration import fit_temperature
+from swarm_consensus.inference.calibration import TEMPERATURE_MAX, TEMPERATURE_MIN, fit_temperature
 from swarm_consensus.inference.likelihood import PROBABILITY_MIN
+from swarm_consensus.inference.questions import PRESENCE_LABELS, answered_subjects
 from swarm_consensus.operations.calibration.answers import (
     TeamAnswers,
     beliefs_of,
@@ -27,13 +29,21 @@ from swarm_consensus.operations.calibration.examples import (
     UNKNOWN,
     CalibrationError,
     Examples,
+    Indices,
     Note,
 )
 from swarm_consensus.operations.calibration.guarantee import choose_threshold
-from swarm_consensus.operations.calibration.target import CalibrationTarget, ClassifierEntry
+from swarm_consensus.operations.calibration.presence import fit_presence
+from swarm_consensus.operations.calibration.target import (
+    CalibrationTarget,
+    ClassifierEntry,
+    KeyValues,
+)
 
 # Without mistakes, the best fit is total certainty. A fit needs this many things with one.
 MISTAKES_MIN = 5
+# Neighbouring temperatures of the grid differ by 5 %.
+TEMPERATURE_STEPS = 189
 
 
 @value
@@ -61,6 +71,8 @@ class Study:
     The result of a calibration. All answers are for the held-out things.
 
     :param temperatures: one for each classifier of the target.
+    :param priors: likewise; empty unless one was fitted for a detector.
+    :param truth: the index of each thing's label.
     :param correlation: None if it has no effect or cannot be measured.
     :param confidence: None if none was asked for, or none can be guaranteed.
     :param teams: by the number of robots.
@@ -75,6 +87,8 @@ class Study:
     single: TeamAnswers
     teams: Mapping[int, TeamAnswers]
     before: TeamAnswers
+    priors: tuple[Sequence[float], ...]
+    truth: Indices
 
     @property
     def threshold(self) -> float:
@@ -104,11 +118,15 @@ def calibrate(
             f'too few things with a known label ({is_known.sum()}): some are needed for fitting, '
             'and others for measuring. Give a few hundred'
         )
+    if policy.labels == PRESENCE_LABELS:
+        _require_both_labels(fitting, examples.subset(is_held_out))
     sizes = range(min(policy.quorum, examples.views), examples.views + 1)
-    temperatures = tuple(_temperature(entry, fitting, note) for entry in target.classifiers)
-    fitted = _correlation(target, fitting, beliefs_of(target, fitting, temperatures), sizes, note)
+    fits = [_fit(entry, fitting, note) for entry in target.classifiers]
+    temperatures = tuple(fit['temperature'] for fit in fits)
+    entries = tuple(map(ClassifierEntry.with_values, target.classifiers, fits))
+    beliefs = beliefs_of(replace(target, classifiers=entries), examples, temperatures)
+    fitted = _correlation(target, fitting, beliefs[examples.is_fitting & is_known], sizes, note)
     correlation = policy.correlation if fitted is None else fitted
-    beliefs = beliefs_of(target, examples, temperatures)
     teams = {size: team_answers(target, examples, beliefs, size, correlation) for size in sizes}
     confidence = None
     if requirement.right is not None and examples.views >= policy.quorum:
@@ -127,6 +145,8 @@ def calibrate(
         single=single_answers(examples, beliefs).subset(is_held_out),
         teams={size: team.subset(is_held_out) for size, team in teams.items()},
         before=_uncalibrated(target, examples.subset(is_held_out)),
+        priors=tuple(fit.get('prior', ()) for fit in fits),
+        truth=examples.truth[is_held_out],
     )
 
 
@@ -135,18 +155,52 @@ def _uncalibrated(target: CalibrationTarget, examples: Examples) -> TeamAnswers:
     return team_answers(target, examples, beliefs, examples.views, target.policy.correlation)
 
 
-def _temperature(entry: ClassifierEntry, fitting: Examples, note: Note) -> float:
+def _fit(entry: ClassifierEntry, fitting: Examples, note: Note) -> KeyValues:
+    """Return the `temperature` of a model, and for a detector possibly its `prior`."""
     things, views = np.nonzero(np.isin(fitting.robots, entry.robots))
     logits = fitting.logits[things, views]
     truth = fitting.truth[things]
-    mistakes = len(np.unique(things[logits.argmax(axis=1) != truth]))
+    unchanged = {'temperature': entry.temperature}
+    if len(answered_subjects(entry.values)) > 1:
+        note(
+            f'{entry.name} answers several subjects, which share its temperature and prior. These '
+            'stay as they are.'
+        )
+        return unchanged
+    answers = entry.beliefs(logits, entry.temperature) if entry.values['select'] else logits
+    mistakes = len(np.unique(things[answers.argmax(axis=1) != truth]))
     if mistakes < MISTAKES_MIN:
         note(
             f'{entry.name} errs on {mistakes} of the things for fitting. That is too few to fit a '
             'temperature, so it stays as it is.'
         )
-        return entry.temperature
-    return float(f'{fit_temperature(logits, truth).temperature:.3g}')
+        return unchanged
+    if entry.values['detect']:
+        return fit_presence(logits, truth)
+    if entry.values['select']:
+        temperature = _temperature_of_sums(entry, logits, truth)
+    else:
+        temperature = fit_temperature(logits, truth).temperature
+    return {'temperature': float(f'{temperature:.3g}')}
+
+
+def _temperature_of_sums(entry: ClassifierEntry, logits: Floats, truth: Indices) -> float:
+    """Fit the temperature to the answers of `select`. This loss is not convex, so use a grid."""
+
+    def loss(temperature: float) -> float:
+        return float(-entry.beliefs(logits, temperature)[np.arange(len(truth)), truth].mean())
+
+    return float(min(np.geomspace(TEMPERATURE_MIN, TEMPERATURE_MAX, TEMPERATURE_STEPS), key=loss))
+
+
+def _require_both_labels(*parts: Examples) -> None:
+    """Refuse data for `detect` on which a detector that always gives one answer would pass."""
+    for index, label in enumerate(PRESENCE_LABELS):
+        if min((part.truth == index).sum() for part in parts) < MISTAKES_MIN:
+            raise CalibrationError(
+                f'too few things are "{label}": {MISTAKES_MIN} are needed for fitting, and as many '
+                'for measuring. Give a hundred or more of each label'
+            )
 
 
 def _correlation(

@@ -8,8 +8,12 @@ from pathlib import Path
 import re
 from typing import Any
 
+import numpy as np
+
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.fusion import Floats
 from swarm_consensus.core.decisions.policy import Policy
+from swarm_consensus.core.decisions.rule_names import ANY
 from swarm_consensus.core.decisions.settings import SubjectSettings, serving
 from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.core.node.consensus_settings import policy_from
@@ -18,7 +22,8 @@ from swarm_consensus.core.settings.problems import listed
 from swarm_consensus.core.settings.swarm import Robot, Swarm
 from swarm_consensus.features.agreed.protocol.fault_model import FaultModel
 from swarm_consensus.features.agreed.settings import AgreedSettings
-from swarm_consensus.inference.likelihood import LikelihoodRule
+from swarm_consensus.inference.likelihood import LikelihoodRule, rule_for
+from swarm_consensus.inference.questions import answered_subjects, has_subject_labels
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
 from swarm_consensus.inference.spec import Spec, spec_from
 from swarm_consensus.operations.calibration.examples import CalibrationError
@@ -37,7 +42,7 @@ _BELIEF_KEYS = _SPEC_KEYS - _SPEED_KEYS | {'temperature', 'log_likelihood_min'}
 @value
 class ClassifierEntry:
     """
-    A classifier that some robots run with the same settings.
+    A classifier, or a detector, that some robots run with the same settings.
 
     :param values: the parameters of its node, with defaults.
     :param robots: indices into `CalibrationTarget.robots`.
@@ -60,11 +65,17 @@ class ClassifierEntry:
 
     def rule(self, temperature: float) -> LikelihoodRule:
         """Return the rule by which the node would turn logits into a belief."""
-        spec = spec_from(self.values)
-        floor = self.values['log_likelihood_min']
-        return LikelihoodRule(
-            spec.output_kind, temperature=temperature, prior=spec.prior, floor=floor
-        )
+        return rule_for(spec_from(self.values), temperature, self.values['log_likelihood_min'])
+
+    def beliefs(self, logits: Floats, temperature: float) -> Floats:
+        """Return the beliefs for logits that may be padded for another model's labels."""
+        labels = self.values['labels'] if self.values['select'] else ()
+        own = logits[..., : len(labels) or None]
+        return self.rule(temperature).from_logits(own).astype(np.float64)
+
+    def with_values(self, changes: KeyValues) -> ClassifierEntry:
+        """Return the entry with other parameters."""
+        return replace(self, values={**self.values, **changes})
 
 
 @value
@@ -75,18 +86,37 @@ class CalibrationTarget:
     :param policy: its quorum includes what the level `agreed` adds.
     :param court: the robots' weights, and the fault model.
     :param classifiers: empty if only other nodes publish the beliefs.
+    :param is_single_look: whether each thing is seen by one robot, since they look at different
+        places.
     """
 
     policy: Policy
     robots: tuple[str, ...]
     court: FaultModel
     classifiers: tuple[ClassifierEntry, ...]
+    is_single_look: bool = False
 
     @property
     def observers(self) -> list[int]:
         """Return the indices of the robots with a classifier, or of all if none has one."""
         with_model = sorted(robot for entry in self.classifiers for robot in entry.robots)
         return with_model or list(range(len(self.robots)))
+
+    def for_images(self) -> CalibrationTarget:
+        """Return the target for labelled images. With `fusion: any`, robots share no things."""
+        if self.policy.fusion != ANY:
+            return self
+        return replace(self, policy=replace(self.policy, quorum=1), is_single_look=True)
+
+    def for_beliefs(self) -> CalibrationTarget:
+        """
+        Return the target for recorded beliefs, without classifiers unless they can be fitted.
+
+        A summed or clipped belief does not give the logits back. With `fusion: any`, the true label
+        of the swarm is not that of each robot's view.
+        """
+        have_logits = all(has_subject_labels(entry.values) for entry in self.classifiers)
+        return self if have_logits and self.policy.fusion != ANY else replace(self, classifiers=())
 
 
 def target_of(swarm: Swarm, subject: str | None) -> CalibrationTarget:
@@ -131,7 +161,8 @@ def _classifiers(swarm: Swarm, policy: Policy) -> tuple[ClassifierEntry, ...]:
         nodes = [
             (node, draft)
             for node, draft in zip(robot.inference, drafts, strict=True)
-            if serving(swarm.subjects, node.parameters.get('subject', '')) == policy.name
+            if policy.name
+            in (serving(swarm.subjects, x) for x in answered_subjects(node.parameters))
         ]
         if len(nodes) > 1:
             raise CalibrationError(
@@ -140,7 +171,9 @@ def _classifiers(swarm: Swarm, policy: Policy) -> tuple[ClassifierEntry, ...]:
             )
         for node, draft in nodes:
             path = _key_path(draft)
-            values = {**defaults, **node.parameters, 'labels': policy.labels}
+            values = {**defaults, **node.parameters}
+            if has_subject_labels(values):
+                values['labels'] = list(policy.labels)
             entry = entries.get(path, ClassifierEntry(path, node.name, values, robots=()))
             entries[path] = replace(entry, robots=(*entry.robots, index))
     return tuple(entries.values())

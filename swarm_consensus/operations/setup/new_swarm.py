@@ -64,6 +64,8 @@ class NewSwarm:
     :param model: as swarm.yaml names it; '' for none.
     :param model_settings: further lines of its entry.
     :param weight_files: its external weights, relative to its directory.
+    :param detect: the labels for the subject of a detector; () for no subject.
+    :param select: the labels for the subject of a classifier; () for all.
     :param labels_file: replaces `labels` if there are many.
     :param map: the site's map as swarm.yaml names it; '' for none.
     :param shape: of the robots; needed with a map.
@@ -79,6 +81,8 @@ class NewSwarm:
     model_settings: tuple[ModelSetting, ...] = ()
     weight_files: tuple[str, ...] = ()
     detector: bool = False
+    detect: tuple[str, ...] = ()
+    select: tuple[str, ...] = ()
     subject: str = SUBJECT
     labels: tuple[str, ...] = ()
     labels_file: str = ''
@@ -172,23 +176,43 @@ def _model(new: NewSwarm) -> list[str]:
     labels = _line(f'    labels: {_list(new.labels)}', "in the order of the model's outputs")
     if new.labels_file:
         labels = _line(f'    labels_file: {_scalar(new.labels_file)}', 'one label per line')
+    own_labels = [labels] if new.labels else []
     settings = [_model_line(setting) for setting in new.model_settings]
     if new.detector:
         task = _line('    task: detection', 'publishes the objects on `detections`')
-        return [*inference, task, *([labels] if new.labels else []), *settings]
+        return [*inference, task, *own_labels, *settings, *_presence(new)]
+    answers = own_labels
+    if new.select:
+        settings += own_labels
+        answers = [_line(f'    select: {_list(new.select)}', 'all remaining labels are `other`')]
     return [
         *inference,
         _line(f'    subject: {_scalar(new.subject)}', 'the question that the model answers'),
         *settings,
         'subjects:',
         f'  {_scalar(new.subject)}:',
-        *([labels] if new.labels else []),
+        *answers,
         _line('    confidence: 0.9', 'required confidence of the fused result'),
         _line('    correlation: 0.9', 'robots with the same model share their mistakes'),
         _line('    quorum: majority', 'number of robots that must contribute evidence'),
         _line('    revise: on_change', 'decide again when they see something else'),
         _line('    evidence_age_max: 3.0', 's; enough for a model that takes up to 1.3 s'),
         _line('    expires_after: 5.0', 's; UNDECIDED if no evidence supports it for so long'),
+    ]
+
+
+def _presence(new: NewSwarm) -> list[str]:
+    if not new.detect:
+        return [
+            '# To decide whether an object is present, name its label:',
+            '#subjects:',
+            '#  intruder: {detect: person}',
+        ]
+    return [
+        'subjects:',
+        f'  {_scalar(new.subject)}:',
+        _line(f'    detect: {_list(new.detect)}', 'the answer is `present` or `absent`'),
+        _line('    same_place: false', 'one sure sighting is enough; true fuses the evidence'),
     ]
 
 

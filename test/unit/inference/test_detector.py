@@ -226,6 +226,28 @@ def test_each_layout_is_recognised_and_read(tmp_path, answers):
     check(seen(model), EXPECTED)
 
 
+@pytest.mark.parametrize('answers', LAYOUTS, ids=lambda answers: answers.__name__)
+def test_best_scores_of_subjects_ignore_classes_and_thresholds(tmp_path, answers):
+    asked = ['play=cone', 'play=ball', 'store=box', 'road=cone']
+    model = detector(tmp_path, answers(), detect=asked, classes=['ball'])
+    # The list of YOLO-NAS ends before the cone.
+    cone = 0.0 if answers is yolo_nas else 0.1
+    expected = {'play': 0.9, 'store': 0.7, 'road': cone}
+    assert model.best_scores(model.run()) == pytest.approx(expected, abs=0.01)
+
+
+def test_best_score_counts_the_second_label_of_a_box(tmp_path):
+    answers = yolov8()
+    answers['output0'][4 + 2, 40] = 0.85
+    model = detector(tmp_path, answers, detect=['road=cone'])
+    assert model.best_scores(model.run()) == pytest.approx({'road': 0.85})
+
+
+def test_large_boxes_of_a_detr_are_not_taken_for_corners(tmp_path):
+    answers = detr() | {'pred_boxes': np.tile([0.5, 0.5, 0.75, 0.75], (100, 1))}
+    np.testing.assert_allclose(seen(detector(tmp_path, answers)).corners[0], (32, 32, 224, 224))
+
+
 def test_letterboxed_boxes_are_mapped_back_and_clipped(tmp_path):
     """A wide image is letterboxed, and boxes that reach into the padding are clipped."""
     boxes = seen(detector(tmp_path, yolov8()), 2 * SIDE, SIDE)

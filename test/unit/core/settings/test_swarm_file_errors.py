@@ -206,7 +206,8 @@ CASES = {
     ),
     'subject of a detector': (
         with_section('inference:\n  - {task: detection, model: m.onnx, subject: sign}\n'),
-        'swarm.yaml:6: inference[0].subject has no effect with `task: detection`; leave it out',
+        'swarm.yaml:6: inference[0].subject has no effect with `task: detection`; leave it out, '
+        'or give it `detect`',
     ),
     'robot without a name': (
         'swarm: team\nrobots:\n  - {namespace: a}\nsubjects: {sign: {}}\n',

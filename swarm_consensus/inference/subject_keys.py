@@ -1,0 +1,214 @@
+"""
+Resolves the keys `detect`, `same_place` and `select` of the subjects in swarm.yaml.
+
+They become ordinary labels and policy keys of the subject, and parameters of its inference nodes
+(questions.py). consensus_node never sees them.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+
+from swarm_consensus.core.base.parameter import Value
+from swarm_consensus.core.decisions.rule_names import ANY
+from swarm_consensus.core.decisions.settings import QUESTION_PARAMETERS, serving
+from swarm_consensus.core.settings.draft import (
+    EntryDraft,
+    ReadingState,
+    RobotDraft,
+    Setting,
+    SwarmDraft,
+    text,
+    texts,
+)
+from swarm_consensus.core.settings.problems import Problem
+from swarm_consensus.core.settings.yaml_tree import Fields, Text, Tree, YamlField, YamlList
+from swarm_consensus.inference.questions import (
+    PRESENCE_LABELS,
+    REST_LABEL,
+    grouped,
+    selected_labels,
+)
+
+_KEYS = tuple(parameter.name for parameter in QUESTION_PARAMETERS)
+# The keys that each determine the answers of a subject.
+_ANSWER_KEYS = ('detect', 'select', 'labels', 'numbers')
+# Enough for a detector that takes up to 1.3 s an image.
+EVIDENCE_AGE_MAX_S = 3.0
+EXPIRES_AFTER_S = 5.0
+# Robots with the same detector share their mistakes.
+SAME_PLACE_CORRELATION = 0.9
+
+_Subjects = Mapping[str, EntryDraft]
+
+
+def with_listed_groups(tree: Fields, state: ReadingState) -> Fields:
+    """Return the tree of a file with each mapping under `select` as a list of `<name>=<label>`."""
+
+    def rewritten(tree: Tree, keys: tuple[str, ...]) -> Tree:
+        if not isinstance(tree, Fields) or keys[:1] not in ((), ('subjects',)):
+            return tree
+        if len(keys) < 3:
+            fields = (replace(x, value=rewritten(x.value, (*keys, x.key))) for x in tree)
+            return replace(tree, fields=tuple(fields))
+        if keys[2] != 'select':
+            return tree
+        path = '.'.join(keys)
+        items = (item for group in tree for item in _group_items(group, path, state))
+        return YamlList(tuple(items), tree.line)
+
+    result = rewritten(tree, ())
+    assert isinstance(result, Fields)
+    return result
+
+
+def _group_items(group: YamlField, path: str, state: ReadingState) -> list[Text]:
+    given = group.value.items if isinstance(group.value, YamlList) else (group.value,)
+    labels = [item.text for item in given if isinstance(item, Text) and not item.empty]
+    if '=' in group.key:
+        state.note(group.line, f'{path}.{group.key}: the name of an answer cannot contain "="')
+    elif not labels or len(labels) != len(given):
+        state.note(
+            group.line, f'{path}.{group.key} must be a label of the model, or a list of them'
+        )
+    return [Text(f'{group.key}={label}', True, False, group.line) for label in labels or ['']]
+
+
+def with_questions(draft: SwarmDraft, state: ReadingState) -> SwarmDraft:
+    """Return the draft without the three keys, and with the settings that follow from them."""
+    subjects = {text(subject.name): subject for subject in draft.subjects}
+    robots = tuple(_robot_with_questions(robot, subjects) for robot in draft.robots)
+    observers = Counter(name for robot in robots for name in set(_detected_subjects(robot)))
+    resolved = []
+    for name, subject in subjects.items():
+        # Each instance, such as `intruder/front`, is decided by its own robots.
+        counts = [count for x, count in observers.items() if serving(subjects, x) == name]
+        resolved.append(_resolved(subject, max(counts, default=0), len(robots), state))
+    return replace(
+        draft,
+        robots=robots,
+        common=_robot_with_questions(draft.common, subjects),
+        named={**draft.named, 'subjects': tuple(resolved)},
+    )
+
+
+def _asked(subject: EntryDraft | None, key: str) -> tuple[str, ...]:
+    return texts(subject.settings.get(key)) if subject else ()
+
+
+def _word(entry: EntryDraft, key: str) -> str:
+    return text(entry.settings[key]) if key in entry.settings else ''
+
+
+def _with_defaults(entry: EntryDraft, defaults: Mapping[str, Value], line: int) -> EntryDraft:
+    added = {key: Setting(value, line, f'{entry.path}.{key}') for key, value in defaults.items()}
+    return replace(entry, settings={**added, **entry.settings})
+
+
+def _robot_with_questions(robot: RobotDraft, subjects: _Subjects) -> RobotDraft:
+    nodes = robot.nodes['inference']
+    named = {serving(subjects, _word(node, 'subject')) for node in nodes}
+    unnamed = [name for name in subjects if name not in named]
+    completed = []
+    for node in nodes:
+        own = _word(node, 'subject')
+        detect = [
+            f'{name}={label}'
+            for name in ([own] if own else unnamed)
+            for label in _asked(subjects.get(serving(subjects, name)), 'detect')
+        ]
+        select = _asked(subjects.get(serving(subjects, own)), 'select')
+        derived: dict[str, Value] = {}
+        if detect and (own or _word(node, 'task') in ('', 'detection')):
+            derived = {'task': 'detection', 'detect': detect}
+        elif select:
+            derived = {'select': list(select)}
+        completed.append(_with_defaults(node, derived, node.line))
+    return replace(robot, nodes={**robot.nodes, 'inference': tuple(completed)})
+
+
+def _detected_subjects(robot: RobotDraft) -> Iterator[str]:
+    for node in robot.nodes['inference']:
+        yield from grouped(_asked(node, 'detect'))
+
+
+def _resolved(subject: EntryDraft, observers: int, robots: int, state: ReadingState) -> EntryDraft:
+    problems = list(_subject_problems(subject, observers, state))
+    state.problems += problems
+    if problems or any(f'{subject.path}.{key}' in state.unread for key in ('detect', 'select')):
+        # The user did not write the labels, so their problems would only confuse.
+        state.unread.add(f'{subject.path}.labels')
+    defaults: dict[str, Value] = {}
+    if _asked(subject, 'detect'):
+        defaults = _presence_policy(subject, observers, robots)
+    elif select := _asked(subject, 'select'):
+        defaults = {'labels': list(selected_labels(select))}
+    kept = {key: setting for key, setting in subject.settings.items() if key not in _KEYS}
+    return _with_defaults(replace(subject, settings=kept), defaults, subject.line)
+
+
+def _is_same_place(subject: EntryDraft) -> bool:
+    if 'same_place' in subject.settings:
+        return bool(subject.settings['same_place'].value)
+    return _word(subject, 'fusion') not in ('', ANY)
+
+
+def _presence_policy(subject: EntryDraft, observers: int, robots: int) -> dict[str, Value]:
+    policy: dict[str, Value] = {
+        'labels': list(PRESENCE_LABELS),
+        'revise': 'on_change',
+        'evidence_age_max': EVIDENCE_AGE_MAX_S,
+    }
+    if _word(subject, 'revise') != 'never' or _word(subject, 'level') == 'fused':
+        policy['expires_after'] = EXPIRES_AFTER_S
+    if _is_same_place(subject):
+        policy['correlation'] = SAME_PLACE_CORRELATION
+        if 0 < observers < robots:
+            policy['quorum'] = str(observers // 2 + 1)
+    elif _word(subject, 'level') != 'agreed':
+        policy['fusion'] = ANY
+        policy['quorum'] = str(observers) if 0 < observers < robots else 'all'
+    return policy
+
+
+def _subject_problems(
+    subject: EntryDraft, observers: int, state: ReadingState
+) -> Iterator[Problem]:
+    def problem(key: str, message: str) -> Problem:
+        return Problem(subject.settings[key].line, f'{subject.path}.{key} {message}')
+
+    given = [key for key in _ANSWER_KEYS if _asked(subject, key)]
+    if len(given) > 1 and given[0] in _KEYS:
+        hint = "; a model's own labels go under `inference`" if given[1] == 'labels' else ''
+        yield problem(given[0], f'cannot be given together with `{given[1]}`{hint}')
+    if REST_LABEL in grouped(_asked(subject, 'select')):
+        yield problem('select', f'has "{REST_LABEL}", which is the answer for all other labels')
+    if 'detect' not in given:
+        is_set = 'same_place' in subject.settings and _is_same_place(subject)
+        if is_set and f'{subject.path}.detect' not in state.unread:
+            yield problem('same_place', 'has no effect without `detect`; leave it out')
+        return
+    if not observers:
+        yield problem('detect', 'needs a detector under `inference`, with this `subject` or none')
+    fusion = _word(subject, 'fusion')
+    if fusion and _is_same_place(subject) == (fusion == ANY):
+        yield problem('same_place', f'contradicts `fusion: {fusion}`; leave one of them out')
+    elif not fusion and not _is_same_place(subject) and _word(subject, 'level') == 'agreed':
+        yield problem('level', 'is "agreed", which trusts no single robot; it needs `same_place`')
+
+
+def one_detector_a_subject(draft: SwarmDraft) -> Iterator[Problem]:
+    """Check that one camera's "absent" cannot replace the sighting of another on the same robot."""
+    for robot in draft.robots:
+        first: dict[str, EntryDraft] = {}
+        for node in robot.nodes['inference']:
+            for name in grouped(_asked(node, 'detect')):
+                if (other := first.setdefault(name, node)) is not node:
+                    yield Problem(
+                        node.line,
+                        f'{node.path}: {other.path} answers "{name}" already, and only the newest '
+                        'belief of a robot counts; give the `subject` to one of them, or an '
+                        f'instance such as `{name}/front` to each',
+                    )
