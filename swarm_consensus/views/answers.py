@@ -12,7 +12,12 @@ from dataclasses import dataclass
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.client.decision_watch.changes import has_support_age, may_be_forgotten
+from swarm_consensus.core.client.decision_watch.changes import (
+    fixed_choice,
+    has_support_age,
+    may_be_forgotten,
+)
+from swarm_consensus.core.decisions.estimates import parse_estimates
 from swarm_consensus.core.decisions.types import Decision, Level
 from swarm_consensus.core.subjects.support import is_proposed
 from swarm_consensus.views.values import RobotDecision
@@ -161,7 +166,8 @@ def _order(decision: Decision) -> tuple[int, int]:
 def _says_the_same(one: Decision, other: Decision) -> bool:
     """Return whether the evidence for one answer also supports the other."""
     is_same_revision = one.level is Level.FUSED or _order(one) == _order(other)
-    return is_same_revision and (one.choice, one.status) == (other.choice, other.status)
+    is_same_choice = fixed_choice(one.choice) == fixed_choice(other.choice)
+    return is_same_revision and is_same_choice and one.status == other.status
 
 
 def _row(robot: str, answer: _Answer, now_ns: int) -> RobotDecision:
@@ -179,4 +185,5 @@ def _row(robot: str, answer: _Answer, now_ns: int) -> RobotDecision:
         expired=decision.expired,
         proposed=is_proposed_value(decision),
         reason=decision.reason,
+        numbers=() if is_proposed(decision) else parse_estimates(decision.choice),
     )

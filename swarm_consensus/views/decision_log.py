@@ -6,7 +6,7 @@ from collections import OrderedDict
 from dataclasses import dataclass, field
 import re
 
-from swarm_consensus.core.client.decision_watch.changes import is_fresh_first
+from swarm_consensus.core.client.decision_watch.changes import fixed_choice, is_fresh_first
 from swarm_consensus.core.decisions.types import Decision, Level
 from swarm_consensus.views.values import DecisionLine
 
@@ -47,7 +47,12 @@ class DecisionLog:
         elif committed:
             key = (decision.level, decision.index)
         elif decision.level is Level.AGREED and decision.status.answered:
-            key = (decision.level, decision.subject, decision.revision, decision.choice)
+            key = (
+                decision.level,
+                decision.subject,
+                decision.revision,
+                fixed_choice(decision.choice),
+            )
             known = self._entries.get(key)
             if known is not None and robot in known.known_by and is_fresh_first(decision):
                 # The instance was forgotten, and is decided again.

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from enum import Enum
 import math
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.views.values import DetectorRow, DetectorState
 
 # A node names each of its statuses `<node>: <stage>`.
 DETECTION, PLACES, TRACKS = STAGES = ('detection', 'places', 'tracks')
@@ -17,6 +17,39 @@ SILENT_S = 5.0
 CURRENT_S, CURRENT_PERIODS = 3.0, 2.0
 # Any node may publish diagnostics, so the table is bounded. It fills again within a second.
 STATUSES_MAX = 10_000
+
+
+class DetectorState(Enum):
+    """Whether a detector works; docs/views.md explains each state."""
+
+    WORKING = 'working'
+    WARNING = 'warning'
+    WAITING = 'waiting'
+    FAILED = 'not working'
+
+
+@value
+class DetectorRow:
+    """
+    A detector of a robot.
+
+    :param node: node name without the namespace.
+    :param topic: input image topic.
+    :param problem: why the state is not `WORKING`.
+    :param rate_hz: images processed per second; None if there is no current value.
+    :param detections: summary of its newest result; '' if it reports none.
+    :param old_s: age of that result if it is out of date, else None.
+    """
+
+    robot: str
+    node: str
+    model: str
+    topic: str
+    state: DetectorState
+    problem: str
+    rate_hz: float | None
+    detections: str
+    old_s: float | None
 
 
 @value

@@ -24,10 +24,11 @@ from swarm_consensus.core.runtime_types.robot_findings import (
     robot_findings,
 )
 from swarm_consensus.core.subjects.belief_health import listed
+from swarm_consensus.views.detectors import DetectorRow, DetectorState
 from swarm_consensus.views.finding_kinds import SEVERAL_LEADERS
 from swarm_consensus.views.links import heard_peers, progress_problems
 from swarm_consensus.views.symptoms import without_symptoms
-from swarm_consensus.views.values import DetectorRow, DetectorState, SwarmView
+from swarm_consensus.views.values import SwarmView
 
 ALARMS_PER_CODE = 5
 # The headline and the rows of the robots already show this code.

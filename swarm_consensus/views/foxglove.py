@@ -39,6 +39,17 @@ def foxglove_layout(swarm: Swarm) -> Layout:
         return [(r.name, resolve_name(key, r.namespace, swarm.topics)) for r in swarm.robots]
 
     statuses, decisions, beliefs = map(topics, ('swarm_status', 'decision', 'belief'))
+    title = 'log-likelihood of label $label of $subject'
+    evidence = [
+        (robot, f'{topic}{{subject==$subject}}.log_likelihood[$label]') for robot, topic in beliefs
+    ]
+    if any(policy.get('numbers') for policy in swarm.subjects.values()):
+        title += ', or value of number $label'
+        sources = [*topics('measurement'), ('the swarm', topics('estimate')[0][1])]
+        evidence += [
+            (f'{name}: value', f'{topic}{{subject==$subject}}.values[$label]')
+            for name, topic in sources
+        ]
     frame: Value = ViewSettings().frame_id
     return {
         'configById': {
@@ -52,13 +63,7 @@ def foxglove_layout(swarm: Swarm) -> Layout:
                     ),
                 ]
             ),
-            BELIEFS: _plot(
-                'log-likelihood of label $label of $subject',
-                [
-                    (robot, f'{topic}{{subject==$subject}}.log_likelihood[$label]')
-                    for robot, topic in beliefs
-                ],
-            ),
+            BELIEFS: _plot(title, evidence),
             BYTES: _plot(
                 'bytes a second of class $traffic_class',
                 [
@@ -107,10 +112,10 @@ def foxglove_json(swarm: Swarm) -> str:
 
 
 def _labels_max(swarm: Swarm) -> int:
-    """Return the largest number of labels of any subject, at least 1."""
+    """Return the largest number of labels or numbers of any subject, at least 1."""
     counts = [1]
     for policy in swarm.subjects.values():
-        labels = policy.get('labels', [])
+        labels = policy.get('labels') or policy.get('numbers', [])
         counts.append(len(labels) if isinstance(labels, list) else 1)
     return max(counts)
 

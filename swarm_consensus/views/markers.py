@@ -18,6 +18,7 @@ from swarm_consensus.core.base.confidence import format_confidence_percent
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.geometry.types import Point3
 from swarm_consensus.views.evidence.explanation import support_text
+from swarm_consensus.views.numbers import INTERVAL
 from swarm_consensus.views.places import places
 from swarm_consensus.views.right_of_way import RightOfWayView, route_words
 from swarm_consensus.views.text import headline, plain
@@ -312,6 +313,10 @@ class _Drawing:
                 if len(lines) == BELIEFS_SHOWN:
                     lines.append('\N{HORIZONTAL ELLIPSIS}')
                     continue
+                old = '' if belief.fresh else f', {belief.age_s:.0f} s old'
+                if belief.measured:
+                    lines.append(_words(f'{subject.subject}: {belief.choice}{old}'))
+                    continue
                 number = len(lines)
                 high = max(2.0 * self._size * belief.confidence, self._line)
                 place = (at[0] + self._size * 0.8 + number * wide * 1.4, at[1], at[2] + high / 2.0)
@@ -324,7 +329,6 @@ class _Drawing:
                     (wide, wide, high),
                     color if belief.fresh else color.faded(0.3),
                 )
-                old = '' if belief.fresh else f', {belief.age_s:.0f} s old'
                 sure = format_confidence_percent(belief.confidence)
                 words = f'{subject.subject}: {belief.choice} {sure}{old}'
                 lines.append(_words(words))
@@ -343,6 +347,8 @@ class _Drawing:
             assert subject.answer is not None
             answer = subject.answer
             sure = '(proposed)' if answer.proposed else format_confidence_percent(answer.confidence)
+            if answer.numbers:
+                sure = f'({INTERVAL})'
             said = 'expired' if answer.expired else f'{answer.choice} {sure}'
             text = _words(f'{subject.subject}: {said}, {answer.level}')
             color = label_color(subject, answer.choice)

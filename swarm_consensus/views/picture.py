@@ -10,8 +10,10 @@ from swarm_consensus.core.decisions.types import Decision
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime_types.events import Peer, RadioStatus, RobotStatus
 from swarm_consensus.core.subjects.belief_health import is_blind
+from swarm_consensus.features.event_log.protocol.evidence import MeasuredNumber
 from swarm_consensus.views.answers import AnswerRead
 from swarm_consensus.views.decision_log import DecisionLog
+from swarm_consensus.views.detectors import DetectorRow
 from swarm_consensus.views.findings import alarm_lines, swarm_findings
 from swarm_consensus.views.links import (
     heard_peers,
@@ -23,14 +25,7 @@ from swarm_consensus.views.links import (
 )
 from swarm_consensus.views.subjects import SubjectViews
 from swarm_consensus.views.traffic import Rates
-from swarm_consensus.views.values import (
-    DetectorRow,
-    ObjectLine,
-    RobotRow,
-    SubjectView,
-    SwarmView,
-    WorkView,
-)
+from swarm_consensus.views.values import ObjectLine, RobotRow, SubjectView, SwarmView, WorkView
 
 
 @dataclass(slots=True)
@@ -149,6 +144,15 @@ class Picture:
         if not self._subjects.tell_belief(
             robot, subject, labels, labels_hash, log_likelihood, now_ns
         ):
+            self._odd_beliefs += 1
+
+    def tell_measurement(
+        self, robot: str, subject: str, numbers: tuple[MeasuredNumber, ...], now_ns: int
+    ) -> None:
+        """Add a robot's measurement; an invalid one has no numbers, and is only counted."""
+        if numbers:
+            self._subjects.tell_measurement(robot, subject, numbers, now_ns)
+        else:
             self._odd_beliefs += 1
 
     def tell_work(self, work: WorkView) -> None:

@@ -15,7 +15,9 @@ from swarm_consensus.core.decisions.fusion import LOG_RATIO_MIN, Floats, fuse, n
 from swarm_consensus.core.decisions.settings import serving
 from swarm_consensus.core.decisions.types import Decision
 from swarm_consensus.core.transport.hashes import labels_hash
+from swarm_consensus.features.event_log.protocol.evidence import MeasuredNumber
 from swarm_consensus.views.answers import AnswerRead, SubjectAnswers
+from swarm_consensus.views.numbers import LastMeasurement, are_at_one, measurement_rows
 from swarm_consensus.views.values import BeliefRow, SubjectView
 
 # Display limits; the most recently reported subjects are kept.
@@ -33,6 +35,7 @@ class _Belief:
 @dataclass(slots=True)
 class _Told:
     beliefs: dict[str, _Belief] = field(default_factory=dict)
+    measurements: dict[str, LastMeasurement] = field(default_factory=dict)
     answers: SubjectAnswers = field(default_factory=SubjectAnswers)
 
 
@@ -88,6 +91,12 @@ class SubjectViews:
         self._of(subject).beliefs[robot] = belief
         return True
 
+    def tell_measurement(
+        self, robot: str, subject: str, numbers: tuple[MeasuredNumber, ...], now_ns: int
+    ) -> None:
+        """Add a robot's valid measurement."""
+        self._of(subject).measurements[robot] = LastMeasurement(numbers, now_ns)
+
     def tell_answer(self, robot: str, decision: Decision) -> None:
         """Add a decision that has an answer, or has expired."""
         self._of(decision.subject).answers.add(robot, decision)
@@ -96,7 +105,9 @@ class SubjectViews:
         """Return the reads that are due, the most overdue first."""
         due = []
         for subject, told in self._told.items():
-            believed_ns = max((belief.told_ns for belief in told.beliefs.values()), default=None)
+            times_ns = [belief.told_ns for belief in told.beliefs.values()]
+            times_ns += [last.received_ns for last in told.measurements.values()]
+            believed_ns = max(times_ns, default=None)
             due_ns = told.answers.read_due_ns(heard, believed_ns, now_ns)
             if due_ns is not None and due_ns <= now_ns:
                 due.append((due_ns, subject))
@@ -109,7 +120,7 @@ class SubjectViews:
         told = self._told.get(subject)
         if told is not None:
             told.answers.end_read(read, found, applied_index)
-            if not told.beliefs and not told.answers.foremost(()):
+            if not (told.beliefs or told.measurements or told.answers.foremost(())):
                 del self._told[subject]
 
     def mark(self, robot: str) -> None:
@@ -176,12 +187,12 @@ class SubjectViews:
                 )
         common = _common([row.choice for row in rows if row.fresh])
         rows = [replace(row, apart=row.fresh and common not in ('', row.choice)) for row in rows]
+        rows += measurement_rows(told.measurements, now_ns, self._belief_age_max_ns)
         together: tuple[float, ...] = ()
         if counted:
             pooled = _together(np.array(counted), self._correlation(subject, heard))
             together = tuple(pooled.tolist())
         answers = told.answers.look(now_ns)
-        choices = {answers[robot].choice for robot in answers if robot in heard}
         return SubjectView(
             subject,
             labels,
@@ -189,7 +200,7 @@ class SubjectViews:
             together,
             tuple(answers.values()),
             answers.get(told.answers.foremost(heard)),
-            len(choices) <= 1,
+            are_at_one(answers[robot] for robot in answers if robot in heard),
         )
 
     def _correlation(self, subject: str, heard: Collection[str]) -> float:

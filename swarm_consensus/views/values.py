@@ -7,8 +7,11 @@ from dataclasses import field
 from enum import Enum
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.estimates import NumberEstimate, parse_estimates
 from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.features.event_log.protocol.evidence import MeasuredNumber
 from swarm_consensus.features.site.locations import Location
+from swarm_consensus.views.detectors import DetectorRow
 from swarm_consensus.views.fleet import FleetView
 from swarm_consensus.views.right_of_way import RightOfWayView
 
@@ -146,12 +149,13 @@ class RobotRow:
 @value
 class BeliefRow:
     """
-    A robot's own belief about a subject.
+    A robot's own belief about a subject, or its measurement.
 
     :param probabilities: probability of each label of the subject, in label order, under a flat
         prior.
     :param fresh: whether it is recent enough to count in `SubjectView.together`.
     :param apart: whether more than half of the fresh beliefs favour one other label.
+    :param measured: its numbers; `choice` is then their text, and `confidence` has no meaning.
     """
 
     robot: str
@@ -161,6 +165,7 @@ class BeliefRow:
     age_s: float
     fresh: bool
     apart: bool = False
+    measured: tuple[MeasuredNumber, ...] = ()
 
 
 @value
@@ -185,6 +190,7 @@ class RobotDecision:
     expired: bool = False
     proposed: bool = False
     reason: str = ''
+    numbers: tuple[NumberEstimate, ...] = ()
 
 
 @value
@@ -232,6 +238,12 @@ class DecisionLine:
     latency_s: float
     reason: str
     known_by: tuple[str, ...]
+
+    @property
+    def numbers(self) -> tuple[NumberEstimate, ...]:
+        """The estimates in the choice, unless it is a label or was proposed."""
+        has_evidence = self.voters and not (self.level == 'agreed' and self.proposer)
+        return parse_estimates(self.choice) if has_evidence or self.level == 'fused' else ()
 
     @property
     def expired(self) -> bool:
@@ -354,39 +366,6 @@ class ObjectLine:
     covariance: tuple[float, ...] = ()
     decided: bool = False
     frame: str = ''
-
-
-class DetectorState(Enum):
-    """Whether a detector works; docs/views.md explains each state."""
-
-    WORKING = 'working'
-    WARNING = 'warning'
-    WAITING = 'waiting'
-    FAILED = 'not working'
-
-
-@value
-class DetectorRow:
-    """
-    A detector of a robot.
-
-    :param node: node name without the namespace.
-    :param topic: input image topic.
-    :param problem: why the state is not `WORKING`.
-    :param rate_hz: images processed per second; None if there is no current value.
-    :param detections: summary of its newest result; '' if it reports none.
-    :param old_s: age of that result if it is out of date, else None.
-    """
-
-    robot: str
-    node: str
-    model: str
-    topic: str
-    state: DetectorState
-    problem: str
-    rate_hz: float | None
-    detections: str
-    old_s: float | None
 
 
 class WorkerDuty(Enum):

@@ -12,6 +12,7 @@ from swarm_consensus.core.base.json_text import json_text
 from swarm_consensus.core.cli.printing import escaped, print_json
 from swarm_consensus.views.answers import is_proposed_value
 from swarm_consensus.views.evidence.explanation import Explanation, age_text
+from swarm_consensus.views.numbers import INTERVAL
 
 if TYPE_CHECKING:
     from swarm_consensus.client import Decision
@@ -26,6 +27,11 @@ def print_decision(
         fields: dict[str, Any] = msgspec.to_builtins(decision)
         fields |= {'status': decision.status.name, 'level': decision.level.name.lower()}
         fields['expired'] = decision.expired
+        if decision.numbers:
+            fields['numbers'] = {
+                name: {key: getattr(number, key) for key in ('value', 'margin', 'low', 'high')}
+                for name, number in decision.numbers.items()
+            }
         print_json(json_text(fields | ({'why': msgspec.to_builtins(why)} if why else {})))
     elif decision.answered:
         print('\n'.join(map(escaped, [_summary(decision), *_lines(decision, why)])), flush=True)
@@ -41,7 +47,8 @@ def _summary(decision: Decision) -> str:
     source = f'proposed by {decision.proposer}'
     if decision.voters or decision.level.name == 'FUSED':
         count = decision.robots or len(decision.voters)
-        source = f'{format_confidence_percent(decision.confidence)} sure, robots: {count}'
+        sure = f'{format_confidence_percent(decision.confidence)} sure'
+        source = f'{INTERVAL if decision.numbers else sure}, robots: {count}'
     choice = decision.choice or f'<{len(decision.value)} bytes>'
     place = f'{decision.level.name.lower()}, revision {decision.revision}'
     age = '' if is_proposed_value(decision) else f', evidence {age_text(decision.oldest_age_s)}'
@@ -52,7 +59,8 @@ def _lines(decision: Decision, why: Explanation | None) -> list[str]:
     if why is None:
         return []
     votes = [
-        f'{x.robot} {x.stance.value}: {x.label} {x.sure}' + (f' ({x.detail})' if x.detail else '')
+        f'{x.robot} {x.stance.value}: {x.label} {x.sure}'.rstrip()
+        + (f' ({x.detail})' if x.detail else '')
         for x in why.testimonies
     ]
     checks = [f'{x.name}: {x.reached or "-"}, policy {x.demanded}' for x in why.checks]

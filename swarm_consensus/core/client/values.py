@@ -164,7 +164,7 @@ class Progress:
     The evidence on a subject while you wait for its decision.
 
     :param robots: robots with evidence.
-    :param leading: most likely label, or the text of the numbers; empty if there is no evidence yet.
+    :param leading: most likely label, or the text of the numbers; empty without evidence.
     :param confidence: probability of that label, 0..1.
     """
 

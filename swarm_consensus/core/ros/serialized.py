@@ -163,8 +163,8 @@ def measurement_from_serialized(
         names = reader.texts()
         values = _read_doubles(reader)
         deviations = _read_doubles(reader)
+        # The end is not checked, since Fast DDS appends the padding that an empty array lacks.
         reader.text()  # hash of the model
-        reader.end()
     except (struct.error, ValueError):
         return BeliefUnreadable()
     policy = policies.find(subject)

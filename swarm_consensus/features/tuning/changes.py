@@ -96,6 +96,8 @@ def _change(
             raise ValueError(f'cannot tune {_quoted(key)}, only {", ".join(TUNABLE_KEYS)}')
         if wanted != in_force[key] and needs_restart(key, wanted, in_force):
             raise ValueError(f'this change of {key} needs a restart')
+        if key == 'confidence' and wanted != in_force[key] and policies.untuned[subject].numbers:
+            raise ValueError('confidence has no effect with `numbers`; `tolerance` needs a restart')
     robots = len(config.robots)
     tuning = _tuning(in_force | keys, robots)
     return SubjectChange(subject, tuning, original=_tuning(file_keys(config, subject), robots))

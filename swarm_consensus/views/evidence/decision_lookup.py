@@ -15,6 +15,7 @@ import msgspec
 
 from swarm_consensus.core.base.units import MS_PER_S, SECOND
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.client.decision_watch.changes import fixed_choice
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.features.event_log.protocol.evidence import EvidenceRecord
 from swarm_consensus.views.evidence.ids import DecisionId, decision_id
@@ -144,8 +145,9 @@ async def _search(
         record = msgspec.convert(found.value, EvidenceRecord)
     except msgspec.ValidationError as error:
         raise EventLogError(f'evidence record {found.offset} is invalid: {error}') from None
-    recorded = (record.subject, record.choice, record.status.name, record.index, record.voters)
-    same = recorded == (line.subject, line.choice, line.status, line.index, line.voters)
+    recorded = (record.subject, record.status.name, record.index, record.voters)
+    same = recorded == (line.subject, line.status, line.index, line.voters)
+    same &= fixed_choice(record.choice) == fixed_choice(line.choice)
     if not same or (record.revision != line.revision and line.level != 'fused'):
         raise NotRecordedError("the stream 'evidence' has no matching record")
     return record

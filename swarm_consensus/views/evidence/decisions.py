@@ -30,6 +30,13 @@ from swarm_consensus.views.evidence.explanation import (
     tally,
 )
 from swarm_consensus.views.evidence.ids import DecisionId
+from swarm_consensus.views.evidence.measurements import (
+    NUMBER_FUSIONS,
+    estimate_sentence,
+    measurement_tally,
+    measurement_testimony,
+    tolerance_checks,
+)
 from swarm_consensus.views.history.reader import EventLogError, EventLogReader
 from swarm_consensus.views.values import DecisionLine, SwarmView
 
@@ -117,15 +124,22 @@ def with_evidence(line: DecisionLine, found: FoundEvidence) -> Explanation:
         return _base(line, sentence, EvidenceQuality.UNAVAILABLE, note)
     # A ballot of the level agreed may hold a belief that did not count.
     votes = [each for each in record.votes if each.robot in line.voters or not line.voters]
-    testimonies = in_order([_testimony(each, line.choice) for each in votes if each.probabilities])
+    quantities = () if record.policy is None else record.policy.numbers
+    testimonies = in_order(
+        [_testimony(vote, line.choice) for vote in votes if vote.probabilities]
+        + [measurement_testimony(vote, quantities, line.numbers) for vote in votes if vote.measured]
+    )
     doubts = list(_doubts(line, record, found.problems, {each.robot for each in testimonies}))
     count = record.robots or len(line.voters)
     sentence = f'{_result(line)}, from the evidence of {robots_text(count)}.'
     if testimonies and len(testimonies) == count:
         roughly = 'as far as it is recorded, ' if doubts else ''
-        sentence = f'{_result(line)}: {roughly}{tally(testimonies, "favoured")}.'
+        clause = measurement_tally(testimonies) if quantities else tally(testimonies, 'favoured')
+        sentence = f'{_result(line)}: {roughly}{clause}.'
     quality = EvidenceQuality.APPROXIMATE if doubts else EvidenceQuality.EXACT
-    note = ' '.join(doubts) or f'These are the beliefs that counted, recorded by {record.robot}.'
+    note = ' '.join(doubts) or (
+        f'These are the {_evidence_word(line)} that counted, recorded by {record.robot}.'
+    )
     base = _base(line, sentence, quality, note)
     absent = names_text(record.missing, record.missing_count, LISTED_MAX)
     return replace(
@@ -138,8 +152,14 @@ def with_evidence(line: DecisionLine, found: FoundEvidence) -> Explanation:
     )
 
 
+def _evidence_word(line: DecisionLine) -> str:
+    return 'measurements' if line.numbers else 'beliefs'
+
+
 def _result(line: DecisionLine) -> str:
     who = line.proposer if line.level == 'fused' else 'The swarm'
+    if line.numbers:
+        return estimate_sentence(who, line)
     choice = quoted(line.choice)
     sure = format_confidence_percent(line.confidence)
     if line.status == 'LOW_CONFIDENCE':
@@ -160,14 +180,20 @@ def _doubts(
     line: DecisionLine, record: EvidenceRecord, problems: Mapping[str, str], shown: set[str]
 ) -> Iterator[str]:
     """Yield a sentence for each way in which a record may differ from what was counted."""
+    evidence = _evidence_word(line)
     if not record.exact:
         yield (
-            f'These are the beliefs as {record.robot} had heard them; {line.proposer} may have '
+            f'These are the {evidence} as {record.robot} had heard them; {line.proposer} may have '
             'used older or newer ones.'
         )
         if line.proposer in problems:
             yield f'Only {line.proposer} has the exact ones, but {problems[line.proposer]}.'
-    if record.revision != line.revision:
+    if line.numbers and (record.choice, record.revision) != (line.choice, line.revision):
+        yield (
+            f'These are the measurements of revision {record.revision}, which gave '
+            f'{record.choice}. The interval shown also covers newer ones.'
+        )
+    elif record.revision != line.revision:
         yield (
             f'These are the beliefs of revision {record.revision}, which was '
             f'{format_confidence_percent(record.confidence)} sure. A fused answer is recorded '
@@ -181,7 +207,7 @@ def _doubts(
     if line.level == 'agreed' and line.proposer:
         yield 'A robot that proposed a value counted with its proposal instead of its belief.'
     if not line.voters:
-        yield f'The robots exchange only pooled beliefs, so {record.robot} knows only its own.'
+        yield f'The robots exchange only pooled {evidence}, so {record.robot} knows only its own.'
     elif unknown := sorted({*line.voters} - shown):
         yield f'There is no record for {names_text(unknown)}.'
 
@@ -205,16 +231,16 @@ def _checks(line: DecisionLine, record: EvidenceRecord, count: int) -> tuple[Pol
         return ()
     # The record has the confidence in full precision.
     confidence = record.confidence if record.revision == line.revision else line.confidence
-    sure = confidence >= policy.confidence
+    is_sure = PolicyCheck(
+        'Confidence',
+        f'{100 * policy.confidence:g} %',
+        format_confidence_percent(confidence),
+        confidence >= policy.confidence,
+    )
     # A fused subject stays open, so its latency is not the time that an answer took.
     took = '' if line.level == 'fused' else f'{line.latency_s:.2f} s'
     return (
-        PolicyCheck(
-            'Confidence',
-            f'{100 * policy.confidence:g} %',
-            format_confidence_percent(confidence),
-            sure,
-        ),
+        *(tolerance_checks(policy.numbers, line.numbers) if policy.numbers else [is_sure]),
         PolicyCheck(
             'Quorum', robots_text(policy.quorum), robots_text(count), count >= policy.quorum
         ),
@@ -231,10 +257,15 @@ def _policy_facts(record: EvidenceRecord) -> Iterator[tuple[str, str]]:
         )
         return
     yield 'Policy', f'that of {record.robot} at the time'
-    yield 'Fusion', FUSIONS.get(policy.fusion, policy.fusion)
+    yield (
+        'Fusion',
+        (NUMBER_FUSIONS if policy.numbers else FUSIONS).get(policy.fusion, policy.fusion),
+    )
     count = record.robots or len(record.voters)
     is_product = policy.fusion == 'log_linear' and policy.gossip is not Gossip.ROBUST
-    if policy.correlation and is_product and count > 1:
+    if policy.correlation and policy.numbers and policy.fusion != 'linear':
+        yield 'Correlation', f'{policy.correlation:g} of the variance is common to all robots'
+    elif policy.correlation and is_product and count > 1:
         worth = count / design_effect(count, policy.correlation)
         yield 'Correlation', f'{policy.correlation:g}: {count} beliefs counted as {worth:.3g}'
     if policy.gossip is not Gossip.EXACT:

@@ -7,6 +7,7 @@ from enum import Enum
 import math
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.features.event_log.protocol.evidence import MeasuredNumber
 from swarm_consensus.views.values import RobotDecision
 
 NAMED_MAX = 3
@@ -36,15 +37,17 @@ class Testimony:
     The report of one robot.
 
     :param sure: `probability` as text.
+    :param measured: its numbers, if it measured; `label` is then their text, without a probability.
     :param detail: its other labels, its weight or its position.
     """
 
     robot: str
     stance: Stance
     label: str
-    probability: float
+    probability: float | None
     sure: str
     detail: str
+    measured: tuple[MeasuredNumber, ...] = ()
 
 
 @value

@@ -8,7 +8,14 @@ from typing import Any, TypeVar
 from swarm_consensus.core.base.confidence import format_confidence_percent
 from swarm_consensus.views.evidence.explanation import names_text, support_text
 from swarm_consensus.views.evidence.ids import answer_id, decision_id
-from swarm_consensus.views.values import DecisionLine, ObjectLine, SubjectView, SwarmView
+from swarm_consensus.views.numbers import INTERVAL
+from swarm_consensus.views.values import (
+    DecisionLine,
+    ObjectLine,
+    RobotDecision,
+    SubjectView,
+    SwarmView,
+)
 
 T = TypeVar('T')
 Row = dict[str, Any]
@@ -40,13 +47,13 @@ def decision_lists(view: SwarmView, search: str, count: int) -> dict[str, Row]:
 
 
 def current_beliefs(subject: SubjectView) -> Row:
-    """Return each robot's likeliest label, and each robot's answer if those differ."""
+    """Return each robot's likeliest label or measurement, and its answer if the answers differ."""
     beliefs = [
         {
             'robot': each.robot,
             'label': each.choice,
-            'probability': round(each.confidence, 3),
-            'sure': format_confidence_percent(each.confidence),
+            'probability': None if each.measured else round(each.confidence, 3),
+            'sure': '' if each.measured else format_confidence_percent(each.confidence),
             'apart': each.apart,
             'old_s': None if each.fresh else round(each.age_s),
         }
@@ -65,9 +72,12 @@ def _decision_texts(x: DecisionLine) -> tuple[str, ...]:
     return (x.subject, x.choice, x.status, x.level, x.reason, x.proposer, *x.voters)
 
 
-def _sure(confidence: float, level: str, voters: Sequence[str]) -> str:
+def _sure(answer: DecisionLine | RobotDecision) -> str:
     """Return the confidence; that of a proposed value is a default and no measurement."""
-    return format_confidence_percent(confidence) if voters or level == 'fused' else 'proposed'
+    if answer.numbers:
+        return INTERVAL
+    has_beliefs = answer.voters or answer.level == 'fused'
+    return format_confidence_percent(answer.confidence) if has_beliefs else 'proposed'
 
 
 def _answer(subject: SubjectView, view: SwarmView, heard: set[str]) -> Row:
@@ -80,7 +90,7 @@ def _answer(subject: SubjectView, view: SwarmView, heard: set[str]) -> Row:
     if (answer := subject.answer) is not None:
         row |= {
             'choice': answer.choice,
-            'sure': '' if answer.expired else _sure(answer.confidence, answer.level, answer.voters),
+            'sure': '' if answer.expired else _sure(answer),
             'expired': answer.expired,
             'evidence': support_text(answer),
             'status': answer.status,
@@ -97,7 +107,7 @@ def _decision(line: DecisionLine) -> Row:
         'time_s': round(line.time_ns / 1e9, 3),
         'subject': line.subject,
         'choice': line.choice,
-        'sure': _sure(line.confidence, line.level, line.voters) if has_answer else '',
+        'sure': _sure(line) if has_answer else '',
         'status': line.status,
         'level': f'fused by {line.proposer}'
         if line.level == 'fused' and line.proposer

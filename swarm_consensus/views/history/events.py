@@ -10,6 +10,7 @@ from typing import Any
 from swarm_consensus.core.base.confidence import format_confidence_percent
 from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.estimates import parse_estimates
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.views.evidence.ids import DecisionId
 from swarm_consensus.views.history.reader import WRITE_DELAY_S, EventLogError, EventLogReader
@@ -28,6 +29,7 @@ from swarm_consensus.views.history.records import (
     validated,
 )
 from swarm_consensus.views.history.sources import HistoryNote, HistorySource
+from swarm_consensus.views.numbers import INTERVAL
 
 PAGE_EVENTS = 50
 # Records of each stream that one page examines, however few of them match.
@@ -85,6 +87,8 @@ def _decision(record: TimedRecord[LoggedDecision], robot: str) -> EventSummary:
     each = record.fields
     level = record.fields.level.name.lower()
     sure = format_confidence_percent(each.confidence) if each.robots else 'proposed'
+    if each.robots and parse_estimates(each.choice):
+        sure = INTERVAL
     answer = f'{each.choice} ({sure})'
     name = DecisionId(int(record.time_s * MS_PER_S), robot, level, each.revision, each.subject)
     text = _words(answer if each.status.answered else '', level, each.reason)

@@ -12,7 +12,7 @@ MARKERS = 'visualization_msgs/msg/MarkerArray'
 STATUS = MESSAGES + 'SwarmStatus'
 BELIEF = MESSAGES + 'Belief'
 WORKER = MESSAGES + 'WorkerState'
-INPUTS = {BELIEF, WORKER, MESSAGES + 'WorkerCondition'}
+INPUTS = {BELIEF, MESSAGES + 'Measurement', WORKER, MESSAGES + 'WorkerCondition'}
 
 
 def topics_of(node: Node, name: str, namespace: str) -> dict[str, str]:

@@ -38,6 +38,7 @@ from swarm_consensus.core.ros.convert import (
 from swarm_consensus.msg import (
     Belief,
     Decision,
+    Measurement,
     RadioStatus,
     StopState,
     SwarmStatus,
@@ -52,6 +53,7 @@ from swarm_consensus.views.live.graph import topics_of
 from swarm_consensus.views.live.report_messages import report_log, report_status, report_worker
 from swarm_consensus.views.live.stage_statuses import stage_status
 from swarm_consensus.views.live.work_follower import WorkFollower
+from swarm_consensus.views.numbers import measured_numbers
 from swarm_consensus.views.paced_clock import PacedClock
 from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.robot_reports import RobotDetails, RobotReports
@@ -76,6 +78,7 @@ _TYPES = {
     'swarm_consensus/msg/SwarmStatus': SwarmStatus,
     'swarm_consensus/msg/Decision': Decision,
     'swarm_consensus/msg/Belief': Belief,
+    'swarm_consensus/msg/Measurement': Measurement,
     'swarm_consensus/msg/WorkerState': WorkerState,
     'swarm_consensus/msg/WorkerCondition': WorkerCondition,
     'swarm_consensus/msg/StopState': StopState,
@@ -92,6 +95,7 @@ _QOS = {
     SwarmStatus: _LATCHED,
     Decision: _LATCHED,
     Belief: _NEWEST,
+    Measurement: _NEWEST,
     WorkerState: _NEWEST,
     WorkerCondition: _NEWEST,
     StopState: _LATCHED,
@@ -124,6 +128,7 @@ class _Station:
 
     namespace: str
     name: str = ''
+    is_discovered: bool = False
     topics: set[str] = field(default_factory=set)
     robot: str = ''
     swarm: str = ''
@@ -290,7 +295,7 @@ class SwarmObserver:
         self._follow()
         for name, namespace in self._node.get_node_names_and_namespaces():
             station = self._stations.get(f'{namespace}:{name}')
-            if station is not None and len(station.topics) == len(_TYPES):
+            if station is not None and station.is_discovered:
                 continue
             topics = topics_of(self._node, name, namespace)
             if not topics:
@@ -302,6 +307,12 @@ class SwarmObserver:
                 if self._odom:
                     topic = f'{namespace.rstrip("/")}/{self._odom}'
                     self._hear(Odometry, topic, self._on_odom(station), _NEWEST)
+            # Only `measurement` is optional. One more look finds it, if it was announced last.
+            station.is_discovered = all(
+                kind in {topics.get(topic) for topic in station.topics}
+                for kind, message_type in _TYPES.items()
+                if message_type is not Measurement
+            )
             for topic, kind in topics.items():
                 if kind in _TYPES and topic not in station.topics:
                     station.topics.add(topic)
@@ -324,6 +335,7 @@ class SwarmObserver:
             RadioStatus: lambda message: self._on_radio(station, message),
             Decision: lambda message: self._on_decision(station, message),
             Belief: lambda message: self._on_belief(station, message),
+            Measurement: lambda message: self._on_measurement(station, message),
             WorkerState: lambda message: self._on_worker(station, message),
             WorkerCondition: lambda message: self._on_condition(station, message),
             StopState: lambda message: self._on_stop(station, message),
@@ -448,6 +460,13 @@ class SwarmObserver:
                     message.log_likelihood,
                     self._clock.now_ns(),
                 )
+
+    def _on_measurement(self, station: _Station, message: Measurement) -> None:
+        numbers = measured_numbers(message.names, message.values, message.deviations)
+        with self._lock:
+            if station.swarm and station.swarm == self._swarm:
+                now_ns = self._clock.now_ns()
+                self._picture.tell_measurement(station.robot, message.subject, numbers, now_ns)
 
     def _on_worker(self, station: _Station, message: WorkerState) -> None:
         place = _place(message)

@@ -14,14 +14,14 @@ from swarm_consensus.core.base.confidence import format_confidence
 from swarm_consensus.core.health.finding import Severity
 from swarm_consensus.core.subjects.belief_health import listed
 from swarm_consensus.views.activities import ActivityKind, RobotActivity, activities
+from swarm_consensus.views.detectors import DetectorRow, DetectorState
 from swarm_consensus.views.evidence.explanation import support_text
 from swarm_consensus.views.findings import alarm_lines, missing_diagnostics
+from swarm_consensus.views.numbers import INTERVAL
 from swarm_consensus.views.robot_reports import RobotDetails
 from swarm_consensus.views.text import budget, network, plain, sight, styled
 from swarm_consensus.views.values import (
     DecisionLine,
-    DetectorRow,
-    DetectorState,
     LinkRow,
     MissionLine,
     ObjectLine,
@@ -168,6 +168,10 @@ def _answer(says: str, choice: Cell, share: float) -> dict[str, Cell]:
     return {'says': says, 'answer': choice, 'p': format_confidence(share), '': bar}
 
 
+def _estimate(choice: str) -> dict[str, Cell]:
+    return {'says': 'the swarm', 'answer': styled(choice, 'bold'), '': INTERVAL}
+
+
 def subjects(found: Iterable[SubjectView], repeat: bool = True) -> Listing:
     """
     Return the subjects, each with its beliefs below it.
@@ -181,6 +185,8 @@ def subjects(found: Iterable[SubjectView], repeat: bool = True) -> Listing:
         if answer is not None:
             status = answer.status if each.at_one else f'{answer.status}, NOT ALL THE SAME'
             cells = _answer('the swarm', styled(answer.choice, 'bold'), answer.confidence)
+            if answer.numbers:
+                cells = _estimate(answer.choice)
             if answer.proposed:
                 cells['p'] = ''
             if answer.expired:
@@ -197,6 +203,8 @@ def subjects(found: Iterable[SubjectView], repeat: bool = True) -> Listing:
             rows.append(ListingRow(f'{each.subject} together', cells))
         for belief in each.beliefs:
             cells = subject | _answer(belief.robot, belief.choice, belief.confidence)
+            if belief.measured:
+                cells = subject | {'says': belief.robot, 'answer': belief.choice}
             cells['status'] = f'{belief.age_s:.0f} s old{", DISAGREES" if belief.apart else ""}'
             style = 'yellow' if belief.apart else '' if belief.fresh else 'dim'
             key = f'{each.subject} of {belief.robot}'
@@ -211,7 +219,7 @@ def decisions(found: Sequence[DecisionLine]) -> Listing:
     rows = []
     for line in reversed(found):
         good = line.status == 'DECIDED'
-        has_beliefs = bool(line.voters) or line.level == 'fused'
+        has_beliefs = (bool(line.voters) or line.level == 'fused') and not line.numbers
         reason = f'{line.status}: {line.reason}' if line.reason and not good else line.status
         cells: dict[str, Cell] = {
             'time': f'{datetime.fromtimestamp(line.time_ns / 1e9):%H:%M:%S}',

@@ -11,10 +11,9 @@ from swarm_testing.pictured import look
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.inference.node import detector_status
-from swarm_consensus.views.detectors import Detectors, StageStatus
+from swarm_consensus.views.detectors import DetectorRow, Detectors, DetectorState, StageStatus
 from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.top.report import render
-from swarm_consensus.views.values import DetectorRow, DetectorState
 
 NODE = '/r1/inference_node'
 OLD_RELEASE = {'model': '/m/yolo.onnx', 'topic': '/r1/image', 'received': '9', 'published': '9'}

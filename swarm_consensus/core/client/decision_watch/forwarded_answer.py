@@ -4,8 +4,11 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from swarm_consensus.core.client.decision_watch.changes import has_support_age, position
-from swarm_consensus.core.decisions.estimates import parse_estimates
+from swarm_consensus.core.client.decision_watch.changes import (
+    fixed_choice,
+    has_support_age,
+    position,
+)
 from swarm_consensus.core.decisions.types import Decision, Level
 
 
@@ -17,7 +20,7 @@ class ForwardedAnswer:
     :param read_ns: messages up to this stamp may be outdated; None if all may be.
     :param position: answers up to this `position` are not new.
     :param skipped_index: committed decisions up to this index predate the watch.
-    :param choice: see `_fixed_choice`.
+    :param choice: see `fixed_choice`.
     :param has_failed_over: whether the subject has not been read since a failover.
     """
 
@@ -32,7 +35,7 @@ class ForwardedAnswer:
 
     def equals(self, decision: Decision) -> bool:
         """Return whether the subscriber has this very answer."""
-        given = (position(decision), _fixed_choice(decision), decision.expired)
+        given = (position(decision), fixed_choice(decision.choice), decision.expired)
         return given == (self.position, self.choice, self.expired)
 
     def is_changed_by(self, decision: Decision) -> bool:
@@ -53,11 +56,6 @@ class ForwardedAnswer:
         self.position = max(position(decision), self.position if keeps_position else 0)
         self.index = max(self.index, decision.index)
         self.skipped_index = 0
-        self.choice = _fixed_choice(decision)
+        self.choice = fixed_choice(decision.choice)
         self.expired = decision.expired
         self.may_expire = decision.expired or has_support_age(decision)
-
-
-def _fixed_choice(decision: Decision) -> str | tuple[float, ...]:
-    """Return the part of a choice that belongs to its revision; a read may widen intervals."""
-    return tuple(estimate.value for estimate in parse_estimates(decision.choice)) or decision.choice

@@ -17,12 +17,13 @@ import msgspec
 from rclpy.serialization import deserialize_message
 
 from swarm_consensus.core.base.confidence import format_confidence
+from swarm_consensus.core.decisions.estimates import parse_estimates
 from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.core.ros.convert import decision_from_message
 from swarm_consensus.core.ros.definitions import type_name
 from swarm_consensus.features.event_log.messages import StepRecord
 from swarm_consensus.features.event_log.node.trail import without_votes
-from swarm_consensus.features.event_log.protocol.evidence import EvidenceRecord
+from swarm_consensus.features.event_log.protocol.evidence import EvidenceRecord, measurement_text
 from swarm_consensus.features.event_log.protocol.records import Reason, StreamRecord
 from swarm_consensus.features.event_log.store.errors import StreamError
 from swarm_consensus.features.event_log.store.journal import RecoveredFolder
@@ -205,6 +206,8 @@ def _verdict(decision: EvidenceRecord) -> str:
     # The confidence of a proposed value is not measured.
     has_beliefs = bool(decision.voters) or decision.level is Level.FUSED
     sure = f' with {format_confidence(decision.confidence)}' if has_beliefs else ''
+    if has_beliefs and parse_estimates(decision.choice):
+        sure = ' with 95 % intervals'
     return (
         f'{decision.subject} = {decision.choice!r}, {decision.status.name}{sure}, '
         f'{how}{f": {decision.reason}" if decision.reason else ""}'
@@ -218,6 +221,9 @@ def _evidence(decision: EvidenceRecord) -> Iterator[str]:
         )
         weight = '' if vote.weight == 1 else f', with weight {vote.weight:g}'
         source = '' if decision.exact else f' (as {decision.robot} had heard it)'
-        yield f'{_INDENT}  {vote.robot} believed {believed}{weight}{source}'
+        report = f'believed {believed}'
+        if vote.measured:
+            report = f'measured {measurement_text(vote.measured)}'
+        yield f'{_INDENT}  {vote.robot} {report}{weight}{source}'
     if unknown := sorted({*decision.voters} - {vote.robot for vote in decision.votes}):
         yield f'{_INDENT}  voters without a belief in these streams: {", ".join(unknown)}'

@@ -7,6 +7,7 @@ import math
 import msgspec
 
 from swarm_consensus.core.base.values import replace
+from swarm_consensus.core.decisions.estimates import Quantity, measured_pairs
 from swarm_consensus.core.decisions.policy import Policies
 from swarm_consensus.core.decisions.summary import BEST_LABELS, WHOLE_LABELS_MAX
 from swarm_consensus.core.decisions.types import Decision, Level, Vote
@@ -14,6 +15,7 @@ from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.features.event_log.messages import EvidenceNotification, StepBatch
 from swarm_consensus.features.event_log.protocol.evidence import (
     EvidenceRecord,
+    MeasuredNumber,
     PolicyRecord,
     VoteRecord,
 )
@@ -49,16 +51,21 @@ def evidence_append(
     missing = sorted({*config.robots} - {*decision.voters}) if decision.voters else []
     # The ballots of the level agreed hold whole beliefs.
     summarized = len(news.labels) > WHOLE_LABELS_MAX and decision.level is not Level.AGREED
+    if policy.numbers:
+        votes = [_measurement(vote, policy.numbers) for vote in news.votes]
+    else:
+        votes = [_vote(vote, news.labels, decision.choice, summarized) for vote in news.votes]
     record = replace(
         without_votes(decision),
         robot=config.robot,
-        votes=tuple([_vote(each, news.labels, decision.choice, summarized) for each in news.votes]),
+        votes=tuple(votes),
         summarized=summarized,
         exact=news.exact,
         policy=PolicyRecord(
             *(policy.fusion, policy.confidence, policy.quorum, policy.deadline_ns / 1e9),
             *(policy.gossip, policy.half_life_ns / 1e9),
             correlation=policy.correlation,
+            numbers=policy.numbers,
         ),
         missing=tuple(missing[:MISSING_MAX]),
         missing_count=len(missing)
@@ -66,6 +73,12 @@ def evidence_append(
         else max(0, len(config.robots) - decision.robots),
     )
     return RecordAppend((NewRecord(msgspec.json.encode(record), EVIDENCE, published_ns=time_ns),))
+
+
+def _measurement(vote: Vote, quantities: tuple[Quantity, ...]) -> VoteRecord:
+    pairs = zip(quantities, measured_pairs(vote.log_likelihood), strict=True)
+    measured = tuple(MeasuredNumber(quantity.name, *pair) for quantity, pair in pairs)
+    return VoteRecord(vote.robot, vote.weight, probabilities={}, measured=measured)
 
 
 def _vote(vote: Vote, labels: tuple[str, ...], choice: str, summarized: bool) -> VoteRecord:

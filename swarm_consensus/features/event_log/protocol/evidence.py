@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+import math
+
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.estimates import Quantity
 from swarm_consensus.core.decisions.types import Gossip, Level, Status
 
 # An object is recorded again when its probability has changed by this much.
@@ -10,12 +14,35 @@ PROBABILITY_STEP = 0.05
 
 
 @value
+class MeasuredNumber:
+    """One number of a robot's measurement, with the standard deviation of its error."""
+
+    name: str
+    value: float
+    deviation: float
+
+
+def measurement_text(numbers: Iterable[MeasuredNumber]) -> str:
+    """Return a text such as `x=1.204 (sd 0.02)`, which cannot be mistaken for an interval."""
+    return ', '.join(
+        f'{number.name}={number.value:.{_decimals(number.deviation)}f} (sd {number.deviation:.3g})'
+        for number in numbers
+    )
+
+
+def _decimals(deviation: float) -> int:
+    """Return the decimals that show two digits of a deviation."""
+    return max(0, 1 - math.floor(math.log10(deviation))) if 0.0 < deviation < math.inf else 0
+
+
+@value
 class VoteRecord:
-    """One robot's belief: probabilities by label, highest first."""
+    """One robot's belief: probabilities by label, highest first; or else its measurement."""
 
     robot: str
     weight: float
     probabilities: dict[str, float]
+    measured: tuple[MeasuredNumber, ...] = ()
 
 
 @value
@@ -29,6 +56,7 @@ class PolicyRecord:
     gossip: Gossip
     half_life: float
     correlation: float = 0.0
+    numbers: tuple[Quantity, ...] = ()
 
 
 @value

@@ -94,4 +94,5 @@ def _decision(line: DecisionLine) -> Mapping[str, object]:
         'proposer': line.proposer,
         'voters': line.voters,
         'reason': line.reason,
+        **({'numbers': line.numbers} if line.numbers else {}),
     }

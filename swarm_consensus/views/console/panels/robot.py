@@ -20,9 +20,10 @@ from swarm_consensus.features.agents.cameras import (
 from swarm_consensus.views.activities import ActivityKind, RobotActivity, activities
 from swarm_consensus.views.console.panel import Collections, Panel
 from swarm_consensus.views.console.web_requests import json_response, refusal
+from swarm_consensus.views.detectors import DetectorState
 from swarm_consensus.views.live.listener import Listener
 from swarm_consensus.views.robot_reports import RobotDetails
-from swarm_consensus.views.values import DetectorState, RobotRow, SwarmView
+from swarm_consensus.views.values import RobotRow, SwarmView
 
 # inference_node draws the boxes into the image that it has examined, so the two always match.
 BOXES = 'detections_image'
@@ -83,7 +84,7 @@ class RobotPanel(Panel):
             {
                 'subject': subject.subject,
                 'choice': belief.choice,
-                'confidence': round(belief.confidence, 4),
+                'confidence': None if belief.measured else round(belief.confidence, 4),
                 'age_s': round(belief.age_s, 1),
                 'fresh': belief.fresh,
                 'apart': belief.apart,

@@ -42,6 +42,24 @@ class BeliefDocument(Struct):
     probability: float
 
 
+class MeasurementDocument(Struct):
+    """One number that one robot measured."""
+
+    robot: str
+    name: str
+    value: float
+    deviation: Annotated[float, about('The standard deviation of its error.')]
+
+
+class EstimateDocument(Struct):
+    """The answer for one number. Its interval holds the true value with a probability of 95 %."""
+
+    value: float
+    margin: Annotated[float, about('The distance from `value` to `low` and to `high`.')]
+    low: float
+    high: float
+
+
 class EvidenceDocument(Struct):
     """The beliefs behind a decision. A proposed value has the quality `none`."""
 
@@ -49,6 +67,7 @@ class EvidenceDocument(Struct):
     summary: str
     note: Annotated[str, about('Their source, or why they are approximate or unavailable.')]
     beliefs: list[BeliefDocument]
+    measurements: Annotated[list[MeasurementDocument], about('For numbers, instead of `beliefs`.')]
 
 
 class DecisionDocument(Struct):
@@ -61,7 +80,8 @@ class DecisionDocument(Struct):
     level: Annotated[str, about('Its guarantee: fused, agreed or committed.')]
     status: Annotated[str, about('DECIDED if the policy is met; otherwise see `reason`.')]
     reason: str
-    confidence: float
+    confidence: Annotated[float, about('The probability of the label; for numbers always 0.95.')]
+    numbers: Annotated[dict[str, EstimateDocument], about('For a subject of numbers, by name.')]
     index: Annotated[int, about('Its log index; 0 unless it is committed.')]
     proposer: str
     voters: tuple[str, ...]
@@ -114,7 +134,16 @@ async def _document(call: ApiCall, robot: str, decision: Decision, stale: bool) 
     key = DecisionId(0, robot, line.level, line.revision, line.subject)
     heard = heard_robots(await call.swarm.view())
     found = await explain_line(event_log_reader(call.swarm.context), heard, key, line)
-    beliefs = [BeliefDocument(x.robot, x.label, x.probability) for x in found.testimonies]
+    beliefs = [
+        BeliefDocument(testimony.robot, testimony.label, testimony.probability)
+        for testimony in found.testimonies
+        if testimony.probability is not None
+    ]
+    measurements = [
+        MeasurementDocument(testimony.robot, number.name, number.value, number.deviation)
+        for testimony in found.testimonies
+        for number in testimony.measured
+    ]
     # The search for the evidence may take seconds.
     age_s = decision.oldest_age_s + time.monotonic() - answered_s
     return DecisionDocument(
@@ -126,10 +155,14 @@ async def _document(call: ApiCall, robot: str, decision: Decision, stale: bool) 
         status=line.status,
         reason=line.reason,
         confidence=line.confidence,
+        numbers={
+            name: EstimateDocument(number.value, number.margin, number.low, number.high)
+            for name, number in decision.numbers.items()
+        },
         index=line.index,
         proposer=line.proposer,
         voters=line.voters,
-        evidence=EvidenceDocument(found.quality, found.sentence, found.note, beliefs),
+        evidence=EvidenceDocument(found.quality, found.sentence, found.note, beliefs, measurements),
         may_be_stale=stale or decision.level is Level.FUSED,
         oldest_age_s=age_s if has_support_age(decision) else None,
         expired=decision.expired,

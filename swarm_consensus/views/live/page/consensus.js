@@ -102,20 +102,27 @@ function logRow(line) {
   ]);
 }
 
+// A measurement or an estimate has no `share`, and its text takes the place of the meter.
 function bar(name, share, text, className = '') {
   return make('div', [
     make('span', name, '', { title: name }),
-    make('meter', '', '', { value: share ?? 0, 'aria-label': name }),
-    make('span', text),
+    share !== undefined && make('meter', '', '', { value: share ?? 0, 'aria-label': name }),
+    make('span', text, share === undefined ? 'numbers' : ''),
   ], `belief ${className}`);
 }
 
-function beliefBar({ robot, choice, confidence, apart, fresh }) {
+function beliefBar({ robot, choice, confidence, apart, fresh, measured }) {
   const [remark, className] = apart ? [', disagrees', 'warn'] : fresh ? ['', ''] : [', old', 'stale'];
+  if (measured?.length) return [robot, undefined, choice + remark, className];
   return [robot, confidence, `${choice} ${confidenceText(confidence)}${remark}`, className];
 }
 
 const choiceText = (answer) => (answer.expired ? 'expired' : answer.choice);
+
+function answerBar({ choice, confidence, numbers, proposed }) {
+  if (numbers?.length) return bar('the swarm', undefined, `${choice} (95 % interval)`);
+  return bar('the swarm', confidence, proposed ? 'proposed' : confidenceText(confidence));
+}
 
 function supportText({ proposed, oldest_age_s: age }) {
   if (proposed) return '';
@@ -125,12 +132,12 @@ function supportText({ proposed, oldest_age_s: age }) {
 function subjectBlock({ subject, labels, answer, answers, beliefs, together, at_one: agreed }, fold) {
   const best = together.indexOf(Math.max(...together));
   const bars = [...beliefs].sort((a, b) => b.apart - a.apart).map(beliefBar);
-  if (!agreed) bars.unshift(...answers.map((one) => [one.robot, one.confidence, one.expired ? 'expired' : `answers ${one.choice}`]));
+  if (!agreed) bars.unshift(...answers.map((one) => [one.robot, one.numbers?.length ? undefined : one.confidence, one.expired ? 'expired' : `answers ${one.choice}`]));
   const [shown, more] = fold(bars);
   return make('div', [
     make('h3', [`${subject}: ${answer ? choiceText(answer) : 'no answer'} `, !agreed && chip('not all the same', 'bad')]),
     answer && note(`${answer.status}, ${answer.level}, revision ${answer.revision}${supportText(answer)}`),
-    answer && !answer.expired && bar('the swarm', answer.confidence, answer.proposed ? 'proposed' : confidenceText(answer.confidence)),
+    answer && !answer.expired && answerBar(answer),
     best >= 0 && bar('together', together[best], `${labels[best]} ${confidenceText(together[best])}`),
     shown.map((each) => bar(...each)),
     more,

@@ -24,7 +24,7 @@ function testimony({ robot, label, probability, sure, detail: more }, remark, cl
   return make('li', [
     make('span', [link('robot', robot), ' ', remark]),
     make('span', [make('b', label || '?'), ` ${sure}`], 'evidence-said'),
-    make('meter', '', '', { value: probability ?? 0, 'aria-hidden': 'true' }),
+    probability != null && make('meter', '', '', { value: probability, 'aria-hidden': 'true' }),
     more && make('span', more, 'muted evidence-more'),
   ], className, { 'data-key': robot });
 }

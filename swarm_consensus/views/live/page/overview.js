@@ -155,7 +155,7 @@ function ranked(robots) {
   return [...robots].sort((a, b) => rank(a) - rank(b));
 }
 
-function decisionItem([id, { subject, choice, confidence, status, voters, time_s: time }]) {
+function decisionItem([id, { subject, choice, confidence, numbers, status, voters, time_s: time }]) {
   const why = link('decision', id, 'why?');
   why.ariaLabel = `why? ${subject}`;
   return make('li', [
@@ -165,8 +165,8 @@ function decisionItem([id, { subject, choice, confidence, status, voters, time_s
       subject.replace(/^object\/(?=object_)/, ''),
       choice && [': ', make('b', choice)],
     ], 'summary', { title: `${subject}: ${choice}` }),
-    // The confidence of a proposed value is not measured.
-    choice && voters.length > 0 && make('span', confidenceText(confidence), 'aside'),
+    // The confidence of a proposed value is not measured, and numbers have their intervals instead.
+    choice && voters.length > 0 && !numbers && make('span', confidenceText(confidence), 'aside'),
     why,
   ], '', { 'data-key': subject });
 }

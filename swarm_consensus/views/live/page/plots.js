@@ -22,6 +22,11 @@ function local(ms) {
   return new Date(ms - new Date(ms).getTimezoneOffset() * 60000).toISOString().slice(0, 23);
 }
 
+function numberNames({ answer, beliefs }) {
+  const numbers = answer?.numbers?.length ? answer.numbers : beliefs[0]?.measured ?? [];
+  return numbers.map((number) => number.name);
+}
+
 // Returns the part of a snapshot that the plots need.
 function sample(picture) {
   const bytes = new Map();
@@ -37,11 +42,12 @@ function sample(picture) {
     });
   }
   const subjects = new Map(picture.subjects.map((each) => [each.subject, {
-    labels: each.labels,
+    labels: each.labels.length ? each.labels : numberNames(each),
+    hasNumbers: !each.labels.length && numberNames(each).length > 0,
     together: each.together,
     answer: each.answer,
     beliefs: new Map(each.beliefs.filter((belief) => belief.fresh)
-      .map((belief) => [belief.robot, belief.probabilities])),
+      .map((belief) => [belief.robot, belief.measured?.length ? belief.measured : belief.probabilities])),
   }]));
   return { time: local(Date.now()), bytes, subjects };
 }
@@ -127,6 +133,19 @@ function drawBytes(robots) {
   return react(byId('plot_bytes'), lines, 'bytes a second', {});
 }
 
+// Draws each robot's values of one number, and the swarm's estimate with its interval.
+function drawNumber(robots, history, name) {
+  const named = (numbers) => numbers?.find((number) => number.name === name);
+  const lines = robots.map((robot) =>
+    line(robot, history.map((each) => named(each?.beliefs.get(robot))?.value ?? null), look(robot)));
+  const estimates = history.map((each) => named(each?.answer?.numbers));
+  const offset = (sign) => estimates.map((each) => (each ? each.value + sign * each.margin : null));
+  const limit = { line: { color: 'gray', width: 1, dash: 'dot' }, legendgroup: 'interval' };
+  lines.push(line('the swarm', offset(0), { line: { color: 'gray', width: 4 } }),
+    line('95 % interval', offset(1), limit), line('95 % interval', offset(-1), { ...limit, showlegend: false }));
+  return react(byId('plot_beliefs'), lines.filter(({ y }) => y.some((each) => each !== null)), name, { rangemode: 'normal' });
+}
+
 function drawBeliefs(robots) {
   const now = samples[samples.length - 1].subjects;
   const subject = offer(byId('plot_subject'), [...now.keys()]);
@@ -137,6 +156,7 @@ function drawBeliefs(robots) {
     const found = each.subjects.get(subject);
     return found && found.labels.join('\n') === labels.join('\n') ? found : null;
   });
+  if (now.get(subject)?.hasNumbers) return drawNumber(robots, of, label);
   const number = labels.indexOf(label);
   const lines = robots.map((robot) =>
     line(robot, of.map((each) => each?.beliefs.get(robot)?.[number] ?? null), look(robot)));
@@ -156,7 +176,7 @@ export function createPlots() {
   const choices = ['plot_subject', 'plot_label'].map((id) => make('select', '', '', { id }));
   const places = ['plot_beliefs', 'plot_bytes'].map((id) => make('div', '', 'plot', { id }));
   const beliefs = make('div', [
-    make('div', [make('label', ['Beliefs on', choices[0]], 'field'), make('label', ['Label', choices[1]], 'field')], 'toolbar'),
+    make('div', [make('label', ['Beliefs on', choices[0]], 'field'), make('label', ['Label or number', choices[1]], 'field')], 'toolbar'),
     places[0],
   ]);
   const body = make('div', [make('h3', 'Bytes sent, by robot'), places[1], beliefs], '', { hidden: true });

@@ -70,11 +70,11 @@ function beliefs(robot) {
   if (!robot.beliefs.length && !status.blind) return null;
   return section('Beliefs', [
     status.blind && make('p', `Its beliefs do not count: ${status.sees}`, 'notice warn'),
-    robot.beliefs.length > 0 && table('Beliefs', ['Subject', 'Label', 'Confidence', 'Age'],
+    robot.beliefs.length > 0 && table('Beliefs', ['Subject', robot.beliefs.some((each) => each.confidence === null) ? 'Label or value' : 'Label', 'Confidence', 'Age'],
       robot.beliefs.map((each) => row(each.subject, [
         each.subject,
         [each.choice, each.apart && [' ', chip('disagrees', 'warn')]],
-        confidenceText(each.confidence),
+        each.confidence === null ? '-' : confidenceText(each.confidence),
         `${duration(each.age_s)}${each.fresh ? '' : ', old'}`,
       ], each.fresh ? '' : 'stale'))),
     leftOut(robot.beliefs_left_out, 'more subject'),
