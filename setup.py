@@ -48,6 +48,7 @@ EXECUTABLES = [
     'gazebo_node = swarm_consensus.simulation.gazebo.gazebo_node:main',
     'http_node = swarm_consensus.views.http.node:main',
     'inference_node = swarm_consensus.inference.node.inference_node:main',
+    'measurement_node = swarm_consensus.features.measurements.node:main',
     'nav_worker = swarm_consensus.features.tasks.worker.nav_worker:main',
     'route_driver = swarm_consensus.features.routes.driver_node.node:main',
     'sim_node = swarm_consensus.simulation.node.sim_node:main',

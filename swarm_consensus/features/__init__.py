@@ -29,6 +29,7 @@ FEATURES = (
     'rollout',
     'tuning',
     'fleet_state',
+    'measurements',
 )
 
 # Packages beside `features/` that have a manifest. They add nodes, ROS names and sections of

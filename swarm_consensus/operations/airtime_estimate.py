@@ -36,6 +36,7 @@ from swarm_consensus.core.settings.consensus import ConsensusSettings
 from swarm_consensus.core.settings.consensus_parameters import with_defaults
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.transport.frame import SIGNATURE_BYTES
+from swarm_consensus.inference.questions import answered_subjects
 
 # Above this share, heartbeats leave too little for decisions and for other users of the channel.
 HEARTBEATS_SHARE_MAX = 0.6
@@ -103,9 +104,8 @@ def estimate_airtime(swarm: Swarm) -> AirtimeEstimate:
     # By subject: the airtime of one belief from each of its models.
     rounds_ns: dict[str, int] = {}
     for robot in swarm.robots:
-        fed = {
-            str(node.parameters.get('subject', '')) for node in (*robot.inference, *robot.judges)
-        }
+        nodes = (*robot.inference, *robot.judges, *robot.measurements)
+        fed = {name for node in nodes for name in answered_subjects(node.parameters)}
         for subject in filter(None, {serving(policies, name) for name in fed}):
             if policies[subject].is_revisable:
                 cost_ns = _belief_airtime_ns(config, policies[subject], signature_bytes)
@@ -163,7 +163,7 @@ def _belief_airtime_ns(config: ConsensusSettings, policy: Policy, signature_byte
     """Return the airtime that brings one belief to all robots that need it."""
     robots = len(config.robots)
     # A summary is about as large as the largest belief that is sent whole.
-    numbers = min(len(policy.labels), WHOLE_LABELS_MAX)
+    numbers = 2 * len(policy.numbers) or min(len(policy.labels), WHOLE_LABELS_MAX)
     size_bytes = ITEM_BYTES + numbers * NUMBER_BYTES + signature_bytes
     if policy.gossip is not Gossip.EXACT:
         return airtime_ns(size_bytes, robots - 1)

@@ -67,9 +67,9 @@ def _independence_warnings(swarm: Swarm) -> Iterator[str]:
 
 
 def _subjects_of_models(swarm: Swarm) -> Iterator[str]:
-    """Yield the subject of each classifier, language model and map of objects; '' for none."""
+    """Yield the subject of each model, measured topic and map of objects; '' for none."""
     for robot in swarm.robots:
-        for node in (*robot.inference, *robot.judges):
+        for node in (*robot.inference, *robot.judges, *robot.measurements):
             yield str(node.parameters.get('subject', ''))
         if robot.consensus.get('objects') or robot.consensus.get('map_from_objects'):
             yield str(robot.consensus.get('objects_subject', ''))

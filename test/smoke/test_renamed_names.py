@@ -36,6 +36,9 @@ consensus: {objects: true, memory: true}
 subjects:
   door: {labels: [open, closed]}
   hatch: {labels: [open, closed], evidence_age_max: 0}
+  level: {numbers: [height], tolerance: 0.1}
+measurements:
+  - {subject: level, topic: range, fields: range, deviation: 0.02}
 inference:
   - task: detection
     model: package://swarm_consensus/models/object_detector.onnx

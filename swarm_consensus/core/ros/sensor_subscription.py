@@ -32,6 +32,7 @@ class SensorSubscription:
     :param reliability: `best_effort`, `reliable`, or `auto`: best effort until publishers are
         found, then reliable for as long as all of them are.
     :param settings: node parameters; a QoS override for reliability takes precedence.
+    :param raw: whether the callback gets the serialized messages.
     """
 
     def __init__(
@@ -45,6 +46,7 @@ class SensorSubscription:
         reliability: str,
         settings: NodeParameters,
         group: CallbackGroup,
+        raw: bool = False,
     ) -> None:
         self._node = node
         self._topic = topic
@@ -68,6 +70,7 @@ class SensorSubscription:
                 callback_group=group if reader is None else Polled(),
                 event_callbacks=NO_EVENTS,
                 qos_overriding_options=QoSOverridingOptions(kinds),
+                raw=raw,
             )
             if reader is not None:
                 reader.start(subscription)

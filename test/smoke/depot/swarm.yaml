@@ -25,6 +25,7 @@ subjects:
   weather: {labels: [dry, wet], level: fused, quorum: all, deadline: 1 h, evidence_age_max: 0}
   animal: {labels: [cat, dog, fox], level: agreed, deadline: 1 h, evidence_age_max: 0}
   goal: {level: agreed, support: 1}
+  tank: {numbers: [height], tolerance: 0.05, quorum: all, deadline: 1 h, evidence_age_max: 0}
 
 streams:
   orders: {}

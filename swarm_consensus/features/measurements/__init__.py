@@ -1,0 +1,1 @@
+"""Measurements of numbers from the fields of any topic."""
