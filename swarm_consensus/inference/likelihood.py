@@ -24,8 +24,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.inference.errors import InvalidOutputError, NonFiniteOutputError
-from swarm_consensus.inference.questions import selected_answers
 from swarm_consensus.inference.spec import OutputKind, Spec
+from swarm_consensus.inference.subjects.questions import selected_answers
 
 # Tolerance for probabilities summing to 1. Half precision with a thousand labels stays within it;
 # logits declared as probabilities do not.

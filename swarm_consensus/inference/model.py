@@ -42,10 +42,10 @@ from swarm_consensus.inference.preprocess import (
     ScanPreprocessor,
     TensorPreprocessor,
 )
-from swarm_consensus.inference.questions import selected_answers
 from swarm_consensus.inference.session import ModelInfo, OpenedModel
 from swarm_consensus.inference.shapes import check_output, format_shape, input_shape, picture_size
 from swarm_consensus.inference.spec import InputKind, OutputKind, Spec, exact_fraction
+from swarm_consensus.inference.subjects.questions import selected_answers
 
 if TYPE_CHECKING:
     from swarm_consensus.inference.inspection.graph import ModelGraph

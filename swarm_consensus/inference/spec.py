@@ -16,7 +16,7 @@ from typing import Any
 from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.labels import distinct
-from swarm_consensus.inference.questions import PRESENCE_LABELS, selected_labels
+from swarm_consensus.inference.subjects.questions import PRESENCE_LABELS, selected_labels
 
 # Lets the model determine a value: the default here, or the convention of its detector family.
 AUTO = 'auto'

@@ -36,7 +36,7 @@ from swarm_consensus.core.settings.consensus import ConsensusSettings
 from swarm_consensus.core.settings.consensus_parameters import with_defaults
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.transport.frame import SIGNATURE_BYTES
-from swarm_consensus.inference.questions import answered_subjects
+from swarm_consensus.inference.subjects.questions import answered_subjects
 
 # Above this share, heartbeats leave too little for decisions and for other users of the channel.
 HEARTBEATS_SHARE_MAX = 0.6

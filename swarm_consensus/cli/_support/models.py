@@ -15,8 +15,8 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.accelerators.providers import CPU
 from swarm_consensus.inference.labels import abridged
 from swarm_consensus.inference.manifest import INFERENCE_NODE
-from swarm_consensus.inference.questions import grouped
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
+from swarm_consensus.inference.subjects.questions import grouped
 
 
 @value

@@ -85,7 +85,7 @@ LABELS_FILE = Parameter(
 
 
 class QuestionSettings(SettingsGroup):
-    """Keys that exist only in swarm.yaml; inference/subject_keys.py turns them into a policy."""
+    """Keys that exist only in swarm.yaml; inference/subjects/yaml_keys.py resolves them."""
 
     detect: Annotated[tuple[str, ...], Option(may_be_single=True)] = ()
     """Only in swarm.yaml, instead of `labels`: one or more labels of a detector. The answer is

@@ -24,10 +24,10 @@ from swarm_consensus.inference.exported import (
 from swarm_consensus.inference.labels import published_classes
 from swarm_consensus.inference.metadata import IMAGENET, Metadata
 from swarm_consensus.inference.preprocess import ImagePreprocessor
-from swarm_consensus.inference.questions import detected_classes
 from swarm_consensus.inference.session import MASK_INPUT, SIZE_INPUT, ModelInfo, OpenedModel
 from swarm_consensus.inference.shapes import Axis, input_shape, picture_size
 from swarm_consensus.inference.spec import Color, DetectorKind, Fit, Layout, Spec
+from swarm_consensus.inference.subjects.questions import detected_classes
 
 # More candidates are too slow to compare and suggest that the threshold is too low.
 CANDIDATES_MAX = 3000

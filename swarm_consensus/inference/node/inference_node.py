@@ -52,9 +52,9 @@ from swarm_consensus.inference.node.sensors import TOPICS, Sensor, sensor_for, s
 from swarm_consensus.inference.node.status import FrameStatistics, InferenceStatusTopics
 from swarm_consensus.inference.node.validation import TEXT_CHARACTERS_MAX, validate_inference
 from swarm_consensus.inference.pushed.offers import FileOffer
-from swarm_consensus.inference.questions import grouped
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
 from swarm_consensus.inference.spec import Spec
+from swarm_consensus.inference.subjects.questions import grouped
 from swarm_consensus.inference.worker import InferenceWorker
 from swarm_consensus.srv import AdoptModel
 

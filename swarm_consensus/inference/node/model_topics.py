@@ -20,7 +20,7 @@ from swarm_consensus.inference.pushed.offers import (
     RunnerStatus,
     model_name,
 )
-from swarm_consensus.inference.questions import has_subject_labels
+from swarm_consensus.inference.subjects.questions import has_subject_labels
 
 if TYPE_CHECKING:
     from swarm_consensus.inference.node.model_switch import ModelSwitch

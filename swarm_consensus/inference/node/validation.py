@@ -15,8 +15,8 @@ from swarm_consensus.core.graph.topic_names import validate_topic
 from swarm_consensus.inference.errors import ModelError, with_model
 from swarm_consensus.inference.image_topics import camera_info_topic, places_topic
 from swarm_consensus.inference.labels import read_label_file
-from swarm_consensus.inference.questions import answered_subjects
 from swarm_consensus.inference.spec import Spec, spec_from
+from swarm_consensus.inference.subjects.questions import answered_subjects
 
 # Every robot refuses a longer label or subject.
 TEXT_CHARACTERS_MAX = 256

@@ -21,8 +21,8 @@ from swarm_consensus.inference.labels import abridged
 from swarm_consensus.inference.likelihood import presence_logits
 from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.pixels import Pixels, pixels_of
-from swarm_consensus.inference.questions import answered_subjects
 from swarm_consensus.inference.spec import spec_from
+from swarm_consensus.inference.subjects.questions import answered_subjects
 from swarm_consensus.operations.calibration.examples import (
     UNKNOWN,
     CalibrationError,

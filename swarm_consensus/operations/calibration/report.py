@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 
 from swarm_consensus.core.decisions.types import Gossip
-from swarm_consensus.inference.questions import PRESENCE_LABELS
+from swarm_consensus.inference.subjects.questions import PRESENCE_LABELS
 from swarm_consensus.operations.calibration.answers import TeamAnswers
 from swarm_consensus.operations.calibration.examples import FITTING_SHARE, UNKNOWN, Examples
 from swarm_consensus.operations.calibration.guarantee import (

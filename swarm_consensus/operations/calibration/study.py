@@ -18,7 +18,7 @@ from swarm_consensus.core.decisions.fusion import Floats, fuse
 from swarm_consensus.core.decisions.types import Gossip
 from swarm_consensus.inference.calibration import TEMPERATURE_MAX, TEMPERATURE_MIN, fit_temperature
 from swarm_consensus.inference.likelihood import PROBABILITY_MIN
-from swarm_consensus.inference.questions import PRESENCE_LABELS, answered_subjects
+from swarm_consensus.inference.subjects.questions import PRESENCE_LABELS, answered_subjects
 from swarm_consensus.operations.calibration.answers import (
     TeamAnswers,
     beliefs_of,

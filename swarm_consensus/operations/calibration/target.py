@@ -23,9 +23,9 @@ from swarm_consensus.core.settings.swarm import Robot, Swarm
 from swarm_consensus.features.agreed.protocol.fault_model import FaultModel
 from swarm_consensus.features.agreed.settings import AgreedSettings
 from swarm_consensus.inference.likelihood import LikelihoodRule, rule_for
-from swarm_consensus.inference.questions import answered_subjects, has_subject_labels
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
 from swarm_consensus.inference.spec import Spec, spec_from
+from swarm_consensus.inference.subjects.questions import answered_subjects, has_subject_labels
 from swarm_consensus.operations.calibration.examples import CalibrationError
 
 # The keys and list indices that lead to a mapping in swarm.yaml.

@@ -18,9 +18,9 @@ from swarm_consensus.inference.loading import load
 from swarm_consensus.inference.pixels import pixels_of
 from swarm_consensus.inference.pushed.measure import checked_model
 from swarm_consensus.inference.pushed.offers import FileOffer
-from swarm_consensus.inference.questions import has_subject_labels
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
 from swarm_consensus.inference.spec import Color, spec_from
+from swarm_consensus.inference.subjects.questions import has_subject_labels
 
 FILE = Path('swarm.yaml')
 DETECTOR = '{model: yolo.onnx}'

@@ -25,7 +25,7 @@ from swarm_consensus.core.settings.draft import (
 )
 from swarm_consensus.core.settings.problems import Problem
 from swarm_consensus.core.settings.yaml_tree import Fields, Text, Tree, YamlField, YamlList
-from swarm_consensus.inference.questions import (
+from swarm_consensus.inference.subjects.questions import (
     PRESENCE_LABELS,
     REST_LABEL,
     grouped,

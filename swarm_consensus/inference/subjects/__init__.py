@@ -1,0 +1,1 @@
+"""How the labels of a model answer a subject with `detect` or `select`."""
