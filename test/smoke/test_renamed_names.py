@@ -37,6 +37,7 @@ subjects:
   door: {labels: [open, closed]}
   hatch: {labels: [open, closed], evidence_age_max: 0}
   level: {numbers: [height], tolerance: 0.1}
+  place: {numbers: [x, y], tolerance: 0.1}
 measurements:
   - {subject: level, topic: range, fields: range, deviation: 0.02}
 inference:
@@ -44,6 +45,7 @@ inference:
     model: package://swarm_consensus/models/object_detector.onnx
     places: depth
   - {subject: door, model: door.onnx, input: tensor, exchange: door}
+  - {subject: place, task: regression, model: door.onnx, input: tensor, deviation: 0.1}
 judges:
   - {subject: hatch, question: Open, endpoint: 'http://127.0.0.1:PORT/v1', input: image, recall: 1}
 http: {port: HTTP, tokens: ['orders:orders.token']}

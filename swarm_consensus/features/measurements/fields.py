@@ -79,7 +79,7 @@ class FieldPath:
 
     def _check_validity(self, parent: Any, name: str, found: Any) -> None:
         # sensor_msgs/Imu marks a quantity that the sensor lacks in this way.
-        covariance = getattr(parent, f'{name}_covariance', ())
+        covariance: Any = getattr(parent, f'{name}_covariance', [])
         if _is_array(covariance) and len(covariance) and covariance[0] == -1:
             raise FieldError(f'the sensor does not give {name}: {name}_covariance[0] is -1')
         if name in _LIMITS and isinstance(found, Real):
@@ -139,7 +139,7 @@ class NumberSource:
 
 
 @value
-class FieldReader:
+class MeasurementReader:
     """Reads the numbers of one subject."""
 
     sources: tuple[NumberSource, ...]
@@ -158,7 +158,7 @@ class FieldReader:
         return values, deviations
 
 
-def field_reader(values: Mapping[str, Any]) -> FieldReader:
+def measurement_reader(values: Mapping[str, Any]) -> MeasurementReader:
     """
     Return the reader for the parameters of measurement_node.
 
@@ -187,7 +187,7 @@ def field_reader(values: Mapping[str, Any]) -> FieldReader:
         )
     deviations = _for_each('deviation', settings.deviation, len(names))
     error_fields = _for_each(error_key, [_path(error_key, x) for x in error_texts], len(names))
-    return FieldReader(
+    return MeasurementReader(
         tuple(
             NumberSource(
                 Quantity(name, tolerance=math.inf, is_angle=name in settings.angles),

@@ -11,7 +11,7 @@ MANIFEST = Manifest(
         Executable(
             MEASUREMENT_NODE,
             'node',
-            validator='fields:field_reader',
+            validator='fields:measurement_reader',
             publishes=('measurement', 'inference_status', 'diagnostics'),
             subscribes=('flow',),
             hosted='node:HostedMeasurementNode',

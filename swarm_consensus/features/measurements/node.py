@@ -33,7 +33,7 @@ from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.core.ros.qos import reliable_qos
 from swarm_consensus.core.ros.sensor_subscription import SensorSubscription
 from swarm_consensus.core.ros.silent_topics import SilentTopics, findings_value
-from swarm_consensus.features.measurements.fields import FieldError, field_reader
+from swarm_consensus.features.measurements.fields import FieldError, measurement_reader
 from swarm_consensus.features.measurements.manifest import MEASUREMENT_NODE
 from swarm_consensus.features.measurements.settings import (
     MEASUREMENT_PARAMETERS,
@@ -90,7 +90,7 @@ class MeasurementNode(ManagedNode):
     def configure(self) -> None:
         values = self._declared.values
         try:
-            self._reader = field_reader(values)
+            self._reader = measurement_reader(values)
         except ValueError as error:
             raise StartError(str(error)) from None
         self._settings = MeasurementSettings.from_values(values)

@@ -5,12 +5,14 @@ from __future__ import annotations
 import asyncio
 
 import pytest
+from swarm_testing.finding_codes import produces
 from swarm_testing.patience import WAIT_S
 from swarm_testing.released import FIFTH_RELEASE, sources_of
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_probe import SwarmProbe
 
 from swarm_consensus.client import AsyncioSwarmClient, Status
+from swarm_consensus.core.health.finding import findings_from_text
 
 DOOR = ('clear', 'person')
 NEW_SUBJECTS = {
@@ -24,6 +26,7 @@ NEW_SUBJECTS = {
 }
 
 
+@produces('subject-needs-update')
 def test_new_subjects_wait_for_the_update_of_the_last_robot(processes, repository, tmp_path):
     swarm = RobotProcesses(processes, 3)
     updated = swarm.names[:2]
@@ -44,10 +47,11 @@ def test_new_subjects_wait_for_the_update_of_the_last_robot(processes, repositor
                 return deciding.result()
 
         def findings():
-            status = probe.diagnostics.get('robot_1')
-            return status and next(pair.value for pair in status.values if pair.key == 'findings')
+            status = probe.wait_for(lambda: probe.diagnostics.get('robot_1'))
+            text = next(pair.value for pair in status.values if pair.key == 'findings')
+            return [finding.code for finding in findings_from_text(text)]
 
-        probe.wait_for(lambda: 'subject-needs-update' in (findings() or ''))
+        probe.wait_for(lambda: 'subject-needs-update' in findings())
         for subject in ('level', 'door'):
             refused = asyncio.run(decide(subject))
             assert refused.status is Status.REFUSED and not refused.numbers

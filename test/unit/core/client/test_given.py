@@ -33,6 +33,7 @@ async def work(_task: AssignedTask) -> None:
 
 ASK: dict[str, Callable[[SwarmClient], Future]] = {
     'propose': lambda client: client.propose('map', 'cellar', 'text', timeout=3),
+    'measure': lambda client: client.measure('level', {'height': 1}, 2, age=3),
     'decide': lambda client: client.decide('map', timeout=3),
     'read': lambda client: client.read('map', timeout=3),
     'read_log': lambda client: client.read_log(timeout=3),

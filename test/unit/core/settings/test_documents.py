@@ -23,6 +23,7 @@ from swarm_consensus.inference.manifest import INFERENCE_NODE
 
 SECTIONS = sections().values()
 CONSENSUS, INFERENCE, JUDGE = (sections()[key] for key in ('consensus', 'inference', 'judges'))
+MEASUREMENTS = sections()['measurements']
 
 
 def test_every_file_in_config_directory_is_valid(repository: Path) -> None:
@@ -46,6 +47,13 @@ def test_default_file_shows_every_key_with_its_default(tmp_path: Path) -> None:
         '  model: ""', '  model: m.onnx'
     )
     text = text.replace('  labels: []', '  labels: [stop, yield, go]')
+    # A topic measures a subject of numbers, and needs a deviation.
+    others, measurement = text.split('\nmeasurements:\n')
+    measured = {'subject': 'level', 'topic': 'range', 'fields': ['range'], 'deviation': [0.5]}
+    for name, setting in measured.items():
+        measurement = re.sub(rf'  {name}: .*', f'  {name}: {setting}', measurement, count=1)
+    text = f'{others}\nmeasurements:\n{measurement}'
+    text = text.replace('\nsubjects:\n', '\nsubjects:\n  level: {numbers: [x], tolerance: 1}\n')
     # Members and roles are valid only with keys.
     text, sections = re.subn(r'^(members|roles):\n( .*\n)+', '', text, flags=re.MULTILINE)
     assert sections == 2
@@ -62,12 +70,16 @@ def test_default_file_shows_every_key_with_its_default(tmp_path: Path) -> None:
         for p in INFERENCE.writable()
         if p.name != 'labels_file'  # read into `labels`
     }
+    resolved = ('labels_file', 'detect', 'same_place', 'select')
     assert swarm.subjects['sign'] == {
-        p.name: given.get(p.name, p.default) for p in SUBJECT.parameters if p.name != 'labels_file'
+        p.name: given.get(p.name, p.default) for p in SUBJECT.parameters if p.name not in resolved
     }
     judged |= {'model': 'm.onnx', 'period': 0.5}
     assert dict(robot.judges[0].parameters) == {
         p.name: judged.get(p.name, p.default) for p in JUDGE.writable()
+    }
+    assert dict(robot.measurements[0].parameters) == {
+        p.name: measured.get(p.name, p.default) for p in MEASUREMENTS.writable()
     }
     assert swarm.network == NetworkSettings()
 

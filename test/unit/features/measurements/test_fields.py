@@ -9,12 +9,12 @@ import pytest
 from sensor_msgs.msg import Imu, LaserScan, Range, Temperature
 from std_msgs.msg import Bool, Float32MultiArray, Int32, String
 
-from swarm_consensus.features.measurements.fields import FieldError, field_reader
+from swarm_consensus.features.measurements.fields import FieldError, measurement_reader
 
 
 def read(message, field, **values):
     given = {'topic': 'sensor', 'numbers': ['x'], 'fields': [field], 'deviation': [0.5]}
-    return field_reader(given | values).read(message)
+    return measurement_reader(given | values).read(message)
 
 
 def test_nested_fields_with_their_variances():

@@ -37,7 +37,9 @@ def requests(space, name):
     """Return the endpoint and the fields of each kind of request that changes a name."""
     other = KeyOperation(operation=KeyOperation.PUT, key='other')
     return {
-        NameSpace.SUBJECT: [(key, {'subject': name}) for key in ('propose', 'belief/publish')],
+        NameSpace.SUBJECT: [
+            (key, {'subject': name}) for key in ('propose', 'belief/publish', 'measurement/publish')
+        ],
         NameSpace.KEY: [
             *(('key_value', {'operation': x, 'key': name}) for x in (KEYS.PUT, KEYS.DELETE)),
             *(
