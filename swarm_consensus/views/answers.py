@@ -18,8 +18,7 @@ from swarm_consensus.core.client.decision_watch.changes import (
     may_be_forgotten,
 )
 from swarm_consensus.core.decisions.estimates import parse_estimates
-from swarm_consensus.core.decisions.types import Decision, Level
-from swarm_consensus.core.subjects.support import is_proposed
+from swarm_consensus.core.decisions.types import Decision, Level, is_proposed
 from swarm_consensus.views.values import RobotDecision
 
 READ_PERIOD_NS = 9 * SECOND // 10

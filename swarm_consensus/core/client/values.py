@@ -9,11 +9,10 @@ from swarm_consensus.core.client.answers import Answer
 from swarm_consensus.core.client.errors import NoAnswerError
 from swarm_consensus.core.decisions import types
 from swarm_consensus.core.decisions.estimates import NumberEstimate, parse_estimates
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decisions.types import Status, is_proposed
 from swarm_consensus.core.ros.convert import decision_from_message, stamp_to_ns
 from swarm_consensus.core.ros.same_fields import from_message
 from swarm_consensus.core.subjects.messages import StampedReading
-from swarm_consensus.core.subjects.support import is_proposed
 from swarm_consensus.msg import Decision as DecisionMessage
 from swarm_consensus.srv import Read
 

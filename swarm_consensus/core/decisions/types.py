@@ -160,6 +160,13 @@ class Decision:
         return is_withdrawn and self.revision > 0
 
 
+def is_proposed(decision: Decision) -> bool:
+    """Return whether a decision is a value that a program proposed, not a result of evidence."""
+    if decision.level is Level.AGREED:
+        return bool(decision.proposer)
+    return decision.level is Level.COMMITTED and not decision.voters
+
+
 def no_answer(subject: str, level: Level, status: Status, reason: str) -> Decision:
     """Return a decision with a status and a reason but no answer."""
     return Decision(

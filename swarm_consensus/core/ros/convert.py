@@ -14,7 +14,7 @@ import math
 from builtin_interfaces.msg import Time
 
 from swarm_consensus.core.decisions.estimates import Quantity, estimates_for
-from swarm_consensus.core.decisions.types import Decision, Level, Status
+from swarm_consensus.core.decisions.types import Decision, Level, Status, is_proposed
 from swarm_consensus.core.membership.protocol.messages import MemberState
 from swarm_consensus.core.raft.status import Role
 from swarm_consensus.core.ros.same_fields import from_message, to_message
@@ -26,7 +26,6 @@ from swarm_consensus.core.runtime_types.events import (
     RadioStatus,
     RobotStatus,
 )
-from swarm_consensus.core.subjects.support import is_proposed
 from swarm_consensus.core.transport.frame import FrameHeader, TrafficClass
 from swarm_consensus.msg import ClassTraffic as ClassTrafficMessage
 from swarm_consensus.msg import Decision as DecisionMessage

@@ -37,6 +37,7 @@ from swarm_consensus.core.decisions.types import (
     Status,
     Verdict,
     Vote,
+    is_proposed,
     no_answer,
 )
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
@@ -54,7 +55,7 @@ from swarm_consensus.core.subjects.reasons import (
     undecided_reason,
 )
 from swarm_consensus.core.subjects.recent_evidence import RecentEvidence
-from swarm_consensus.core.subjects.support import DecisionSupport, Support, is_proposed
+from swarm_consensus.core.subjects.support import DecisionSupport, Support
 
 SUBJECT_CHARACTERS_MAX = 256
 UNCONFIRMED = 'no quorum of voters is heard whose policy this evidence meets'

@@ -24,7 +24,7 @@ from swarm_consensus.core.decisions.contest import CONFIDENCE_TOLERANCE
 from swarm_consensus.core.decisions.estimates import widened
 from swarm_consensus.core.decisions.policy import Policies
 from swarm_consensus.core.decisions.timers import SubjectTimers
-from swarm_consensus.core.decisions.types import Decision, Level, Status, no_answer
+from swarm_consensus.core.decisions.types import Decision, Status, is_proposed, no_answer
 from swarm_consensus.core.subjects.belief_health import seconds
 
 # Number of subjects whose support is remembered. The age of the others' is unknown.
@@ -259,10 +259,3 @@ def _withdrawn(decision: Decision, reason: str, age_s: float) -> Decision:
         proposer=decision.proposer,
         oldest_age_s=age_s,
     )
-
-
-def is_proposed(decision: Decision) -> bool:
-    """Return whether a decision is a value that a program proposed, not a result of evidence."""
-    if decision.level is Level.AGREED:
-        return bool(decision.proposer)
-    return decision.level is Level.COMMITTED and not decision.voters
