@@ -29,6 +29,8 @@ def measurement_message(
     :raises ValueError: the robot would refuse the numbers, or the age is invalid.
     """
     names = [checked_text(name) for name in values]
+    if not names:
+        raise ValueError("values is empty; give each of the subject's numbers by name")
     by_name = deviation if isinstance(deviation, Mapping) else dict.fromkeys(names, deviation)
     if set(by_name) != set(names):
         raise ValueError(f'the deviations are for {list(by_name)}, but the values for {names}')

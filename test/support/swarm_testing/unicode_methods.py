@@ -144,6 +144,7 @@ CASES = {name: case(**example_arguments(method, NEW)) for name, method in METHOD
 # An argument that is a function creates an object under a new name, and that name is passed.
 CASES |= {
     'swarm.propose': case(proposed, subject=NEW, choice='c', value='v'),
+    'swarm.measure': case(subject='level', values={'height': 1.0}, deviation=0.1),
     'swarm.decide': case(subject='animal', timeout=0.02),
     'swarm.put': case(was_put, key=NEW, value='v'),
     'swarm.grant': case(ttl=60.0),

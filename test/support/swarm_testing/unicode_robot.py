@@ -20,6 +20,9 @@ MODEL = 'signs'
 ARRAYS = {'weights': np.eye(2, dtype=np.float32)}
 _PARAMETERS = {
     'election_ticks': 10,
+    'subjects': ['animal', 'level'],
+    'subject.level.numbers': ['height'],
+    'subject.level.tolerance': [0.1],
     'memory': True,
     'models': [MODEL],
     'streams': [STREAM],

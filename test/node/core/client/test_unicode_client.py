@@ -44,6 +44,8 @@ SHAPES: dict[str, Callable[[str], object]] = {
     'Sequence[tuple[str, str]]': lambda text: [('on', text)],
     'Mapping[str, bytes | str] | None': lambda text: {text: text},
     'Mapping[str, int] | None': lambda text: {text: 0},
+    'Mapping[str, float]': lambda text: {text: 1.0},
+    'float | Mapping[str, float]': lambda text: {text: 1.0},
     'Mapping[str, ArrayLike]': lambda text: {text: [1.0]},
     'Mapping[str, Mapping[str, float | str]]': lambda text: {text: {text: text}},
 }
