@@ -114,6 +114,7 @@ class Subjects:
 
     :param open_max: maximum number of open subjects. Evidence that would open another closes the
         one that was judged first, or is refused if all still wait for a verdict.
+    :ivar is_guest: returns whether swarm.yaml does not name a robot.
     :ivar absences: the robots that verdicts do not wait for.
     :ivar policy_and_rule: returns the policy by which a table is judged, and a rule that replaces
         its fusion.
@@ -122,6 +123,7 @@ class Subjects:
     def __init__(self, policies: Policies, open_max: int = 1024) -> None:
         self._policies = policies
         self._open_max = open_max
+        self.is_guest: Callable[[str], bool] = lambda robot: False
         self.absences = AbsentRobots()
         self.policy_and_rule: Callable[[Policy], tuple[Policy, AgreedRule | None]] = lambda own: (
             own,
@@ -218,7 +220,7 @@ class Subjects:
             return False
         if _has_sure_sighting(opened, policy, now_ns):
             return True
-        if self._count_contributors(opened, policy, now_ns) < policy.quorum:
+        if not self._has_quorum(opened, policy, now_ns):
             settling.quorum_ns = None
             settling.waited = False
             return False
@@ -439,9 +441,15 @@ class Subjects:
             return opened.swarm_fusion.robots
         return len(opened.table.unexpired_beliefs(policy, now_ns))
 
+    def _has_quorum(self, opened: _OpenSubject, policy: Policy, now_ns: int) -> bool:
+        robots = self._count_contributors(opened, policy, now_ns)
+        if policy.fusion == ANY:
+            # A guest does not look at the place of a silent robot.
+            robots -= sum(map(self.is_guest, opened.table.unexpired_beliefs(policy, now_ns)))
+        return robots >= policy.quorum
+
     def _quorum_fusion(self, opened: _OpenSubject, policy: Policy, now_ns: int) -> Fused | None:
-        has_quorum = self._count_contributors(opened, policy, now_ns) >= policy.quorum
-        if has_quorum or _has_sure_sighting(opened, policy, now_ns):
+        if self._has_quorum(opened, policy, now_ns) or _has_sure_sighting(opened, policy, now_ns):
             return self._swarm_fusion(opened, policy, now_ns)
         return None
 

@@ -119,6 +119,7 @@ class DecisionCoordinator:
         self._recent = RecentEvidence()
         self._agreed: AgreedHooks | None = None
         self.subjects = Subjects(self.policies, config.subjects_open_max)
+        self.subjects.is_guest = lambda robot: robot not in config.robots
         self.support = DecisionSupport(
             self.policies,
             grace_ns=2 * config.belief_resend_ns,

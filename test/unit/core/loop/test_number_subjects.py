@@ -14,6 +14,7 @@ from swarm_consensus.core.decisions.estimates import measurement_row, parse_esti
 from swarm_consensus.core.decisions.settings import SubjectSettings
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.node.consensus_settings import policy_from
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.core.subjects.messages import BeliefSeen
@@ -229,6 +230,23 @@ def test_one_sighting_is_enough_but_absence_needs_every_robot(level):
     assert see(0.1, 0.9, 0.001, 0.001) == ('present', Status.DECIDED)
     assert see(3, 0.9) == ('present', Status.DECIDED)
     assert see(3, 0.01, 0.01) == ('', Status.UNDECIDED)
+
+
+def test_guest_can_report_a_sighting_but_does_not_stand_in_for_a_silent_robot():
+    policies = (policy_from('level', SubjectSettings(level='fused', **SIGHTING), 3),)
+    configs = [
+        RuntimeConfig('zoo', robot, names(3), policies, name_probe_ns=0, open_membership=True)
+        for robot in (*names(3), 'guest')
+    ]
+    swarm = VirtualSwarm(configs)
+    swarm.run(3)
+    for sighting in (0.01, 0.9):
+        for robot in ('r1', 'r2'):
+            swarm.believe(robot, 0.99, 0.01, subject='level')
+        swarm.believe('guest', 1 - sighting, sighting, subject='level')
+        swarm.run(1.5)
+        assert (answer(swarm) is None) == (sighting < 0.5)
+    assert answer(swarm).choice == 'present'
 
 
 @pytest.mark.parametrize(
