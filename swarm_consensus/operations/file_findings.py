@@ -61,6 +61,7 @@ def _independence_warnings(swarm: Swarm) -> Iterator[str]:
             subject,
             fusion=str(given.get('fusion', defaults.fusion)),
             gossip=str(given.get('gossip', defaults.gossip)),
+            has_numbers=bool(given.get('numbers')),
             robots=len(swarm.robots),
         ):
             yield warning

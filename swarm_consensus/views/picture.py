@@ -111,6 +111,11 @@ class Picture:
         if name in self._robots:
             self._subjects.correlations[name] = correlations
 
+    def tell_fusions(self, name: str, fusions: Mapping[str, str]) -> None:
+        """Store the fusion rule of each policy of a robot whose status is known."""
+        if name in self._robots:
+            self._subjects.fusions[name] = fusions
+
     def tell_decision(self, robot: str, decision: Decision, time_ns: int) -> None:
         """
         Add a decision.

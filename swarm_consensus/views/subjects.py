@@ -12,6 +12,7 @@ import numpy as np
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.contradiction import is_rejected
 from swarm_consensus.core.decisions.fusion import LOG_RATIO_MIN, Floats, fuse, normalise
+from swarm_consensus.core.decisions.rule_names import ANY
 from swarm_consensus.core.decisions.settings import serving
 from swarm_consensus.core.decisions.types import Decision
 from swarm_consensus.core.transport.hashes import labels_hash
@@ -45,11 +46,13 @@ class SubjectViews:
 
     :param belief_age_max_ns: age above which a belief is still shown but no longer counted.
     :ivar correlations: by robot, the `correlation` of each of its policies.
+    :ivar fusions: likewise their fusion rules, if one of them is `any`.
     """
 
     def __init__(self, belief_age_max_ns: int) -> None:
         self._belief_age_max_ns = belief_age_max_ns
         self.correlations: dict[str, Mapping[str, float]] = {}
+        self.fusions: dict[str, Mapping[str, str]] = {}
         self._told: OrderedDict[str, _Told] = OrderedDict()
         self._labels: OrderedDict[int, tuple[str, ...]] = OrderedDict()
 
@@ -185,11 +188,14 @@ class SubjectViews:
                         fresh,
                     )
                 )
-        common = _common([row.choice for row in rows if row.fresh])
+        has_own_places = len(labels) == 2 and self._has_own_places(subject, heard)
+        common = '' if has_own_places else _common([row.choice for row in rows if row.fresh])
         rows = [replace(row, apart=row.fresh and common not in ('', row.choice)) for row in rows]
         rows += measurement_rows(told.measurements, now_ns, self._belief_age_max_ns)
         together: tuple[float, ...] = ()
-        if counted:
+        if counted and has_own_places:
+            together = tuple(fuse(ANY, np.array(counted), np.ones(len(counted))).tolist())
+        elif counted:
             pooled = _together(np.array(counted), self._correlation(subject, heard))
             together = tuple(pooled.tolist())
         answers = told.answers.look(now_ns)
@@ -202,6 +208,11 @@ class SubjectViews:
             answers.get(told.answers.foremost(heard)),
             are_at_one(answers[robot] for robot in answers if robot in heard),
         )
+
+    def _has_own_places(self, subject: str, heard: Collection[str]) -> bool:
+        """Return whether a robot reports that each looks at another place."""
+        reports = [self.fusions[robot] for robot in heard if robot in self.fusions]
+        return any(report.get(serving(report, subject)) == ANY for report in reports)
 
     def _correlation(self, subject: str, heard: Collection[str]) -> float:
         """Return the highest correlation that a robot reports for a subject."""

@@ -202,8 +202,9 @@ class SubjectView:
     :param answer: the newest of these answers; None if there is none.
     :param at_one: whether all robots with a fresh status and an answer report the same choice.
     :param together: equally weighted product of the fresh beliefs' likelihoods, discounted by the
-        subject's `correlation`; their mean if they contradict each other; empty if there are none.
-        The swarm's own fusion follows the whole policy instead.
+        subject's `correlation`; their mean if they contradict each other; the surest sighting
+        with `fusion: any`; empty if there are none. The swarm's own fusion follows the whole
+        policy instead.
     """
 
     subject: str

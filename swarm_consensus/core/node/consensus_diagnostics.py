@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Annotated
 
 from diagnostic_msgs.msg import DiagnosticStatus, KeyValue
 import msgspec
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.policy import Policy
+from swarm_consensus.core.decisions.rule_names import ANY
 from swarm_consensus.core.health.finding import Finding, findings_from_text, findings_to_text
 from swarm_consensus.core.health.finding_kinds import MEMBERS_DIFFER, NAME_CONFLICT
 from swarm_consensus.core.manifest import Diagnostic, manifests
@@ -24,6 +26,7 @@ ADMISSION = 'swarm.yaml'
 FINDINGS = 'findings'
 _WHOLE_MESSAGES = (NAME_CONFLICT.code, MEMBERS_DIFFER.code)
 CORRELATIONS = 'correlations'
+FUSIONS = 'fusions'
 _Correlations = dict[str, Annotated[float, msgspec.Meta(ge=0.0, le=1.0)]]
 _OF_SWARM = ': swarm '
 _OF_FEATURES = tuple(each for manifest in manifests() for each in manifest.diagnostics)
@@ -165,6 +168,14 @@ def correlation_values(correlations: Mapping[str, float]) -> list[KeyValue]:
     return [KeyValue(key=CORRELATIONS, value=msgspec.json.encode(correlations).decode())]
 
 
+def fusion_values(policies: Iterable[Policy]) -> list[KeyValue]:
+    """Return the value from which views learn the subjects' rules; none if no subject has ANY."""
+    fusions = {policy.name: policy.fusion for policy in policies}
+    if ANY not in fusions.values():
+        return []
+    return [KeyValue(key=FUSIONS, value=msgspec.json.encode(fusions).decode())]
+
+
 @value
 class DiagnosticExtras:
     """
@@ -173,6 +184,7 @@ class DiagnosticExtras:
     :param sees: see `RobotStatus`, as for `admission`; `problems` corresponds to `sight_problems`.
     :param findings: None if the robot reports none, as earlier releases do, or invalid ones.
     :param correlations: by the name of the policy; None if they are invalid.
+    :param fusions: the rule of each policy in swarm.yaml, likewise; empty if none is ANY.
     """
 
     swarm: str
@@ -182,6 +194,7 @@ class DiagnosticExtras:
     admission: str = ''
     findings: tuple[Finding, ...] | None = None
     correlations: Mapping[str, float] | None = None
+    fusions: Mapping[str, str] | None = None
 
 
 def parse_diagnostic_extras(diagnostic: DiagnosticStatus) -> DiagnosticExtras | None:
@@ -189,7 +202,7 @@ def parse_diagnostic_extras(diagnostic: DiagnosticStatus) -> DiagnosticExtras | 
     _, of_swarm, swarm = diagnostic.name.partition(_OF_SWARM)
     if not of_swarm:
         return None
-    wanted = (SEES, EVIDENCE, ADMISSION, FINDINGS, CORRELATIONS)
+    wanted = (SEES, EVIDENCE, ADMISSION, FINDINGS, CORRELATIONS, FUSIONS)
     values = {pair.key: pair.value for pair in diagnostic.values if pair.key in wanted}
     if SEES not in values or EVIDENCE not in values:
         return None
@@ -204,6 +217,10 @@ def parse_diagnostic_extras(diagnostic: DiagnosticStatus) -> DiagnosticExtras | 
         correlations = msgspec.json.decode(values.get(CORRELATIONS, '{}'), type=_Correlations)
     except msgspec.DecodeError:
         correlations = None
+    try:
+        fusions = msgspec.json.decode(values.get(FUSIONS, '{}'), type=dict[str, str])
+    except msgspec.DecodeError:
+        fusions = None
     return DiagnosticExtras(
         swarm=swarm,
         robot=diagnostic.hardware_id,
@@ -212,4 +229,5 @@ def parse_diagnostic_extras(diagnostic: DiagnosticStatus) -> DiagnosticExtras | 
         admission=admission,
         findings=findings,
         correlations=correlations,
+        fusions=fusions,
     )

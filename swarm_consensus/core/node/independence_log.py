@@ -26,6 +26,7 @@ class IndependenceLog:
                 policy.name,
                 fusion=policy.fusion,
                 gossip=policy.gossip.value,
+                has_numbers=bool(policy.numbers),
                 robots=len(config.robots),
             )
             for policy in config.policies

@@ -17,7 +17,11 @@ from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.health.machine import MACHINE, MachineMonitor
 from swarm_consensus.core.health.wifi import PowerSavingWatch
 from swarm_consensus.core.loop.driver import Driver
-from swarm_consensus.core.node.consensus_diagnostics import correlation_values, diagnosis
+from swarm_consensus.core.node.consensus_diagnostics import (
+    correlation_values,
+    diagnosis,
+    fusion_values,
+)
 from swarm_consensus.core.node.consensus_settings import folder_from
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.patches.findings import patch_findings
@@ -52,6 +56,7 @@ class StatusTopics(NodePart):
         self._findings_of_parts = context.findings
         self._observers = context.status_observers
         self._correlations = context.correlations
+        self._fusions = fusion_values(context.config.policies)
         self._values = context.values
         self._writes = context.disk_writes.recent
         self._version = f'{config.profile.version} {config.profile.commit}'.strip()
@@ -145,6 +150,7 @@ class StatusTopics(NodePart):
             status.values.append(KeyValue(key=MACHINE, value=self._machine.report().to_text()))
             status.values.append(KeyValue(key='version', value=self._version))
             status.values.extend(correlation_values(self._correlations()))
+            status.values.extend(self._fusions)
             array = DiagnosticArray(status=[status])
             array.header.stamp = stamp
             self._diagnostics.publish(array)

@@ -148,7 +148,7 @@ def _measurement_problem(belief: BeliefSeen, policy: Policy) -> BeliefProblem | 
         return BeliefProblem(
             f'labels {belief.labels_hash}',
             f"other numbers than '{policy.name}' has",
-            f'they are refused; publish on `measurement` with the names [{names}], in this order',
+            f'they are refused; publish on `measurement` with the names [{names}]',
         )
     if problem := measurement_problem(policy.numbers, belief.log_likelihood):
         cause, _, rule = problem.partition(': ')
@@ -197,6 +197,17 @@ def _age_problem(belief: BeliefSeen, policy: Policy) -> BeliefProblem | None:
         f'beliefs do not count beyond {seconds(limit_ns)} ({limit}); is the clock of the camera '
         'behind, is it a recording (play it with --clock, and set use_sim_time), or is the model '
         'too slow?',
+    )
+
+
+def _no_input_problem(subject: str, *, has_numbers: bool) -> BeliefProblem:
+    topic = 'measurement' if has_numbers else 'belief'
+    sensor, node = ('sensor', 'its node') if has_numbers else ('camera', 'inference_node')
+    return BeliefProblem(
+        'none',
+        f"no {topic}s about '{subject}'",
+        f'none has come on the topic {topic} since this robot started, and other robots have '
+        f'some; is there a {sensor} here, and does {node} run?',
     )
 
 
@@ -417,21 +428,18 @@ class BeliefHealth:
         own = self._own.get(name)
         _, updated_ns = self._inference_updates.get(name, (None, None))
         others = self._others.get(name)
+        policy = self._policies.find(name)
+        has_numbers = policy is not None and bool(policy.numbers)
         if updated_ns is not None and now_ns - updated_ns > TOLD_NS and not _recent(own, now_ns):
             return BeliefProblem(
                 'silent',
-                f"the model for '{name}' is silent",
+                f"the {'source' if has_numbers else 'model'} for '{name}' is silent",
                 'its node no longer publishes on inference_status; check its log for the cause',
             )
         if own is None:
             if updated_ns is not None or others is None or now_ns - others.since_ns < GRACE_NS:
                 return None
-            return BeliefProblem(
-                'none',
-                f"no beliefs about '{name}'",
-                'none has come on the topic belief since this robot started, and other robots '
-                'have some; is there a camera here, and does inference_node run?',
-            )
+            return _no_input_problem(name, has_numbers=has_numbers)
         if own.trouble is None or (own.trouble.kind == AGE and now_ns - own.begun_ns < AGED_NS):
             return None
         # An unknown subject can never have an accepted belief, so use a timeout alone.

@@ -117,7 +117,7 @@ class NumberChecker(AnswerChecker):
         return on_line(self._policy, np.array(values))
 
     def _offsets(self, expected: ExpectedNumbers, answer: Decision) -> Numbers:
-        return np.abs(self._values(answer) - np.array(expected.values))
+        return np.asarray(np.abs(self._values(answer) - np.array(expected.values)))
 
 
 def _margins(answer: Decision) -> Numbers:

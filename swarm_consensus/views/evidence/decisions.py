@@ -8,6 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from swarm_consensus.core.base.confidence import format_confidence_percent
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.decisions.fusion import design_effect
+from swarm_consensus.core.decisions.rule_names import ANY
 from swarm_consensus.core.decisions.types import Gossip
 from swarm_consensus.features.event_log.protocol.evidence import EvidenceRecord, VoteRecord
 from swarm_consensus.views.evidence.decision_lookup import (
@@ -50,6 +51,7 @@ FUSIONS = {
     'log_linear': 'log_linear: the product of the beliefs',
     'linear': 'linear: the mean of the beliefs',
     'median': 'median: the median of the beliefs',
+    ANY: 'any: the robots look at different places, and the surest sighting counts',
     'trimmed_mean': 'trimmed_mean: the mean of the beliefs without the extreme ones',
     'plurality': 'plurality: one vote for each robot',
     'weighted_plurality': 'weighted_plurality: one vote for each robot, by its weight',
@@ -125,8 +127,9 @@ def with_evidence(line: DecisionLine, found: FoundEvidence) -> Explanation:
     # A ballot of the level agreed may hold a belief that did not count.
     votes = [each for each in record.votes if each.robot in line.voters or not line.voters]
     quantities = () if record.policy is None else record.policy.numbers
+    other_stance = Stance.ELSEWHERE if _has_own_places(record) else Stance.DISSENTS
     testimonies = in_order(
-        [_testimony(vote, line.choice) for vote in votes if vote.probabilities]
+        [_testimony(vote, line.choice, other_stance) for vote in votes if vote.probabilities]
         + [measurement_testimony(vote, quantities, line.numbers) for vote in votes if vote.measured]
     )
     doubts = list(_doubts(line, record, found.problems, {each.robot for each in testimonies}))
@@ -212,9 +215,13 @@ def _doubts(
         yield f'There is no record for {names_text(unknown)}.'
 
 
-def _testimony(vote: VoteRecord, choice: str) -> Testimony:
+def _has_own_places(record: EvidenceRecord) -> bool:
+    return record.policy is not None and record.policy.fusion == ANY
+
+
+def _testimony(vote: VoteRecord, choice: str, other_stance: Stance) -> Testimony:
     (label, best), *rest = sorted(vote.probabilities.items(), key=lambda x: (-x[1], x[0] != choice))
-    stance = Stance.AGREES if label == choice else Stance.DISSENTS
+    stance = Stance.AGREES if label == choice else other_stance
     if label == choice and rest and rest[0][1] == best:
         stance = Stance.UNSURE
     details = [f'{name} {format_confidence_percent(probability)}' for name, probability in rest]
@@ -239,11 +246,12 @@ def _checks(line: DecisionLine, record: EvidenceRecord, count: int) -> tuple[Pol
     )
     # A fused subject stays open, so its latency is not the time that an answer took.
     took = '' if line.level == 'fused' else f'{line.latency_s:.2f} s'
+    # The robots give no other answer of that rule without a quorum.
+    is_sighting = _has_own_places(record) and count < policy.quorum
+    demanded = 'one sure sighting' if is_sighting else robots_text(policy.quorum)
     return (
         *(tolerance_checks(policy.numbers, line.numbers) if policy.numbers else [is_sure]),
-        PolicyCheck(
-            'Quorum', robots_text(policy.quorum), robots_text(count), count >= policy.quorum
-        ),
+        PolicyCheck('Quorum', demanded, robots_text(count), is_sighting or count >= policy.quorum),
         PolicyCheck('Deadline', f'{policy.deadline:g} s', took),
     )
 

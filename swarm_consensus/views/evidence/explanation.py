@@ -29,6 +29,8 @@ class Stance(Enum):
     DISSENTS = 'dissents'
     UNSURE = 'unsure'
     AGREES = 'agrees'
+    # With `fusion: any`, a robot that saw nothing at its own place.
+    ELSEWHERE = 'elsewhere'
 
 
 @value

@@ -402,6 +402,9 @@ class SwarmObserver:
                 if seen.swarm == self._swarm and seen.correlations is not None:
                     with self._lock:
                         self._picture.tell_correlations(seen.robot, seen.correlations)
+                if seen.swarm == self._swarm and seen.fusions is not None:
+                    with self._lock:
+                        self._picture.tell_fusions(seen.robot, seen.fusions)
             elif each.name.endswith(': station'):
                 self._work.routes.on_station({pair.key: pair.value for pair in each.values})
             elif (stage := stage_status(each)) is not None:

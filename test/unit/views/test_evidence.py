@@ -107,6 +107,19 @@ def test_an_old_decision_is_found_by_wall_or_simulated_time(stamp_s):
     assert found.sentence.endswith('90 % sure: all 3 robots with evidence favoured it.')
 
 
+def test_sighting_needs_no_quorum_and_robots_at_other_places_do_not_dissent():
+    line = replace(LINE, voters=('a', 'b'))
+    votes = [
+        {'robot': 'a', 'weight': 1.0, 'probabilities': {'go': 0.1, 'stop': 0.9}},
+        {'robot': 'b', 'weight': 1.0, 'probabilities': {'go': 0.99, 'stop': 0.01}},
+    ]
+    sighting = record(line, robots=2, votes=votes)
+    sighting['policy'] |= {'fusion': 'any', 'quorum': 3}
+    found = explained({('a', 'evidence'): [(NOW_S, sighting)]}, line)
+    assert [each.stance for each in found.testimonies] == [Stance.AGREES, Stance.ELSEWHERE]
+    assert ('one sure sighting', True) in [(each.demanded, each.met) for each in found.checks]
+
+
 def test_without_the_proposer_the_evidence_is_approximate():
     logs = {('b', 'evidence'): [(NOW_S, record(robot='b', exact=False))]}
     found = explained(logs, view=view_of(LINE, heard=('b', 'c')))

@@ -13,6 +13,7 @@ from swarm_consensus.core.decisions.types import Decision, Level, Status
 from swarm_consensus.core.node.consensus_diagnostics import (
     correlation_values,
     diagnosis,
+    fusion_values,
     parse_diagnostic_extras,
 )
 from swarm_consensus.core.runtime_types.events import RobotStatus, StatusReport
@@ -387,6 +388,23 @@ def test_beliefs_together_use_a_valid_correlation_from_the_diagnostics(correlati
     for robot in 'ab':
         picture.tell_belief(robot, 'sign/7', LABELS, 0, logs(0.8, 0.1, 0.1), 0)
     assert picture.look(0).subjects[0].together[0] == pytest.approx(expected)
+
+
+def test_robots_that_look_at_different_places_do_not_disagree():
+    swarm = VirtualSwarm(1)
+    swarm.run(1.0)
+    status = status_of(swarm)
+    diagnostic = diagnosis(status, '/r1/consensus_node')
+    diagnostic.values.extend(fusion_values([policy(1, fusion='any')]))
+    picture = Picture()
+    picture.tell_status(status, 0)
+    picture.tell_fusions('r1', parse_diagnostic_extras(diagnostic).fusions)
+    for robot, sighting in zip('abc', (0.9, 0.01, 0.01), strict=True):
+        beliefs = logs(1 - sighting, sighting)
+        picture.tell_belief(robot, 'animal/7', ('absent', 'present'), 0, beliefs, 0)
+    (subject,) = picture.look(0).subjects
+    assert subject.together == pytest.approx((0.1, 0.9))
+    assert not any(row.apart for row in subject.beliefs)
 
 
 def test_beliefs_together_are_not_sure_of_a_rejected_label():

@@ -9,7 +9,7 @@ const EXPLAIN_MS = 3000;
 const BELIEFS_MS = 1000;
 
 const STATUS_TONES = { DECIDED: 'good', LOW_CONFIDENCE: 'warn', NOT_ROBUST: 'warn', UNKNOWN: 'unknown' };
-const STANCE_TONES = { agrees: 'good', dissents: 'warn', unsure: 'unknown' };
+const STANCE_TONES = { agrees: 'good', dissents: 'warn', unsure: 'unknown', elsewhere: 'unknown' };
 const QUALITIES = {
   exact: ['Exact evidence. ', ''],
   approximate: ['Approximate evidence. ', 'warn'],
