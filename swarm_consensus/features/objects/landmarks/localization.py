@@ -21,6 +21,7 @@ from swarm_consensus.features.objects.landmarks.frames import Frames, SavedLandm
 from swarm_consensus.features.objects.landmarks.slam import LandmarkSlam, Sector, SlamSettings
 from swarm_consensus.features.objects.landmarks.teammates import TeamPaths
 from swarm_consensus.features.objects.map.alignment import Alignment, AlignmentSettings, deviations
+from swarm_consensus.features.objects.map.drift import BRIEF_MAX, RESTED_S
 from swarm_consensus.features.objects.map.frames import Told, way_of
 from swarm_consensus.features.objects.map.pages import FramePlacement
 from swarm_consensus.features.objects.perception.assignment import assign
@@ -70,7 +71,7 @@ class LocalizationResult:
     Localization result after an observation.
 
     :param frame: number of the robot's own frame; it increases with each new map.
-    :param tracks: landmarks in the robot's own frame.
+    :param landmarks: landmarks in the robot's own frame.
     :param pose: x, y and heading in the robot's own frame, with their covariance.
     :param odometry: transform from the odometry frame to the robot's own frame.
     :param placed: placement of the robot's own frame in the common frame; None if unknown.
@@ -80,13 +81,21 @@ class LocalizationResult:
 
     stamp_ns: int
     frame: int
-    tracks: Tracks
+    landmarks: Tracks
     pose: Floats
     covariance: Floats
     odometry: Alignment
     placed: FramePlacement | None
     mates: tuple[str, ...]
     reason: str
+
+    @property
+    def tracks(self) -> Tracks:
+        """Return the landmarks to report: one that was seen only briefly may not stay in place."""
+        known = self.landmarks
+        is_brief = known.last_seen_ns - known.first_seen_ns < RESTED_S * SECOND
+        limit = np.where(is_brief, BRIEF_MAX, 1.0)
+        return replace(known, existence=np.minimum(known.existence, limit))
 
     @property
     def way(self) -> Alignment | None:
@@ -130,7 +139,7 @@ class LocalizationResult:
 
         :param tracks: current tracks in the odometry frame.
         """
-        known, tracks = self.tracks, self.signs(tracks)
+        known, tracks = self.landmarks, self.signs(tracks)
         if not known.labels or not tracks.labels:
             return known
         same_label = np.array(known.labels)[:, None] == np.array(tracks.labels)

@@ -35,6 +35,8 @@ STEADY_S = 3.0
 US = 1_000_000
 # A track counts as lost after this long without a detection.
 LOST_MS = 1_000
+# It counts as stale after this long.
+STALE_MS = 30_000
 # Placement of a robot whose tracks are in the shared `map` frame; older than any frame that robots
 # create.
 IN_MAP = FramePlacement(0, '', 0, (0, 0), 0, 0, 0)
@@ -50,6 +52,8 @@ class Estimates:
     :param stamps_us: time to which each track is predicted.
     :param seen_us: time of each track's last detection.
     :param lost: whether the last detection was long before the track's latest report.
+    :param stale: whether a track had no detection for `STALE_MS` before its latest report. An old
+        `seen_us` does not show this, because a detection that changes nothing is not reported.
     :param positions: [tracks, 3], in m.
     :param covariances: [tracks, 3, 3].
     :param sizes: size along each axis, [tracks, 3]; 0 if unknown.
@@ -68,6 +72,7 @@ class Estimates:
     stamps_us: Integers
     seen_us: Integers
     lost: Flags
+    stale: Flags
     positions: Floats
     covariances: Floats
     sizes: Floats
@@ -112,7 +117,7 @@ class Estimates:
 
 
 _ARRAYS = (
-    *('owners', 'numbers', 'stamps_us', 'seen_us', 'lost', 'positions', 'covariances'),
+    *('owners', 'numbers', 'stamps_us', 'seen_us', 'lost', 'stale', 'positions', 'covariances'),
     *('velocities', 'speed_deviations', 'sizes', 'log_odds', 'beliefs'),
 )
 
@@ -206,6 +211,7 @@ def _estimates(robots: tuple[str, ...], parts: Sequence[_Reported]) -> Estimates
         stamps,
         stamps - 1000 * seen,
         seen > LOST_MS,
+        seen > STALE_MS,
         table[:, _POSITION] * LENGTH_M,
         _covariances(table[:, _DEVIATIONS], table[:, _SKEWS] * LENGTH_M),
         table[:, _SIZE] * SIZE_M,

@@ -12,6 +12,7 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from swarm_consensus.core.geometry.rigid import Floats
+from swarm_consensus.features.objects.map import drift
 from swarm_consensus.features.objects.map.association import AssociationSettings, fused, totals
 from swarm_consensus.features.objects.map.estimates import US, Estimates, Flags, Integers
 from swarm_consensus.features.objects.map.identities import Identity, identities
@@ -24,8 +25,8 @@ from swarm_consensus.features.objects.perception import evidence
 LOG_ODDS_MAX = 15.0
 # Probability that a tracked object is still in its place. It takes two denials to outweigh this.
 PRESENT = 0.999
-# Drift has put duplicates 6 m from their originals. A probable duplicate is at most this certain.
-DRIFT_M, DUPLICATE_MAX = 10.0, 0.5
+# An object that odometry drift may have duplicated or misplaced is at most this certain.
+DOUBTFUL_MAX = 0.5
 # Denials by object ID: the robot, the time of its last observation, and the denial.
 Denials = Mapping[int, Sequence[tuple[str, int, Denial]]]
 
@@ -43,7 +44,8 @@ class LikelyObjects:
     :param labels: sorted label names.
     :param beliefs: label probabilities, with all other labels in the last column.
     :param voters: robots whose tracks contribute to each object.
-    :param duplicates: IDs of the objects that may be copies of others, left by odometry drift.
+    :param duplicates: IDs of the objects that odometry drift may have duplicated or misplaced.
+        They are never `DECIDED`.
     :param correlation: with which the robots' labels were fused.
     """
 
@@ -182,7 +184,8 @@ def match(
         correlation=correlation,
     )
     if drifting:
-        objects = with_duplicates(objects, drifting)
+        stale = np.bincount(groups, ~tracks.stale, count) == 0
+        objects = with_duplicates(objects, drifting, stale[which])
     spread = np.sqrt(np.trace(together.covariances, axis1=1, axis2=2) / 3.0)
     return Matched(
         lately,
@@ -197,24 +200,47 @@ def match(
     )
 
 
-def with_duplicates(objects: LikelyObjects, drifting: Collection[str]) -> LikelyObjects:
+def with_duplicates(
+    objects: LikelyObjects, drifting: Collection[str], stale: Flags | None = None
+) -> LikelyObjects:
     """
-    Mark the objects that only one drifting robot reports, near one with the same label.
+    Apply the checks of drift.py: mark the objects in doubt, merge copies and omit false objects.
 
-    After a wheel slip, a robot maps known objects again, far beyond its estimated error. They
-    cannot be removed, because a room that looks like another one gives the same reports.
+    A copy becomes an alias of its original. It adds no evidence, since it may be another object.
+
+    :param stale: which objects have only stale tracks; None if there are no such objects.
     """
-    labels, places = objects.beliefs.argmax(axis=1), objects.positions[:, :2]
-    existence, found = objects.existence.copy(), set()
-    for row, (voter, *others) in enumerate(objects.voters):
-        if others or voter not in drifting:
-            continue
-        similar = (labels == labels[row]) & (np.hypot(*(places - places[row]).T) <= DRIFT_M)
-        # The robot's own map already rates the duplicates among the objects that only it reports.
-        if any(objects.voters[each] != (voter,) for each in np.flatnonzero(similar).tolist()):
-            existence[row] = min(existence[row], DUPLICATE_MAX)
-            found.add(objects.identities[row].id)
-    return replace(objects, existence=existence, duplicates=frozenset(found))
+    if not len(objects):
+        return objects
+    robots = sorted({robot for voters in objects.voters for robot in voters})
+    verdict = drift.judge(
+        drift.ReportedObjects(
+            positions=objects.positions,
+            labels=objects.beliefs.argmax(axis=1),
+            votes=np.array([[robot in voters for robot in robots] for voters in objects.voters]),
+            drifting=np.array([robot in drifting for robot in robots]),
+            weak=objects.existence <= drift.BRIEF_MAX,
+            stale=np.zeros(len(objects), np.bool_) if stale is None else stale,
+        )
+    )
+    names = list(objects.identities)
+    for copy, original in verdict.originals.items():
+        aliases = {*names[original].aliases, names[copy].id, *names[copy].aliases}
+        names[original] = Identity(names[original].id, tuple(sorted(aliases)))
+    limit = np.where(verdict.doubtful, DOUBTFUL_MAX, 1.0)
+    rows = np.flatnonzero(~verdict.hidden).tolist()
+    return replace(
+        objects,
+        identities=tuple([names[row] for row in rows]),
+        positions=objects.positions[rows],
+        covariances=objects.covariances[rows],
+        sizes=objects.sizes[rows],
+        velocities=objects.velocities[rows],
+        existence=np.minimum(objects.existence, limit)[rows],
+        beliefs=objects.beliefs[rows],
+        voters=tuple([objects.voters[row] for row in rows]),
+        duplicates=frozenset(names[row].id for row in rows if verdict.doubtful[row]),
+    )
 
 
 def _associated(settings: AssociationSettings, tracks: Estimates) -> Association:

@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 import math
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.features.objects.map.estimates import LOST_MS, STEADY_S
+from swarm_consensus.features.objects.map.estimates import LOST_MS, STALE_MS, STEADY_S
 from swarm_consensus.features.objects.map.pages import (
     LENGTH_M,
     ODDS_STEP,
@@ -115,6 +115,9 @@ class Publisher:
             added, news, better, away = _changes(
                 said, stamp_ns, labels, pages.get(number, []), settings.tolerance
             )
+            if placed and said is not None:
+                # The map checks the stale tracks of a robot that has only odometry (drift.py).
+                better |= _stale(said.page.tracks) != _stale(pages.get(number, []))
             since = math.inf if said is None else (now_ns - said.sent_ns) / SECOND
             if (
                 (added and has_reserve)
@@ -252,6 +255,11 @@ def _changes(
             for one, other in zip(old.deviations, track.deviations, strict=True)
         )
     return len(sent) < len(tracks), news, better, _astray(said.page, stamp_ns, sent, tolerance)
+
+
+def _stale(tracks: Sequence[TrackReport]) -> set[int]:
+    """Return the numbers of the tracks that have not been detected for `STALE_MS`."""
+    return {track.number for track in tracks if track.seen_ms > STALE_MS}
 
 
 def _certainty(track: TrackReport) -> float:

@@ -67,7 +67,7 @@ def label_scores(objects: LikelyObjects, decided: Decided) -> list[dict[str, flo
 
 
 def label_status(scores: Mapping[str, float], decision: Decision | None, duplicate: bool) -> Status:
-    """Return an object's status. A subject decides the label, but not whether it is a duplicate."""
+    """Return an object's status. A subject decides the label, but not whether drift caused it."""
     if decision is not None and decision.status is not Status.DECIDED:
         return Status.LOW_CONFIDENCE
     sure = decision is not None or max(scores.values(), default=0.0) >= CONFIDENCE

@@ -107,7 +107,7 @@ class MapLocalizer:
             sharing.map.look(located.signs(seen.tracks), located.view(view), seen.stamp_ns)
         x, y, heading = located.pose.tolist()
         sharing.pose = (x, y, 0.0, heading)
-        evidence = None
+        evidence = located.landmarks
         if seen is not None and self._needs_tracks:
             evidence = located.with_current_labels(seen.tracks)
         return sharing.share(located.tracks, located.stamp_ns, now_ns, evidence=evidence)

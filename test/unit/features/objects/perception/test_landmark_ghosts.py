@@ -26,6 +26,7 @@ from swarm_consensus.features.objects.map.matching import with_duplicates
 from swarm_consensus.features.objects.map.pages import MapPage
 from swarm_consensus.features.objects.perception.detections import Detections
 from swarm_consensus.features.objects.perception.tracker import Tracks
+from swarm_consensus.features.objects.runtime.labels import CONFIDENCE
 
 Things = Sequence[tuple[str, Sequence[float]]]
 BLIND, AHEAD = Sector(0.0, 0.0), Sector(0.0, 1.0)
@@ -258,12 +259,23 @@ def test_objects_that_one_robot_maps_again_are_uncertain_until_another_robot_see
     # Only the first can be a copy: the second has a new label, and the third is too far away.
     copy, new, far = (ROOM[0][0], (7.0, 1.0)), ('dog', (7.0, 3.0)), (ROOM[0][0], (20.0, 0.0))
     pair = Pair()
-    pair.see([ROOM, [*ROOM, copy, new, far]], 22)
+    pair.see([ROOM, [*ROOM, copy, new, far]], 50)
     assert certainty() == [[0.5, 0.9, 0.9, *[1.0] * len(ROOM)]] * 2
     assert [len(robot.map.objects().duplicates) for robot in pair.robots] == [1, 1]
-    pair.see([[*ROOM, copy], ROOM], 22)
+    pair.see([[*ROOM, copy], ROOM], 50)
     assert certainty() == [[0.9, 0.9, *[1.0] * (len(ROOM) + 1)]] * 2
     assert not any(robot.map.objects().duplicates for robot in pair.robots)
+
+
+@pytest.mark.slow
+def test_object_that_two_robots_saw_only_briefly_is_not_decided() -> None:
+    pair = Pair()
+    pair.see([[*ROOM, ('dog', (7.0, 3.0))]] * 2, 20)
+    pair.see([ROOM, ROOM], 30)
+    for robot in pair.robots:
+        objects = robot.map.objects()
+        sure = {objects.label(row) for row in np.flatnonzero(objects.existence >= CONFIDENCE)}
+        assert len(objects) == len(ROOM) + 1 and sure == set(LABELS[:3])
 
 
 def test_robots_with_a_localization_make_no_duplicates() -> None:
