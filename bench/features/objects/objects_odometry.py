@@ -63,7 +63,7 @@ NOTHING = LandmarkSlam(SlamSettings()).tracks(0)
 # Minimum number of shared landmarks needed to align the frames of two robots.
 COMMON_MIN = 5
 FOUND_M = 1.0
-ERROR_GOAL_CM, ALIGNED_GOAL_S, GHOSTS_GOAL, DECIDED_GOAL = 25.0, 60.0, 3, 1
+ERROR_GOAL_CM, ALIGNED_GOAL_S, GHOSTS_GOAL, DECIDED_GOAL = 25.0, 60.0, 3, 0
 
 
 class Wanderer:
@@ -192,19 +192,20 @@ def rows(recording: Recording, seed: int) -> list[dict[str, Any]]:
                 aligned.setdefault(place, time_s)
         exchange(robots, Radio(), random, cut=False)
     found = [_fit(robot.map.objects(), recording) for robot in robots]
-    false = [
-        _false(objects, real)
+    maps = [
+        (len(robot.map.objects() or ()), _decided(robot.map.objects()), set(real))
         for robot, (real, _) in zip(robots, found, strict=True)
-        if (objects := robot.map.objects()) is not None
     ]
-    ghosts = max(map(len, false), default=0)
-    decided = max((each.count(Status.DECIDED) for each in false), default=0)
+    ghosts = max(count - len(real) for count, _, real in maps)
+    false_decided = max(len(decided - real) for _, decided, real in maps)
+    real_decided = min(len(decided & real) for _, decided, real in maps)
     late = max((aligned.get(place, end) - since for place, since in common.items()), default=0.0)
     plain = [_plain(wanderer, recording) for wanderer in wanderers]
     least = min(len(each[0]) for each in found)
     visible = recording.landmarks.keys() & {subject for each in wanderers for subject in each.plain}
     return [
         row('own frames, landmarks found', least, f'of {len(visible)}', 'higher', len(visible)),
+        row('own frames, landmarks that are DECIDED', real_decided, f'of {len(visible)}', 'higher'),
         row(
             'own frames, RMSE',
             max(each[1] for each in found),
@@ -214,7 +215,7 @@ def rows(recording: Recording, seed: int) -> list[dict[str, Any]]:
             peer_value=max(plain),
         ),
         row('own frames, ghosts', ghosts, 'objects', goal=GHOSTS_GOAL),
-        row('own frames, ghosts that are DECIDED', decided, 'objects', goal=DECIDED_GOAL),
+        row('own frames, ghosts that are DECIDED', false_decided, 'objects', goal=DECIDED_GOAL),
         row('own frames, aligned after common sight', late, 's', goal=ALIGNED_GOAL_S),
     ]
 
@@ -225,13 +226,15 @@ def varied_rows(recording: Recording, seed: int, variation: Variation) -> list[d
     return [each | {'name': f'{variation}: {each["name"]}'} for each in found]
 
 
-def _false(objects: LikelyObjects, real: list[int]) -> list[Status]:
-    """Return the status of each object that is no landmark."""
-    return [
+def _decided(objects: LikelyObjects | None) -> set[int]:
+    """Return which objects are `DECIDED`."""
+    if objects is None:
+        return set()
+    statuses = [
         label_status(scores, None, objects.identities[place].id in objects.duplicates)
         for place, scores in enumerate(label_scores(objects, undecided))
-        if place not in real
     ]
+    return {place for place, status in enumerate(statuses) if status is Status.DECIDED}
 
 
 def _fit(objects: LikelyObjects | None, recording: Recording) -> tuple[list[int], float]:
