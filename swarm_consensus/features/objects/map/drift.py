@@ -75,47 +75,74 @@ class DriftVerdict:
 
 def judge(objects: ReportedObjects) -> DriftVerdict:
     """Return which objects are in doubt, which are copies, and which are probably false."""
-    votes = objects.votes
+    votes, weak, stale = objects.votes, objects.weak, objects.stale
     shared = votes.sum(axis=1) > 1
     lone = ~shared & (votes & objects.drifting).any(axis=1)
-    x, y, z = objects.positions.T
-    apart = np.hypot(x[:, None] - x, y[:, None] - y)
-    around = apart <= AROUND_M
-    common = votes.astype(np.float64) @ votes.T > 0.0
-    # The robot's own map already rates the duplicates among the objects that only it reports.
-    by_peer = lone[:, None] & (shared | ~common)
-    similar = by_peer & (objects.labels[:, None] == objects.labels)
-    duplicate = (similar & (apart <= DRIFT_M)).any(axis=1)
-    overlooked = duplicate & ((by_peer & around).sum(axis=1) >= KNOWN_MIN)
-    # A robot that reports both objects has told them apart.
-    copies = similar & ~common & (apart <= COPY_M) & (np.abs(z[:, None] - z) <= COPY_HEIGHT_M)
-
-    misfits = overlooked + COPY_WEIGHT * copies.any(axis=1)
+    duplicate, overlooked, copies = _compared(objects, np.flatnonzero(lone), shared)
+    misfits = overlooked.astype(np.int64)
+    misfits[np.unique(copies[:, 0])] += COPY_WEIGHT
     linked = _linked(votes, objects.drifting)
     # Without a link, nothing supports a frame, so one misfit contradicts it everywhere.
-    contradicted = _contradicted(around, votes, shared, misfits) | (~linked & (misfits @ votes > 0))
+    contradicted = _contradicted(objects, shared, misfits) | (~linked & (misfits @ votes > 0))
     confirmed = votes & linked & ~contradicted
     is_sound = confirmed.sum(axis=1) >= np.where(shared, 2, 1)
     is_sound |= (votes & ~objects.drifting).any(axis=1)
 
-    # A peer may overlook a real object, so that alone never removes one.
-    weak, stale = objects.weak, objects.stale
     hidden = duplicate & stale & ~is_sound
     hidden |= duplicate & weak & (votes & contradicted).any(axis=1)
+    # A peer may overlook a real object, so that alone does not remove one.
     hidden |= overlooked & weak & stale
     # The best supported object of a pair is the original.
-    order = np.lexsort((stale, weak, ~is_sound, hidden, lone))
-    rank = np.argsort(order)
-    originals = _originals(copies & ~hidden & (rank[:, None] > rank), apart, votes)
+    rank = np.argsort(np.lexsort((stale, weak, ~is_sound, hidden, lone)))
+    copy, original = copies.T
+    originals = _originals(copies[~hidden[original] & (rank[copy] > rank[original])], votes)
     hidden[list(originals)] = True
     return DriftVerdict(duplicate | ~is_sound, hidden, originals)
 
 
-def _contradicted(around: Flags, votes: Flags, shared: Flags, misfits: Integers) -> Flags:
+def _compared(
+    objects: ReportedObjects, lone: Integers, shared: Flags
+) -> tuple[Flags, Flags, Integers]:
+    """
+    Compare the lone objects with those that other robots report.
+
+    :returns: which objects are duplicates; which of these lie in a place that the peers know; and
+        the rows of each possible copy and its original, nearest first, [pairs, 2].
+    """
+    apart = _apart(objects.positions[lone], objects.positions)
+    by_owner = objects.votes[:, objects.votes[lone].argmax(axis=1)].T
+    # The robot's own map already rates the duplicates among the objects that only it reports.
+    by_peer = shared | ~by_owner
+    similar = by_peer & (objects.labels[lone, None] == objects.labels)
+    duplicate, known = np.zeros((2, len(shared)), np.bool_)
+    duplicate[lone] = (similar & (apart <= DRIFT_M)).any(axis=1)
+    known[lone] = (by_peer & (apart <= AROUND_M)).sum(axis=1) >= KNOWN_MIN
+    heights = objects.positions[:, 2]
+    # A robot that reports both objects has told them apart.
+    copies = similar & ~by_owner & (apart <= COPY_M)
+    copies &= np.abs(heights[lone, None] - heights) <= COPY_HEIGHT_M
+    pairs = np.argwhere(copies)[np.argsort(apart[copies], kind='stable')]
+    pairs[:, 0] = lone[pairs[:, 0]]
+    return duplicate, duplicate & known, pairs
+
+
+def _contradicted(objects: ReportedObjects, shared: Flags, misfits: Integers) -> Flags:
     """Return where a robot's misfits weigh as much as its shared objects, [objects, robots]."""
-    neighbours = around.astype(np.float64)
-    against = neighbours @ (votes * misfits[:, None])
-    return np.asarray((against > 0.0) & (against >= neighbours @ (votes & shared[:, None])))
+    positions, votes, rows = objects.positions, objects.votes, np.flatnonzero(misfits)
+    weights = (votes[rows] * misfits[rows, None]).astype(np.float64)
+    against = (_apart(positions, positions[rows]) <= AROUND_M) @ weights
+    # Support is only computed near misfits, because a large map has few of them.
+    near = against.any(axis=1)
+    around = _apart(positions[near], positions[shared]) <= AROUND_M
+    support = np.zeros(against.shape)
+    support[near] = around @ votes[shared].astype(np.float64)
+    return np.asarray((against > 0.0) & (against >= support))
+
+
+def _apart(ones: Floats, others: Floats) -> Floats:
+    """Return the horizontal distances between positions, [ones, others]."""
+    x, y = ones[:, :1] - others[:, 0], ones[:, 1:2] - others[:, 1]
+    return np.asarray(np.sqrt(x * x + y * y))
 
 
 def _linked(votes: Flags, drifting: Flags) -> Flags:
@@ -130,11 +157,10 @@ def _linked(votes: Flags, drifting: Flags) -> Flags:
         linked |= joining
 
 
-def _originals(candidates: Flags, apart: Floats, votes: Flags) -> dict[int, int]:
-    """Merge the nearest pairs first; an original takes at most one copy from each robot."""
+def _originals(pairs: Integers, votes: Flags) -> dict[int, int]:
+    """Merge pairs in the given order; an original takes at most one copy from each robot."""
     originals: dict[int, int] = {}
     votes = votes.copy()
-    pairs = np.argwhere(candidates)[np.argsort(apart[candidates], kind='stable')]
     for copy, original in pairs.tolist():
         is_free = votes[copy].sum() == 1 and votes[original].any()
         if is_free and not (votes[copy] & votes[original]).any():
