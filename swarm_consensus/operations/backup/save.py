@@ -120,6 +120,9 @@ class _Robots:
             response = answer.result()
         except RobotNotFoundError as error:
             raise BackupError(f'{_NOT_FOUND} ({error})') from None
+        if response.status == Status.NO_QUORUM:
+            # Just after the loss of the quorum, the reason names only the silent leader.
+            raise BackupError(f'no quorum confirmed its state ({response.reason})')
         if response.status != Status.DECIDED:
             raise BackupError(response.reason)
         return response
