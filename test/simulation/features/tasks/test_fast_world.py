@@ -53,7 +53,8 @@ def test_tutorial_leads_to_a_transport_in_four_commands(capsys):
         assert main(shlex.split(command)[1:]) == 0, command
     printed, shown = capsys.readouterr().out, re.search(r'```text\n(.*?)```', page, re.DOTALL)[1]
     assert re.search(r'tasks +[1-9]\d* done, 0 failed', printed)
-    assert re.sub(r'[\d.]+', '', printed) == re.sub(r'[\d.]+', '', shown)
+    # The padding of a number depends on its digits.
+    assert re.sub(r' *[\d.]+', '', printed) == re.sub(r' *[\d.]+', '', shown)
     assert Path('site.png').exists()
 
 
