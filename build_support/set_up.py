@@ -273,6 +273,12 @@ def digest(names: Sequence[str]) -> str:
     return total.hexdigest()
 
 
+def compiled_digest() -> str:
+    """Return a hash of all that the compiled part depends on. It has a script for each example."""
+    examples = sorted(path.name for path in (ROOT / 'swarm_consensus/examples').glob('[a-z]*.py'))
+    return hashlib.sha256('\n'.join([digest(COMPILED), *examples]).encode()).hexdigest()
+
+
 def kept_build(compiled: str, site_packages: Path) -> Path:
     """
     Return the build cache directory, shared by all checkouts with the same interfaces.
@@ -326,7 +332,7 @@ def set_up(folder: Path, purposes: Sequence[str]) -> None:
         needed += known[purpose]
     needed = sorted(set(needed))
     missing = sorted(set(needed) - set(record.get('installed', [])))
-    compiled = digest(COMPILED)
+    compiled = compiled_digest()
     stale = record.get('compiled') != compiled
     copied = digest(COPIED)
 

@@ -89,7 +89,7 @@ def test_a_changed_launch_file_is_copied_and_nothing_is_compiled(
     program = (
         'import json, pathlib, requirements, set_up\n'
         'needed = [*requirements.build("kilted"), *requirements.runtime("kilted")]\n'
-        'record = {"installed": needed, "compiled": set_up.digest(set_up.COMPILED)}\n'
+        'record = {"installed": needed, "compiled": set_up.compiled_digest()}\n'
         f'pathlib.Path({str(folder)!r}, "swarm_consensus_set_up.json").write_text(\n'
         '    json.dumps(record))\n'
     )
