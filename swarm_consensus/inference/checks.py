@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 import contextlib
 from dataclasses import replace
 from pathlib import Path
@@ -192,6 +192,13 @@ def _classifiers_have_subjects(draft: SwarmDraft) -> Iterator[Problem]:
             yield Problem(node.line, f'{path}: {message}')
 
 
+def unknown_subject(setting: Setting, known: Collection[str]) -> Problem:
+    """Return the problem of a node's `subject` that no entry of `subjects` serves."""
+    name = text(setting)
+    hint = did_you_mean(name, known) or f'; there are {listed(known) or "none"}'
+    return Problem(setting.line, f'{setting.path} is "{name}", which is not under `subjects`{hint}')
+
+
 def beliefs_have_subjects(draft: SwarmDraft, key: str = INFERENCE.key) -> Iterator[Problem]:
     """Check the subject and the labels of each node in the section `key`."""
     known = {text(subject.name): subject for subject in draft.subjects}
@@ -202,9 +209,7 @@ def beliefs_have_subjects(draft: SwarmDraft, key: str = INFERENCE.key) -> Iterat
         name = text(setting)
         subject = known.get(serving(known, name))
         if subject is None:
-            hint = did_you_mean(name, known) or f'; there are {listed(known) or "none"}'
-            message = f'{setting.path} is "{name}", which is not under `subjects`{hint}'
-            yield Problem(setting.line, message)
+            yield unknown_subject(setting, known)
             continue
         if key == INFERENCE.key and (problem := _task_problem(node, subject)):
             yield Problem(setting.line, f'{setting.path} is "{name}", which {problem}')

@@ -6,12 +6,12 @@ from collections.abc import Iterator
 
 from swarm_consensus.core.decisions.settings import serving
 from swarm_consensus.core.settings.draft import SwarmDraft, text, texts
-from swarm_consensus.core.settings.problems import Problem, did_you_mean, listed
+from swarm_consensus.core.settings.problems import Problem
 from swarm_consensus.core.settings.schema import NodeList, ParameterTable, YamlSchema
 from swarm_consensus.core.settings.swarm import Swarm, Values
 from swarm_consensus.features.measurements.manifest import MEASUREMENT_NODE
 from swarm_consensus.features.measurements.settings import MEASUREMENT_PARAMETERS
-from swarm_consensus.inference.checks import INFERENCE
+from swarm_consensus.inference.checks import INFERENCE, unknown_subject
 
 
 def _subject_numbers(swarm: Swarm, values: Values) -> Values:
@@ -39,9 +39,7 @@ def _subjects_have_numbers(draft: SwarmDraft) -> Iterator[Problem]:
         name = text(setting)
         subject = known.get(serving(known, name))
         if subject is None:
-            hint = did_you_mean(name, known) or f'; there are {listed(known) or "none"}'
-            message = f'{setting.path} is "{name}", which is not under `subjects`{hint}'
-            yield Problem(setting.line, message)
+            yield unknown_subject(setting, known)
         elif not texts(subject.settings.get('numbers')):
             path = f'{subject.path}.numbers'
             if path not in draft.unread:
