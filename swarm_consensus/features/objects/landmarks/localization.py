@@ -139,7 +139,8 @@ class LocalizationResult:
 
         :param tracks: current tracks in the odometry frame.
         """
-        known, tracks = self.landmarks, self.signs(tracks)
+        known = self.landmarks
+        tracks = self.signs(tracks)
         if not known.labels or not tracks.labels:
             return known
         same_label = np.array(known.labels)[:, None] == np.array(tracks.labels)

@@ -24,7 +24,8 @@ from swarm_consensus.features.objects.map.estimates import Flags, Integers
 # Drift has put duplicates 6 m from their originals.
 DRIFT_M = 10.0
 # A copy is merged up to this distance from its original. Drift does not change its height.
-COPY_M, COPY_HEIGHT_M = 1.5, 0.3
+COPY_M = 1.5
+COPY_HEIGHT_M = 0.3
 # A map is nearly rigid within this distance.
 AROUND_M = 3.0
 # Other robots know a place if they report this many objects around it.
@@ -34,7 +35,8 @@ COPY_WEIGHT = 2
 SHARED_MIN = AlignmentSettings().matches_min
 # Something that is seen for a shorter time may be a waiting person or robot. Its track has at most
 # this probability, so that even three such tracks do not make an object `DECIDED`.
-RESTED_S, BRIEF_MAX = 30.0, 0.6
+RESTED_S = 30.0
+BRIEF_MAX = 0.6
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,7 +77,9 @@ class DriftVerdict:
 
 def judge(objects: ReportedObjects) -> DriftVerdict:
     """Return which objects are in doubt, which are copies, and which are probably false."""
-    votes, weak, stale = objects.votes, objects.weak, objects.stale
+    votes = objects.votes
+    weak = objects.weak
+    stale = objects.stale
     shared = votes.sum(axis=1) > 1
     lone = ~shared & (votes & objects.drifting).any(axis=1)
     duplicate, overlooked, copies = _compared(objects, np.flatnonzero(lone), shared)
@@ -128,7 +132,9 @@ def _compared(
 
 def _contradicted(objects: ReportedObjects, shared: Flags, misfits: Integers) -> Flags:
     """Return where a robot's misfits weigh as much as its shared objects, [objects, robots]."""
-    positions, votes, rows = objects.positions, objects.votes, np.flatnonzero(misfits)
+    positions = objects.positions
+    votes = objects.votes
+    rows = np.flatnonzero(misfits)
     weights = (votes[rows] * misfits[rows, None]).astype(np.float64)
     against = (_apart(positions, positions[rows]) <= AROUND_M) @ weights
     # Support is only computed near misfits, because a large map has few of them.
