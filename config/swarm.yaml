@@ -1281,6 +1281,15 @@ simulation:
   #dock: none
   # The share of the attempts to dock that miss. Between 0 and 1.
   #dock_misses: 0.0
+  # In the fast world: the number of people, who walk between random places and stay at each.
+  # Between 0 and 100.
+  #people: 0
+  # The longest stay of a person; the shortest is a sixth of it. 0: people only walk. Between 0 and
+  # 100000 s.
+  #people_stay: 60.0
+  # In the fast world: the number of carts, which stand at a random place for 2 to 5 minutes.
+  # Between 0 and 100.
+  #carts: 0
 
 # What robots decide on, and how. The policy of 'sign' also applies to 'sign/object_17'.
 subjects:

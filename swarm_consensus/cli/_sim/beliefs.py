@@ -12,6 +12,7 @@ from swarm_consensus.core.base.garbage import tamed_garbage_collector
 from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.simulation.in_process import InProcessSwarm
+from swarm_consensus.simulation.node.parameters import SimulationSettings
 from swarm_consensus.simulation.robot_settings import RobotSettings
 from swarm_consensus.simulation.synthetic_beliefs import watch
 
@@ -20,6 +21,7 @@ DEFAULT_DURATION_S = 30.0
 
 def run(arguments: argparse.Namespace, swarm: Swarm, settings: Sequence[RobotSettings]) -> int:
     """Run the robots and print their results; return 1 if they contradict each other."""
+    SimulationSettings.from_values(swarm.simulation).check_no_crowd()
     robots = InProcessSwarm(settings, seed_of(arguments), loss=arguments.loss or 0.0)
     with served_dashboard(arguments, robots), tamed_garbage_collector():
         report = watch(

@@ -30,6 +30,8 @@ from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
 from swarm_consensus.simulation.fleet.body import KinematicBody
 from swarm_consensus.simulation.fleet.dock import DOCK_SERVERS, ChargingDock, DockServer
 from swarm_consensus.simulation.fleet.floor import SharedFloor
+from swarm_consensus.simulation.fleet.people import STEP_S as CROWD_STEP_S
+from swarm_consensus.simulation.fleet.people import Crowd
 from swarm_consensus.simulation.fleet.robot import STEP_NS, FleetRobot
 from swarm_consensus.simulation.fleet.time_use import FleetTimes
 from swarm_consensus.simulation.in_process import InProcessSwarm
@@ -48,13 +50,14 @@ class KinematicFleet:
 
     :param roadmap: that of the robots whose settings have no site with several sizes.
     :param starts: the start pose of each robot that gets a body.
-    :param settings: the seed, the batteries, the docks, the localization and the controller.
+    :param settings: the seed, the batteries, the docks, the people, and the models of Nav2.
     :param workers: the settings of the workers that differ from the defaults.
     :param gates: the settings of the robots that have a gate.
     :param solid: False lets robots pass through each other, to study a fleet without traffic.
     :param body_class: a subclass can add physics.
     :raises ValueError: a robot is not in the swarm, or does not fit at its start.
     :ivar chargers: the places that supply power; change them to inject a fault.
+    :ivar crowd: the people and carts.
     :ivar docks: by charger; empty if robots charge at the locations.
     :ivar driving_s: the time that all robots had a goal.
     :ivar times: what the time of the robots went to.
@@ -102,8 +105,10 @@ class KinematicFleet:
             if solid:
                 self.floor.bodies.append(body)
             self._boot(name, body)
+        self.crowd = self._new_crowd()
         swarm.listen(self._on_output)
         self._step()
+        self._step_crowd()
 
     def power_off(self, name: str) -> None:
         """End a robot's runtime, worker and Nav2. Its body brakes and stays in the way."""
@@ -127,6 +132,18 @@ class KinematicFleet:
                 own += report.status.findings
             found += [each if each.shared else replace(each, robots=(name,)) for each in own]
         return merge_findings(found)
+
+    def _new_crowd(self) -> Crowd:
+        site = self._swarm.world.config(self._swarm.robots[0]).of(SiteSettings)
+        bodies = [each.body for each in self.robots.values()]
+        locations = [each.point for each in site.named()] or [each.position for each in bodies]
+        return Crowd(self.floor, self.roadmap, self._settings, robots=bodies, locations=locations)
+
+    def _step_crowd(self) -> None:
+        if self.crowd.is_present:
+            world = self._swarm.world
+            self.crowd.step(self._swarm.now_s)
+            world.at(world.now_ns + round(CROWD_STEP_S * SECOND), self._step_crowd)
 
     def _place_docks(self) -> dict[str, ChargingDock]:
         if self._settings.dock == 'none':

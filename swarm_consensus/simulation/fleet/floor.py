@@ -32,6 +32,19 @@ class FloorBody(Protocol):
     outline: RobotOutline | None
 
 
+class Bystander:
+    """A person or a cart; implements `FloorBody`."""
+
+    def __init__(self, place: Point, radius_m: float) -> None:
+        self.at: Pose = (*place, 0.0)
+        self.radius_m = radius_m
+        self.outline: RobotOutline | None = None
+
+    def put(self, place: Point) -> None:
+        """Move to a place."""
+        self.at = (*place, 0.0)
+
+
 def position_of(body: FloorBody) -> Point:
     """Return the centre of a body."""
     x_m, y_m, _ = body.at
@@ -71,6 +84,7 @@ class SharedFloor:
 
     :ivar walls: the floor without its keepout mask, which no robot can touch or see.
     :ivar bodies: the bodies that block each other.
+    :ivar people_contacts: those of a moving robot with a person or a cart, whoever caused them.
     """
 
     def __init__(self, grid: FloorGrid) -> None:
@@ -78,6 +92,7 @@ class SharedFloor:
         self.bodies: list[FloorBody] = []
         self.wall_contacts = 0
         self.robot_contacts = 0
+        self.people_contacts = 0
         # The distance in cells from each cell to the nearest wall, with a border of one wall cell.
         # The exact query is too slow here.
         self._distances = distance_transform_edt(np.pad(~grid.walls, 1)).astype(np.float32)
@@ -145,6 +160,8 @@ class SharedFloor:
             self._touching.add(pair)
             if other is None:
                 self.wall_contacts += 1
+            elif isinstance(other, Bystander):
+                self.people_contacts += 1
             else:
                 self.robot_contacts += 1
         return gap_m < 0.0

@@ -203,10 +203,13 @@ class TransportShift:
         if blocked_s > JAMMED_SHARE * fleet.driving_s and not any(x.routes for x in robots):
             lines.append('warning   robots block each other; set `site.right_of_way: true`')
         levels = [each.body.battery.level for each in robots]
+        floor = fleet.floor
+        contacts = f'{floor.robot_contacts} between robots, {floor.wall_contacts} with walls'
+        if fleet.crowd.is_present:
+            contacts += f', {floor.people_contacts} with people and carts'
         lines += [
             f'blocked   {blocked_s:.0f} of {fleet.driving_s:.0f} s with a goal',
-            f'contacts  {fleet.floor.robot_contacts} between robots, '
-            f'{fleet.floor.wall_contacts} with walls',
+            f'contacts  {contacts}',
             f'distance  {sum(each.body.driven_m for each in robots):.0f} m',
             f'battery   {min(levels):.0%} to {max(levels):.0%}',
         ]

@@ -96,6 +96,7 @@ def prepare(swarm: Swarm, gazebo: Gazebo, options: GazeboOptions, directory: Pat
     open_radio = options.world and not _OPEN_RADIO.keys() & swarm.simulation.keys()
     node, *robots = simulated(swarm, _OPEN_RADIO if open_radio else {}, twist=not options.bridge)
     values = {each.name: each.default for each in SIMULATION_PARAMETERS} | dict(node.parameters)
+    SimulationSettings.from_values(values).check_no_crowd()
     settings.check_localization(SimulationSettings.from_values(values))
     namespaces = settings.namespaces_from(values)
     root, arena = _world(values, gazebo, options)

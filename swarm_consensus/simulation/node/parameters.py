@@ -89,6 +89,20 @@ class SimulationSettings(SettingsGroup):
     and the server that they answer like. `none`: robots charge at the locations."""
     dock_misses: Annotated[float, Option(0.0, 1.0)] = 0.0
     """The share of the attempts to dock that miss."""
+    people: Annotated[int, Option(0, 100)] = 0
+    """In the fast world: the number of people, who walk between random places and stay at each."""
+    people_stay: Annotated[float, Option(0.0, 1e5, 's')] = 60.0
+    """The longest stay of a person; the shortest is a sixth of it. 0: people only walk."""
+    carts: Annotated[int, Option(0, 100)] = 0
+    """In the fast world: the number of carts, which stand at a random place for 2 to 5 minutes."""
+
+    def check_no_crowd(self) -> None:
+        """Raise ValueError if there are people or carts; for the worlds that cannot show them."""
+        if self.people or self.carts:
+            raise ValueError(
+                'simulation.people and simulation.carts exist only in the fast world; set them to '
+                '0, or run `swarm sim FILE` with a site, and without --ros or --gazebo'
+            )
 
     def new_battery(self, robot: str) -> Battery:
         """Return a new battery for one robot."""

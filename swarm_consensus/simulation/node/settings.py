@@ -85,6 +85,7 @@ def arena_from(values: Mapping[str, Value]) -> Arena:
     :raises ValueError: the parameters are invalid; the message says what to change.
     """
     settings = SimulationSettings.from_values(values)
+    settings.check_no_crowd()
     robots = settings.robots
     for robot in robots:
         problem = name_problem(NameKind.ROBOT, robot, 'robots')
