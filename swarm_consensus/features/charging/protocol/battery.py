@@ -39,6 +39,12 @@ TOP_MARGIN = 0.05
 # After this long at rest, a reading that has risen by less than STEADY is that of a rested battery.
 STANDS_NS = 2 * SECOND
 STEADY = 0.002
+# A sudden fall of more than DIP may be a peak of the current. It counts once it has lasted for
+# DIP_NS_MAX, or for `battery_rest_time` if that is shorter.
+DIP = 0.05
+DIP_NS_MAX = 20 * SECOND
+# With only this share of its reserve, a battery is in danger, and a fall counts at once.
+DANGER_SHARE = 0.5
 
 
 class GaugeMode(Enum):
@@ -73,6 +79,8 @@ class BatteryGauge:
         self._stepped_ns = 0
         # The level when the robot last moved.
         self._arrival_level = 0.0
+        # Since when the readings have been more than DIP below the level.
+        self._dip_ns: int | None = None
 
     @property
     def has_driver(self) -> bool:
@@ -188,13 +196,27 @@ class BatteryGauge:
         is_rested = self.sag.is_rested
         # A reading of 0 is clamped, so adding the sag would overrate the battery.
         sag = 0.0 if is_rested or not readings.highest else self.sag.amount
-        level = min(self._level, readings.ceiling + sag)
+        level = self._lowered(now_ns, self._level, sag)
         # Without a status, a small rise after a drive may be the recovery alone.
         recovers = not is_rested and readings.lowest <= self._arrival_level + SAG_MAX
         if may_charge and (self.has_power or not recovers):
             self._step_on_charger(now_ns, level, passed_s)
         else:
             self._step_off_charger(now_ns, level)
+
+    def _lowered(self, now_ns: int, level: float, sag: float) -> float:
+        """Return the level after the fall that the readings show, unless that may be a dip."""
+        readings = self._readings
+        lowered = min(level, readings.ceiling + sag)
+        if readings.lowest + sag >= level - DIP:
+            self._dip_ns = None
+            return lowered
+        if self._dip_ns is None:
+            self._dip_ns = now_ns
+        patience_ns = min(DIP_NS_MAX, self.settings.battery_rest_time * SECOND)
+        has_lasted = now_ns - self._dip_ns >= patience_ns
+        is_in_danger = lowered <= DANGER_SHARE * self.settings.battery_reserve
+        return lowered if has_lasted or is_in_danger else level
 
     def _step_on_charger(self, now_ns: int, level: float, passed_s: float) -> None:
         lowest = self._readings.lowest

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.charging.protocol.battery import BatteryGauge
+from swarm_consensus.features.charging.protocol.battery import DANGER_SHARE, BatteryGauge
 from swarm_consensus.features.charging.protocol.board import (
     RANGE_MAX_M,
     RENEW_NS,
@@ -43,8 +43,7 @@ NEAR_M = 3.0
 TURN_NS = 20 * SECOND
 # After a longer downtime, a stored level says nothing about the battery.
 RECALL_S = 300
-# These shares of the reserve are left when holders make room at once, and when a robot needs help.
-DANGER_SHARE = 0.5
+# A robot needs help when only this share of its reserve is left.
 EMPTY_SHARE = 0.25
 
 

@@ -59,6 +59,23 @@ def test_steady_fall_counts_at_once_but_a_drop_in_it_does_not():
     assert levels[2:] == [0.48, 0.47, 0.47, 0.47]
 
 
+@pytest.mark.parametrize('drives', [False, True])
+@pytest.mark.parametrize('dip', [[0.17] * 6, [0.17] * 15, [0.33, 0.26, 0.21, *[0.17] * 8, 0.3]])
+def test_short_dips_do_not_lower_the_level(dip, drives):
+    bench = Bench()
+    for _ in range(3):
+        bench.hold(10, 0.42, drives=drives)
+        assert {bench.hold(1, each, drives=drives) for each in dip} == {0.42}
+    assert bench.hold(10, 0.42, drives=drives) == 0.42 and not bench.gauge.is_low
+
+
+@pytest.mark.parametrize(('reading', 'seconds'), [(0.17, 21), (0.08, 4)])
+def test_lasting_or_very_low_reading_counts(reading, seconds):
+    bench = Bench()
+    bench.hold(10, 0.42, drives=True)
+    assert bench.hold(seconds, reading, drives=True) == reading and bench.gauge.is_low
+
+
 def test_a_new_battery_counts_after_a_few_seconds():
     bench = Bench()
     bench.hold(5, 0.1)
