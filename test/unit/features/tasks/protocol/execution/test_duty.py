@@ -23,7 +23,8 @@ def new_duty(**settings):
 
 
 def test_low_battery_refuses_tasks_until_charged() -> None:
-    duty = new_duty(battery_range=1000.0)
+    # The levels jump, so they must not be taken for dips.
+    duty = new_duty(battery_range=1000.0, battery_rest_time=0.0)
     assert why(duty, 0) == '' and duty.range_m(0, 7.0) == 7.0
     now_ns = 0
     for level, works in ((0.3, True), (0.1, False), (0.4, False), (0.6, True), (0.3, True)):
