@@ -19,6 +19,7 @@ from swarm_consensus.features.charging.protocol.charging import Charging
 # Texts from the keys are cut to these lengths, since any program may have written them.
 NAME_CHARACTERS_MAX = 64
 REASON_CHARACTERS_MAX = 200
+FAULTY_FIX = 'check the charger and that robot; the next successful charge clears this'
 
 
 def charging_findings(charging: Charging) -> Iterator[Finding]:
@@ -35,8 +36,13 @@ def charging_findings(charging: Charging) -> Iterator[Finding]:
         yield CHARGER_HELD.finding(text, fix, about=name)
     for name, reason in charging.queue.board.faults.items():
         text = f'{name} did not charge {reason[:REASON_CHARACTERS_MAX]}'
-        fix = 'check the charger and that robot; the next successful charge clears this'
-        yield CHARGER_FAULTY.finding(text, fix)
+        yield CHARGER_FAULTY.finding(text, FAULTY_FIX)
+    visit = charging.visit
+    drains_at = visit.charger if visit.power and visit.power.keeps_draining else None
+    if drains_at and drains_at.name not in charging.queue.board.faults:
+        robot = charging.queue.board.robot
+        text = f'{drains_at.name} does not charge {robot}: its current is still negative'
+        yield CHARGER_FAULTY.finding(text, FAULTY_FIX)
     for name, reason in charging.unreached.items():
         text = f'the robot did not reach {name}: {reason[:REASON_CHARACTERS_MAX]}'
         fix = 'clear the way; this ends when the robot reaches a charger'

@@ -58,6 +58,7 @@ class HallRobot:
         self.name = name
         self.level = level
         self.status = SupplyStatus.UNKNOWN
+        self.current_a = math.nan
         self.at = at
         # The position by the odometry, if it differs.
         self.odometry = None
@@ -91,7 +92,10 @@ class HallRobot:
         self.core = WorkerCore(hall.now_ns, Duty(self.gauge), self, ROADMAP, self.charging, survey)
 
     def step(self, now_ns):
-        self.gauge.read(now_ns, BatteryReading(self.level, power_supply_status=self.status))
+        reading = BatteryReading(
+            self.level, current=self.current_a, power_supply_status=self.status
+        )
+        self.gauge.read(now_ns, reading)
         odometry = self.odometry or self.at
         self.core.locate(now_ns, RobotLocation(now_ns, *self.at, 0.0, (*odometry, 0.0)))
         self.results += filter(None, [self.core.step(now_ns)])

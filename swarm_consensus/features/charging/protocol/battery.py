@@ -115,6 +115,11 @@ class BatteryGauge:
         return self._status.reported is Supply.NO_POWER
 
     @property
+    def drains(self) -> bool:
+        """Whether a measured current confirms `denies_power`; a status may be a constant."""
+        return self.denies_power and self._readings.drains
+
+    @property
     def estimated_from(self) -> str:
         """What the level is estimated from, or '' if it is measured."""
         if self.mode is not GaugeMode.ESTIMATED:

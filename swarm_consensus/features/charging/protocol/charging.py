@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 import math
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
@@ -23,6 +23,11 @@ from swarm_consensus.features.charging.protocol.need import CALL_AHEAD, ChargeNe
 from swarm_consensus.features.charging.protocol.parking import NO_SPOT, WaitingSpot
 from swarm_consensus.features.charging.protocol.power import Power
 from swarm_consensus.features.charging.protocol.queue import ChargerQueue, QueueRequest, QueueStage
+from swarm_consensus.features.charging.protocol.status import (
+    QUEUE_CODE,
+    ChargingStatus,
+    unconfirmed,
+)
 from swarm_consensus.features.charging.protocol.visit import ChargerVisit, VisitStage
 from swarm_consensus.features.charging.protocol.ways import ChargerWays
 from swarm_consensus.features.driving.protocol.calls import EndCallback
@@ -71,13 +76,6 @@ class RobotSituation:
     blocked: BlockedFloor | None = None
     may_charge: bool = True
     must_charge: bool = False
-
-
-class ChargingStatus(NamedTuple):
-    """What a robot does about its battery: a code for programs, and a sentence."""
-
-    code: str
-    text: str
 
 
 class Charging:
@@ -192,12 +190,19 @@ class Charging:
                 return ChargingStatus('no_charger', self.stranded)
             if self.off_duty:
                 awaited = self.queue.charger or 'a charger'
-                return ChargingStatus('charger_queue', f'it waits for {awaited}')
+                return ChargingStatus(QUEUE_CODE, f'it waits for {awaited}')
             return None
         name = visit.charger.name
+        if visit.power is None and visit.has_lost_power:
+            return unconfirmed(name, 'it must dock again')
         if visit.power is None:
             doing = 'drives to' if visit.docked is None else 'docks at'
             return ChargingStatus('to_charger', f'it {doing} {name}')
+        if visit.power.is_unconfirmed:
+            denies = self.gauge.denies_power
+            return unconfirmed(
+                name, 'its battery reports no power' if denies else 'its level is not rising'
+            )
         if visit.power.state is not Power.CHARGING:
             return ChargingStatus('charging', f'it waits for power at {name}')
         text = f'it charges at {name}'

@@ -15,6 +15,10 @@ PROOF = 0.02
 FALL = 0.015
 # A drive affects the level for this long after its end.
 LAG_NS = 2 * CONFIRM_NS
+# A robot counts as charging for this long after docking or a rise, without further evidence.
+TRUST_NS = 60 * SECOND
+# A level that moves in coarse steps may take this many times its last step's time for the next.
+STEP_TOLERANCE = 1.5
 
 
 class Power(Enum):
@@ -50,6 +54,9 @@ class PowerWatch:
         # A status without power counts from this time on.
         self._power_due_ns = now_ns + round(gauge.settings.dock_power_timeout * SECOND)
         self._risen_ns = now_ns
+        # The last rise shows a charge for this long.
+        self._trust_ns = TRUST_NS
+        self._stepped_ns = now_ns
         # The first level that counts, the level at `_risen_ns`, and the highest level.
         self._first: float | None = None
         self._mark = 0.0
@@ -60,12 +67,29 @@ class PowerWatch:
         """Whether the battery has gained enough to show that the charger works."""
         return self._first is not None and self._peak >= self._first + PROOF
 
+    @property
+    def is_unconfirmed(self) -> bool:
+        """Whether nothing shows a charge, and the short wait of a first attempt is over."""
+        has_waited = self._is_retry or self._stepped_ns - self._docked_ns >= TRUST_NS
+        return self.state is not Power.CHARGING and has_waited
+
+    @property
+    def keeps_draining(self) -> bool:
+        """Whether the robot has docked again, and its current and level still show no charge."""
+        has_waited = self._stepped_ns - self._docked_ns >= TRUST_NS
+        return self._is_retry and has_waited and self._gauge.drains and not self._has_risen
+
+    @property
+    def _has_risen(self) -> bool:
+        return self._first is not None and self._mark > self._first
+
     def is_overdue(self, now_ns: int) -> bool:
         """Return whether no rise was seen for `charge_timeout`."""
         return now_ns - self._risen_ns > self._timeout_ns
 
     def step(self, now_ns: int) -> None:
         """Update `state`."""
+        self._stepped_ns = now_ns
         level = self._gauge.level(now_ns)
         if level is None:
             self.state = Power.AWAITED
@@ -85,6 +109,7 @@ class PowerWatch:
         self._peak = max(self._peak, level)
         if level >= self._mark + RISE:
             self._mark = level
+            self._trust_ns = max(TRUST_NS, round(STEP_TOLERANCE * (now_ns - self._risen_ns)))
             self._risen_ns = now_ns
         self.state, self.reason = self._judge(now_ns, level)
 
@@ -108,6 +133,11 @@ class PowerWatch:
             if level >= FULL_MIN:
                 return Power.FULL, ''
             return Power.STALLED, f'its battery did not rise in {self._timeout_ns / SECOND:g} s'
-        has_risen = self._first is not None and self._mark > self._first
-        charges = (has_risen or gauge.has_power) and level >= self._peak
-        return Power.CHARGING if charges and not gauge.denies_power else Power.AWAITED, ''
+        charges = gauge.has_power or self._rises(now_ns, level)
+        return Power.CHARGING if charges else Power.AWAITED, ''
+
+    def _rises(self, now_ns: int, level: float) -> bool:
+        """Return whether the level alone shows that the battery charges now."""
+        # Only a clear gain outweighs a status that denies power.
+        has_risen = self.has_gained if self._gauge.denies_power else self._has_risen
+        return has_risen and level >= self._peak and now_ns - self._risen_ns <= self._trust_ns

@@ -86,6 +86,7 @@ class _Sample:
     level: float
     supply: Supply
     rise_per_s: float | None
+    drains: bool
 
 
 class RecentReadings:
@@ -116,7 +117,8 @@ class RecentReadings:
         self._newest_is_valid = level is not None
         if level is not None:
             self._zero_is_empty = level <= EMPTY_FROM
-            self._samples.append(_Sample(now_ns, level, reading.supply, reading.rise_per_s))
+            drains = reading.current < -CURRENT_MIN_A
+            self._samples.append(_Sample(now_ns, level, reading.supply, reading.rise_per_s, drains))
         self.expire(now_ns)
 
     def recall(self, level: float) -> None:
@@ -170,6 +172,11 @@ class RecentReadings:
     def rise_per_s(self) -> float | None:
         """The lowest rise that the recent currents give; None if no reading gives one."""
         return min(filter(None, (each.rise_per_s for each in self._samples)), default=None)
+
+    @property
+    def drains(self) -> bool:
+        """Whether all recent readings have a discharging current."""
+        return all(each.drains for each in self._samples)
 
     def _level_of(self, now_ns: int, reading: BatteryReading) -> float | None:
         ratio = math.nan

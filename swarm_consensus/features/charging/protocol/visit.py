@@ -17,7 +17,7 @@ from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.features.charging.protocol.battery import FULL_MIN, BatteryGauge
 from swarm_consensus.features.charging.protocol.dock import AWAY_M, DockBelief, UndockAnswer
 from swarm_consensus.features.charging.protocol.errand import Errand, ErrandKind
-from swarm_consensus.features.charging.protocol.power import Power, PowerWatch
+from swarm_consensus.features.charging.protocol.power import RISE, Power, PowerWatch
 from swarm_consensus.features.site.locations import Location
 
 # The pause after a failed drive or call. It doubles with each failed attempt, up to the limit.
@@ -59,13 +59,21 @@ class VisitFailure:
     reached: bool
 
 
+@value
+class _PowerLoss:
+    """When an attempt ended without power, and the level at that time."""
+
+    at_ns: int
+    level: float
+
+
 @dataclass(slots=True)
 class _Attempts:
     """The failures since the visit began, or since the battery last gained."""
 
     drives: int = 0
     docks: int = 0
-    has_lost_power: bool = False
+    first_loss: _PowerLoss | None = None
 
 
 @dataclass(slots=True)
@@ -112,6 +120,11 @@ class ChargerVisit:
     def docked(self) -> Location | None:
         """The charger in whose dock the robot may be."""
         return None if self._dock is None else self._dock.charger
+
+    @property
+    def has_lost_power(self) -> bool:
+        """Whether an attempt has ended without power, and the battery has not gained since."""
+        return self._attempts.first_loss is not None
 
     def errand(self, now_ns: int) -> Errand | None:
         """Return what the robot should be doing now."""
@@ -200,7 +213,7 @@ class ChargerVisit:
         self.stage = stage
         self.power = None
         if stage is VisitStage.CHARGING:
-            self.power = PowerWatch(now_ns, self._gauge, is_retry=self._attempts.has_lost_power)
+            self.power = PowerWatch(now_ns, self._gauge, is_retry=self.has_lost_power)
         elif stage is VisitStage.DRIVING:
             self.excuse_delay(now_ns)
 
@@ -263,9 +276,7 @@ class ChargerVisit:
             self._attempts = _Attempts()
         level = self._gauge.level(now_ns) or 0.0
         # Some chargers end a charge below 100 % by switching off; docking again does not help.
-        is_cut_off = (
-            power.state is Power.LOST and level >= FULL_MIN and self._attempts.has_lost_power
-        )
+        is_cut_off = power.state is Power.LOST and level >= FULL_MIN and self.has_lost_power
         if here is not None and math.dist(here, self.charger.point) > AWAY_M:
             # A person or a mission has moved the robot.
             self.end(now_ns)
@@ -277,8 +288,19 @@ class ChargerVisit:
             # Without a dock, the robot can do nothing different in another attempt.
             self._give_up(now_ns, power.reason, reached=True)
         elif power.state in (Power.LOST, Power.STALLED):
-            self._attempts.has_lost_power = True
-            self._fail_attempt(now_ns, power.reason)
+            self._end_powerless_attempt(now_ns, level, power.reason)
+
+    def _end_powerless_attempt(self, now_ns: int, level: float, reason: str) -> None:
+        """Dock again, unless the battery has been draining for `charge_timeout` despite that."""
+        gauge = self._gauge
+        first = self._attempts.first_loss or _PowerLoss(now_ns, level)
+        self._attempts.first_loss = first
+        # A level that merely stands may be a coarse one, so it gets all attempts.
+        drains = gauge.drains or level <= first.level - RISE
+        if drains and now_ns - first.at_ns >= gauge.settings.charge_timeout * SECOND:
+            self._give_up(now_ns, reason, reached=True)
+        else:
+            self._fail_attempt(now_ns, reason)
 
     def _judge_undocking(self, now_ns: int) -> None:
         """Act on a call to undock after which the robot may still be docked."""

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.features.charging.protocol.status import UNCONFIRMED_CODE
 from swarm_consensus.features.tasks.finding_kinds import (
     WORKER_PAUSED,
     WORKER_SILENT,
@@ -30,7 +31,14 @@ PAUSES_WINDOW_S = 300
 # A Nav2 that restarts every minute stays reported between its restarts.
 NAV2_LOSS_S = 120
 # Reason codes of pauses that are no problem.
-_INTENDED = (STOP_CODE, PARK_ALL_CODE, OUT_OF_SERVICE_CODE, SENT_TO_CHARGE_CODE, 'charging')
+_INTENDED = (
+    STOP_CODE,
+    PARK_ALL_CODE,
+    OUT_OF_SERVICE_CODE,
+    SENT_TO_CHARGE_CODE,
+    'charging',
+    UNCONFIRMED_CODE,
+)
 
 
 class WorkerFindings:

@@ -7,6 +7,7 @@ from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus, KeyValue
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.ros.silent_topics import findings_value, missing_transform
+from swarm_consensus.features.charging.protocol.status import CHARGING_CODES
 from swarm_consensus.features.driving.inputs.report import input_finding
 from swarm_consensus.features.driving.node.input_monitor import InputMonitor
 from swarm_consensus.features.driving.protocol.refusal import SENSORS_OFF, TaskRefusal
@@ -17,8 +18,6 @@ from swarm_consensus.features.tasks.worker.findings import worker_findings
 DIAGNOSTICS_DEPTH = 10
 # Period of the log message about a robot that does not stop.
 REPEAT_S = 10.0
-# Refusals that are no problem.
-CHARGING_CODES = ('charger_queue', 'to_charger', 'charging')
 
 
 class WorkerDiagnostics:

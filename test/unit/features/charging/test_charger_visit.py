@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import pytest
 from swarm_testing.charging_hall import CHARGERS, Hall
+from swarm_testing.finding_codes import produces
 
 from swarm_consensus.features.charging.protocol.board import HOLDERS
 from swarm_consensus.features.charging.protocol.readings import SupplyStatus
 from swarm_consensus.features.driving.protocol.calls import CallEnd
 from swarm_consensus.features.tasks.protocol.execution.execution import ExecutionPlan
 from swarm_consensus.features.tasks.protocol.execution.gate_hold import IN_DOCK
+from swarm_consensus.features.tasks.worker.findings import worker_findings
 
 IN_THE_DOCK = CHARGERS[0].ahead(0.7)
 
@@ -137,8 +139,53 @@ def test_robot_that_loses_power_says_so_and_docks_again_at_once(sign):
         assert robot.text == 'it waits for power at c0' and not robot.calls
         robot.level -= 0.015
     hall.run(7)
-    assert robot.calls == ['undock', 'drive', 'dock'] and robot.text == 'it waits for power at c0'
+    assert robot.calls == ['undock', 'drive', 'dock'] and robot.code == 'charge_unconfirmed'
     assert not robot.findings
+
+
+@produces('charger-faulty')
+def test_robot_that_drains_on_its_first_visit_docks_again_says_so_and_tries_another_charger():
+    hall = Hall(2, 0.15, dock_m=0.7, charge_timeout=300.0)
+    (robot,) = hall.robots
+    robot.current_a = -0.4
+    assert hall.run(35) == ['charge_unconfirmed'] and robot.calls.count('dock') == 2
+    first = robot.charging.queue.charger
+    assert robot.text == f'it is not seen to charge at {first}: its battery reports no power'
+    assert not robot.findings and robot.core.activity() != 'charging'
+    hall.run(60)
+    (finding,) = worker_findings(robot.core, hall.now_ns)
+    assert finding.text.startswith(f'{first} does not charge r0')
+    hall.run(260)
+    assert robot.charging.queue.charger not in ('', first) and robot.findings == ['charger-faulty']
+
+
+def test_robot_that_has_only_a_level_gives_up_a_charger_at_which_it_falls():
+    hall, robot = one_robot(0.18, charge_timeout=300.0)
+    assert hall.run(70) == ['charge_unconfirmed'] and not robot.findings
+    for _ in range(2):
+        robot.level -= 0.01
+        assert hall.run(290) != ['charging']
+    assert 'charger-faulty' in robot.findings and robot.calls.count('dock') == 2
+
+
+@pytest.mark.parametrize('status', [SupplyStatus.UNKNOWN, SupplyStatus.DISCHARGING])
+@pytest.mark.parametrize(('step', 'step_s'), [(0.01, 200), (0.05, 400)])
+def test_slow_charge_in_coarse_steps_is_no_fault(status, step, step_s):
+    hall, robot = one_robot(0.15, charge_timeout=300.0)
+    robot.status = status
+    hall.run(70)
+    assert robot.code == 'charge_unconfirmed'
+    for _ in range(3):
+        for _ in range(step_s // 10):
+            hall.run(10)
+            assert not robot.findings
+        robot.level += step
+    assert hall.run(10) == ['charging']
+
+
+def test_level_that_stops_rising_is_no_longer_a_charge():
+    hall, robot = charging_robot(SupplyStatus.UNKNOWN, charge_timeout=300.0)
+    assert hall.run(70) == ['charge_unconfirmed'] and not robot.calls
 
 
 def test_reading_that_runs_ahead_slowly_is_no_loss_of_power():

@@ -195,7 +195,7 @@ class WorkerCore:
         if self._task is not None:
             return shift.WORKING
         if charging_code:
-            return shift.QUEUEING if charging_code == 'charger_queue' else shift.CHARGING
+            return shift.CHARGING if charging_code == 'to_charger' else shift.QUEUEING
         if self._is_lent or self._driver.taken_over or self._load:
             return shift.WORKING
         return shift.UNAVAILABLE if self.duty.refusal(now_ns) else shift.IDLE
