@@ -36,3 +36,11 @@ ROBOT_STRANDED = FindingKind(
     fix='charge it by hand, or repair or free a charger; check its docking server',
     button='serviceReporter',
 )
+BATTERY_LOW = FindingKind(
+    'battery-low',
+    FindingGroup.WORK,
+    meaning='a robot stands with its battery below `battery_reserve`, and does not charge; for '
+    'example, it is out of service, parked or stopped',
+    fix='send it to charge, end what holds it, or charge it by hand',
+    button='chargeReporter',
+)

@@ -126,6 +126,8 @@ class Charging:
         self._turn_ns: int | None = None
         # The charger near which `_spot` was chosen, or ''.
         self._waits_near = ''
+        # Whether the robot queued, or could go on with its visit, at the last view of the board.
+        self._seeks_charger = False
 
     @staticmethod
     def applies(site: Site | None, gauge: BatteryGauge) -> bool:
@@ -178,6 +180,13 @@ class Charging:
         if self._level < empty and not self.gauge.sag.is_unknown:
             return 'its battery is nearly empty, and it is not on a charger'
         return ''
+
+    def is_provided_for(self, now_ns: int) -> bool:
+        """Return whether the robot is connected to a charger, or has time to wait for its turn."""
+        if self.visit.power is not None:
+            return True
+        has_time = (self._level or 0.0) >= DANGER_SHARE * self.gauge.settings.battery_reserve
+        return has_time and self._seeks_charger and self.queue.board.connected(now_ns)
 
     @property
     def status(self) -> ChargingStatus | None:
@@ -386,6 +395,7 @@ class Charging:
             and not self.visit.stuck
         )
         queues = is_able and need.urgency >= Urgency.EARLY
+        self._seeks_charger = queues or (is_able and self.visit.charger is not None)
         is_urgent = need.urgency >= Urgency.URGENT or (queues and self._keeps_turn)
         entry = ChargeEntry(
             level=round(self._published_level(), 3),

@@ -42,7 +42,8 @@ const BUTTONS = {
   driveRobot: onSubject(manualButton),
   driveOrShowRobot: onSubject((robot) => [manualButton(robot), sheetButton('robot', robot)]),
   serviceReporter: onReporter(serviceButton),
-  chargeReporter: onReporter(chargeButton),
+  // No robot drives to a charger while all are parked.
+  chargeReporter: onReporter((robot) => !collection('fleet').get('')?.parked && chargeButton(robot)),
   driveReporter: onReporter(manualButton),
   releaseRobots: () => changeButton('Release the robots', releaseParked),
   showQuestions: () => pageButton('Show the questions', 'searches'),

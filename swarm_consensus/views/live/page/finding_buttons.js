@@ -1,6 +1,7 @@
 // Written by `make generate` from each FindingKind that has a button.
 
 export const BUTTON_OF_CODE = {
+  'battery-low': 'chargeReporter',
   'charger-blocked': 'chargeReporter',
   'charger-faulty': 'chargeReporter',
   'charger-held': 'freeCharger',

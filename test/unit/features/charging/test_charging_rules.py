@@ -104,7 +104,7 @@ def test_silent_robot_loses_its_turn_but_not_its_charger():
     holder.level = 0.1
     assert hall.run(600)[0] == 'no_charger'
     assert holder.findings == ['robot-stranded', 'charger-held']
-    assert silent.findings == [], 'a robot that is cut off cannot judge others'
+    assert silent.findings == ['battery-low'], 'a robot that is cut off cannot judge others'
 
 
 def test_half_of_an_idle_fleet_charges_early_and_stays_on_duty():
@@ -190,6 +190,12 @@ def test_invalid_entries_are_ignored_and_replaced(junk):
     assert hall.run(10) == ['charging']
 
 
+@pytest.mark.parametrize(('level', 'findings'), [(0.15, []), (0.09, ['battery-low'])])
+def test_robot_in_the_queue_reports_its_battery_at_half_of_its_reserve(level, findings):
+    hall = Hall(1, 0.08, level, charge_timeout=300.0)
+    assert hall.run(50)[1] == 'charger_queue' and hall.robots[1].findings == findings
+
+
 def test_long_stop_during_docking_is_no_fault_of_the_charger():
     hall = Hall(1, 0.1)
     (robot,) = hall.robots
@@ -197,7 +203,7 @@ def test_long_stop_during_docking_is_no_fault_of_the_charger():
     assert hall.run(10) == ['to_charger'] and robot.charging.visit.docked
     robot.core.hold(hall.now_ns, 'a fleet stop')
     hall.run(400)
-    assert not robot.findings
+    assert robot.findings == ['battery-low']
     del robot.dock
     robot.core.hold(hall.now_ns, None)
     assert hall.run(10) == ['charging']

@@ -167,6 +167,11 @@ class WorkerCore:
         """Return how long the robot has had goals without moving; 0 unless that is a problem."""
         return self._progress.stall.reported_s(now_ns)
 
+    @property
+    def moved_ns(self) -> int:
+        """When the robot last drove or turned."""
+        return self._progress.moved_ns
+
     def take_sample(self) -> ShiftSample:
         """Return a sample for the shift log."""
         outcomes = tuple(self._outcomes)
@@ -186,7 +191,7 @@ class WorkerCore:
         charging_code = self._charging_code()
         if charging_code == 'charging':
             return shift.CHARGING
-        if self._errands.is_suspended or self._hindrance(now_ns) or charging_code == 'no_charger':
+        if self._errands.is_suspended or self.hindrance(now_ns) or charging_code == 'no_charger':
             return shift.UNAVAILABLE
         if self.directed.directive.order and not charging_code:
             return shift.UNAVAILABLE
@@ -221,15 +226,15 @@ class WorkerCore:
         """Return why the robot takes no tasks."""
         if self.charging and self._task and self._task.plan.step == PICKUP:
             # A pickup that is interrupted needs a person, so the battery waits for its end.
-            return self._hindrance(now_ns)
+            return self.hindrance(now_ns)
         if (directive := self.directed.directive).order and self._task is None:
             progress = self.directed.progress(self.charging)
             for_order = TaskRefusal(directive.code(progress.state), progress.text)
             has_arrived = progress.state is OrderState.ARRIVED and self.position is not None
-            return for_order if has_arrived else self._hindrance(now_ns) or for_order
+            return for_order if has_arrived else self.hindrance(now_ns) or for_order
         for_charging = self.charging.refusal() if self.charging else None
         off_floor = self._floor.refusal
-        return self._hindrance(now_ns) or off_floor or for_charging or self.duty.refusal(now_ns)
+        return self.hindrance(now_ns) or off_floor or for_charging or self.duty.refusal(now_ns)
 
     @property
     def off_duty(self) -> bool:
@@ -243,7 +248,7 @@ class WorkerCore:
             return self.charging.range_m(unlimited_m)
         return self.duty.range_m(now_ns, unlimited_m)
 
-    def _hindrance(self, now_ns: int) -> TaskRefusal | None:
+    def hindrance(self, now_ns: int) -> TaskRefusal | None:
         """Return why the robot cannot drive at all, not even to a charger."""
         if self.gate_hold:
             return TaskRefusal('nav2_runaway', f'it must not move: {self.gate_hold}')
@@ -343,7 +348,7 @@ class WorkerCore:
         kind = self.directed.directive.kind
         if charging is None and kind is DirectiveKind.NONE:
             return None
-        hindered = self._errands.is_suspended or self._driver.taken_over or self._hindrance(now_ns)
+        hindered = self._errands.is_suspended or self._driver.taken_over or self.hindrance(now_ns)
         if charging is not None:
             situation = RobotSituation(
                 self.located,
