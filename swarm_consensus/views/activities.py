@@ -36,6 +36,8 @@ class ActivityKind(Enum):
     """The state behind the words, for a symbol or a colour."""
 
     WORKING = 'working'
+    # It has work, but stands until a robot, a person or its mission lets it continue.
+    WAITING = 'waiting'
     # Nothing is wrong, and the robot has no task.
     IDLE = 'idle'
     # It must not move. That does not say that it is at rest.
@@ -50,8 +52,9 @@ _KINDS: dict[str, ActivityKind] = {
     ActivityCode.WORKING: ActivityKind.WORKING,
     ActivityCode.LOADED: ActivityKind.WORKING,
     ActivityCode.MISSION: ActivityKind.WORKING,
-    ActivityCode.WAITS_FOR_ROBOT: ActivityKind.WORKING,
-    ActivityCode.AWAITS_CONFIRMATION: ActivityKind.WORKING,
+    ActivityCode.WAITS_FOR_ROBOT: ActivityKind.WAITING,
+    ActivityCode.AWAITS_CONFIRMATION: ActivityKind.WAITING,
+    ActivityCode.BLOCKED: ActivityKind.UNAVAILABLE,
     ActivityCode.WAITS_FOR_CHARGER: ActivityKind.IDLE,
     ActivityCode.CHARGING: ActivityKind.IDLE,
     ActivityCode.NEEDS_PERSON: ActivityKind.UNAVAILABLE,
@@ -90,6 +93,7 @@ def activities(view: SwarmView) -> dict[str, RobotActivity]:
     any_open = any(task.status == 'OPEN' for task in view.work.tasks)
     listing = view.right_of_way
     routes = {x.robot: route_words(x) for x in listing.routes} if listing else {}
+    standing = {x.robot for x in listing.routes if x.state != 'driving'} if listing else set()
     summaries = view.work.fleet.robots
     loads = {line.carrier: line.task for line in view.work.tasks if line.carrier}
     found = {}
@@ -108,6 +112,9 @@ def activities(view: SwarmView) -> dict[str, RobotActivity]:
             or _waiting_load(load)
             or _idle(view, row, duty, any_open)
         )
+        is_lent = summary is not None and summary.activity == ActivityCode.MISSION
+        if kind is ActivityKind.WORKING and is_lent and row.robot in standing:
+            kind = ActivityKind.WAITING
         if load and load not in text:
             text += f'; has the load of {load}'
         if listing and not (listing.problem or is_off) and (words := routes.get(row.robot)):

@@ -114,6 +114,10 @@ class Behaviour:
     """A leader tells the followers of their commit before it applies the entries."""
     skips_steps_for_replies: bool = True
     """A reply to the leader that changes nothing does not step the protocols."""
+    avoids_taken_places: bool = True
+    """A robot that stands for long blocks its floor for bids and routes, and reasons name it."""
+    confirms_at_place: bool = True
+    """A step cannot be confirmed while its robot is away, and the robot's activity says so."""
 
     def limited_to(self, format_max: int) -> Behaviour:
         """Return the behaviour of a robot that uses no format above `format_max`."""
@@ -154,6 +158,8 @@ RELEASE_0_5 = replace(
     moves_idle_votes=False,
     sends_commit_before_apply=False,
     skips_steps_for_replies=False,
+    avoids_taken_places=False,
+    confirms_at_place=False,
 )
 RELEASE_0_4 = replace(
     RELEASE_0_5,

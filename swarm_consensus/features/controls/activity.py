@@ -2,16 +2,20 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from typing import NamedTuple
 
+from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.features.controls.listing import ActivityCode, RobotSummary
+from swarm_consensus.features.controls.waits import RobotWaits, WaitChain
 from swarm_consensus.features.routes.protocol.table import RouteTable
 from swarm_consensus.features.tasks.protocol.control_values import OrderState, RobotAction
 from swarm_consensus.features.tasks.protocol.explainer import MISSION_CODE
 from swarm_consensus.features.tasks.protocol.itinerary import DISOWNED, DROPOFF, PICKUP
-from swarm_consensus.features.tasks.protocol.record import TaskStatus
+from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
 from swarm_consensus.features.tasks.protocol.roster_values import Availability
-from swarm_consensus.features.tasks.protocol.state import StateWithTasks
+from swarm_consensus.features.tasks.protocol.state import StateWithTasks, with_tasks
+from swarm_consensus.features.tasks.runtime.explain import carrier_absence
 
 
 class _Words(NamedTuple):
@@ -27,49 +31,124 @@ CHARGING_WORDS = {
     'charging': _Words(ActivityCode.CHARGING, 'charging'),
     'no_charger': _Words(ActivityCode.NEEDS_PERSON, 'reaches no charger'),
 }
+# The activities that claim progress, and so are replaced while the robot stands.
+_MAY_WAIT = (ActivityCode.WORKING, ActivityCode.LOADED, ActivityCode.MISSION)
 
 
-def robot_summary(
-    state: StateWithTasks, robot: str, *, reachable: bool, stopped: str
-) -> RobotSummary:
+class FleetActivities:
     """
-    Return the activity of a robot.
+    The activities according to one robot, until it applies the next entry.
 
-    :param reachable: whether the robot can update the log; if not, the log may be out of date.
-    :param stopped: the stops in force, or ''.
+    :param reachable: the robots that can update the log; for the others, it may be out of date.
     """
-    controls = state.controls
-    load = state.tasks.loads.get(robot, '')
-    task = load or next(iter(state.tasks.tasks_of(robot)), '')
-    may_be_off = controls.may_be_off(robot)
-    if not reachable and may_be_off:
-        words = _Words(ActivityCode.OUT_OF_SERVICE, 'out of service', 'it is off, or out of reach')
-    elif not reachable:
-        words = _Words(ActivityCode.UNKNOWN, 'not reachable', 'the log may be out of date')
-    elif stopped:
-        words = _Words(ActivityCode.STOPPED, 'told to stop', stopped)
-    else:
-        words = (
+
+    def __init__(self, core: Core, reachable: Collection[str]) -> None:
+        self._core = core
+        self._state = with_tasks(core.state)
+        self._reachable = reachable
+        self._waits = RobotWaits(core)
+
+    def summary(self, robot: str) -> RobotSummary:
+        """Return the activity of a robot."""
+        state = self._state
+        words = self._words(robot)
+        if words.code in _MAY_WAIT:
+            words = self._wait(robot, words) or words
+        text = words.text
+        load = state.tasks.loads.get(robot, '')
+        if load and load not in text:
+            verb = 'may have' if state.tasks.step_of(load) == PICKUP else 'has'
+            text += f'; {verb} the load of {load}'
+        row = state.controls.orders.get(robot)
+        return RobotSummary(
+            robot=robot,
+            activity=words.code.value,
+            text=text,
+            reason=words.reason,
+            task=_task_of(state, robot),
+            order=row.order.action.name.lower() if row else '',
+            progress=_progress(state, robot, robot in self._reachable),
+            may_be_off=state.controls.may_be_off(robot),
+        )
+
+    def _words(self, robot: str) -> _Words:
+        """Return the activity, without regard to other robots."""
+        state = self._state
+        if robot not in self._reachable:
+            if state.controls.may_be_off(robot):
+                reason = 'it is off, or out of reach'
+                return _Words(ActivityCode.OUT_OF_SERVICE, 'out of service', reason)
+            return _Words(ActivityCode.UNKNOWN, 'not reachable', 'the log may be out of date')
+        if stopped := self._core.interlock.stopped:
+            return _Words(ActivityCode.STOPPED, 'told to stop', stopped)
+        load = state.tasks.loads.get(robot, '')
+        if away := carrier_absence(self._core, load):
+            return self._away_from_confirmation(robot, load, away)
+        return (
             _waiting_load(state, load)
-            or _work(state, robot, task)
+            or _work(state, robot)
             or _order(state, robot)
             or _availability(state, robot)
         )
-    text = words.text
-    if load and load not in text:
-        verb = 'may have' if state.tasks.step_of(load) == PICKUP else 'has'
-        text += f'; {verb} the load of {load}'
-    row = controls.orders.get(robot)
-    return RobotSummary(
-        robot=robot,
-        activity=words.code.value,
-        text=text,
-        reason=words.reason,
-        task=task,
-        order=row.order.action.name.lower() if row else '',
-        progress=_progress(state, robot, reachable),
-        may_be_off=may_be_off,
-    )
+
+    def _away_from_confirmation(self, robot: str, load: str, away: str) -> _Words:
+        state = self._state
+        if not state.controls.awaits_confirmation(state.tasks, load):
+            return _needs_person(state.tasks.live[load])
+        if state.controls.parked and (parking := _order(state, robot)):
+            return parking
+        words = _availability(state, robot)
+        if words.code is not ActivityCode.LOADED:
+            return words
+        return _Words(ActivityCode.LOADED, f'returns with the load of {load}', away)
+
+    def _wait(self, robot: str, words: _Words) -> _Words | None:
+        """Return the activity of a robot that should move, if it stands."""
+        book = self._state.tasks
+        task = _task_of(self._state, robot)
+        if task and book.live[task].status is TaskStatus.STOPPING:
+            return None
+        if not self._core.behaviour.avoids_taken_places:
+            return _direct_wait(self._state, robot, words)
+        if chain := self._waits.chain(robot):
+            return _Words(ActivityCode.WAITS_FOR_ROBOT, words.text, self._chain_text(chain))
+        if task and (blockage := self._waits.blockage(robot, book.live[task])):
+            return _Words(ActivityCode.BLOCKED, f'cannot continue with {task}', blockage)
+        return None
+
+    def _chain_text(self, chain: WaitChain) -> str:
+        """Return for whom a robot waits, and what the robot at the root of the wait does."""
+        root = chain.root
+        text = f'it waits for {", ".join(chain.ahead)}'
+        if root not in chain.ahead:
+            text += f', behind {root}'
+        words = self._words(root)
+        if words.code in _MAY_WAIT and (wait := self._root_blockage(root)):
+            return f'{text} ({root}: {wait})'
+        if words.code in (ActivityCode.FREE, ActivityCode.NO_WORKER):
+            stay = 'it stays at its goal' if self._waits.stays(root) else ''
+            cause = self._waits.hindrance(root) or stay
+            return f'{text} ({root}: {cause})' if cause else text
+        return f'{text} ({root}: {words.text})'
+
+    def _root_blockage(self, root: str) -> str:
+        task = _task_of(self._state, root)
+        return self._waits.blockage(root, self._state.tasks.live[task]) if task else ''
+
+
+def _task_of(state: StateWithTasks, robot: str) -> str:
+    """Return the task whose load a robot has, or else the one that it holds, or ''."""
+    return state.tasks.loads.get(robot) or next(iter(state.tasks.tasks_of(robot)), '')
+
+
+def _direct_wait(state: StateWithTasks, robot: str, words: _Words) -> _Words | None:
+    """Return the wait of a task's holder as release 0.5 did."""
+    view = state.of(RouteTable).view
+    route = view.routes.get(robot)
+    stands = route is not None and route.reached == route.held
+    if state.tasks.tasks_of(robot) and stands and (others := view.waiting_for(robot)):
+        return _Words(ActivityCode.WAITS_FOR_ROBOT, words.text, f'it waits for {", ".join(others)}')
+    return None
 
 
 def _progress(state: StateWithTasks, robot: str, reachable: bool) -> str:
@@ -97,13 +176,17 @@ def _waiting_load(state: StateWithTasks, load: str) -> _Words | None:
         return None if state.controls.parked else words
     if trip.resumable and record.reason != DISOWNED and record.failures < record.attempts_max:
         return None
-    return _Words(
-        ActivityCode.NEEDS_PERSON, f'needs a person for the load of {load}', record.reason
-    )
+    return _needs_person(record)
 
 
-def _work(state: StateWithTasks, robot: str, task: str) -> _Words | None:
+def _needs_person(record: TaskRecord) -> _Words:
+    text = f'needs a person for the load of {record.name}'
+    return _Words(ActivityCode.NEEDS_PERSON, text, record.reason)
+
+
+def _work(state: StateWithTasks, robot: str) -> _Words | None:
     book = state.tasks
+    task = _task_of(state, robot)
     row = state.roster.rows.get(robot)
     if not book.tasks_of(robot) or (row and row.description.availability is Availability.SILENT):
         return None
@@ -111,16 +194,9 @@ def _work(state: StateWithTasks, robot: str, task: str) -> _Words | None:
     if record.status is TaskStatus.STOPPING:
         return _Words(ActivityCode.WORKING, f'giving up {task}', record.reason)
     if book.step_of(task) == DROPOFF:
-        words = _Words(ActivityCode.LOADED, f'carries the load of {task}')
-    else:
-        verb = 'working on' if record.status is TaskStatus.STARTED else 'assigned to'
-        words = _Words(ActivityCode.WORKING, f'{verb} {task}')
-    view = state.of(RouteTable).view
-    route = view.routes.get(robot)
-    stands = route is not None and route.reached == route.held
-    if stands and (others := view.waiting_for(robot)):
-        return _Words(ActivityCode.WAITS_FOR_ROBOT, words.text, f'it waits for {", ".join(others)}')
-    return words
+        return _Words(ActivityCode.LOADED, f'carries the load of {task}')
+    verb = 'working on' if record.status is TaskStatus.STARTED else 'assigned to'
+    return _Words(ActivityCode.WORKING, f'{verb} {task}')
 
 
 def _order(state: StateWithTasks, robot: str) -> _Words | None:

@@ -31,7 +31,7 @@ from swarm_consensus.features.tasks.protocol.itinerary import APPROACH, DROPOFF,
 from swarm_consensus.features.tasks.protocol.priorities import priority_of
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
 from swarm_consensus.features.tasks.protocol.state import with_tasks
-from swarm_consensus.features.tasks.runtime.distances import distances_of
+from swarm_consensus.features.tasks.runtime.distances import fleet_distances
 from swarm_consensus.features.tasks.runtime.explain import EXPLAIN_STEPS
 
 # The pace is the time of a drive, divided by that of its shortest path at full speed.
@@ -72,8 +72,9 @@ class TaskEstimates:
     """The estimates of one robot."""
 
     def __init__(self, core: Core) -> None:
+        self._core = core
         self._state = with_tasks(core.state)
-        self._distances = distances_of(core)
+        self._distances = fleet_distances(core)
         self._deliveries: deque[_Delivery] = deque(maxlen=DELIVERIES_KEPT)
         # When each robot set off with its load, in committed time.
         self._set_off_ms: dict[str, int] = {}
@@ -97,6 +98,7 @@ class TaskEstimates:
     def seconds(self, reachable: Collection[str]) -> dict[str, float]:
         """Return the time until each task is done; a task without an estimate is missing."""
         found: dict[str, float] = {}
+        self._distances = fleet_distances(self._core)
         # The paths that are computed by then are cached, so the next call gets further.
         with self._distances.limited(EXPLAIN_STEPS), suppress(DistancesPending):
             self._update_pace()

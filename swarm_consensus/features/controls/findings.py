@@ -16,6 +16,7 @@ from swarm_consensus.features.controls.finding_kinds import (
 )
 from swarm_consensus.features.controls.listing import RobotSummary
 from swarm_consensus.features.tasks.protocol.state import with_tasks
+from swarm_consensus.features.tasks.runtime.explain import carrier_absence
 
 # A failure of an order is reported after this long, since the robot tries again.
 FAILED_S = 10
@@ -61,12 +62,16 @@ class ControlFindings:
         book = self._state.tasks
         if overdue := sorted(filter(self._is_overdue, book.loads.values())):
             trip = book.itineraries[overdue[0]]
+            step = f"the {trip.step} of '{trip.task}'"
+            text = (
+                f'{trip.carrier} still waits for a person to confirm {step} at {trip.place.title}'
+            )
+            fix = f'check the load, and run `swarm tasks confirm {shlex.quote(trip.task)}`'
+            if away := carrier_absence(self._core, trip.task):
+                text = f'{step} is still not confirmed, and {away}'
+                fix = f'wait until the robot has returned; then {fix}'
             yield CONFIRMATION_OVERDUE.finding(
-                f'{trip.carrier} still waits for a person to confirm the {trip.step} of '
-                f"'{trip.task}' at {trip.place.title}" + and_more(len(overdue), 'transport'),
-                f'check the load, and run `swarm tasks confirm {shlex.quote(trip.task)}`',
-                shared=True,
-                about=trip.task,
+                text + and_more(len(overdue), 'transport'), fix, shared=True, about=trip.task
             )
 
     def _is_overdue(self, task: str) -> bool:

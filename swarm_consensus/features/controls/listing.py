@@ -18,6 +18,7 @@ class ActivityCode(StrEnum):
     NEEDS_PERSON = 'needs_person'
     MISSION = 'mission'
     WAITS_FOR_ROBOT = 'waits_for_robot'
+    BLOCKED = 'blocked'
     WAITS_FOR_CHARGER = 'waits_for_charger'
     CHARGING = 'charging'
     PARKING = 'parking'

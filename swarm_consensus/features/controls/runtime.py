@@ -14,7 +14,7 @@ from swarm_consensus.core.runtime.features import Feature, ticks_until
 from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.state.replicated import Applied
 from swarm_consensus.features.controls import messages
-from swarm_consensus.features.controls.activity import robot_summary
+from swarm_consensus.features.controls.activity import FleetActivities
 from swarm_consensus.features.controls.estimates import TaskEstimates
 from swarm_consensus.features.controls.finding_kinds import ALARM_PENDING
 from swarm_consensus.features.controls.findings import ControlFindings
@@ -40,6 +40,7 @@ from swarm_consensus.features.tasks.protocol.directive import ParkingState
 from swarm_consensus.features.tasks.protocol.explanations import UNKNOWN
 from swarm_consensus.features.tasks.protocol.operations import TaskResultStatus
 from swarm_consensus.features.tasks.runtime.commands import CONTROLS
+from swarm_consensus.features.tasks.runtime.explain import confirmation_refusal
 from swarm_consensus.features.tasks.runtime.locations import locations_of
 
 # The period of this robot's activity, and of the attempts to commit an alarm.
@@ -127,7 +128,8 @@ class ControlFeature(Feature):
         if self._has_alarm and not self._core.log_writer.paused_by_full_disk:
             alarm = ParkAll(True, f'the topic park_all of {self._robot}')
             self._core.proposals.propose(CHANGE, alarm, self._on_alarm_ended)
-        own = self._summary(self._robot, self._core.raft.has_quorum)
+        reachable = [self._robot] if self._core.raft.has_quorum else []
+        own = FleetActivities(self._core, reachable).summary(self._robot)
         controls = self._state.controls
         activity = messages.OwnActivity(
             own.activity, tuple(sorted(filter(controls.may_be_off, controls.orders)))
@@ -179,18 +181,13 @@ class ControlFeature(Feature):
         core = self._core
         return {self._robot, *core.members.alive(now_ns)} if core.raft.has_quorum else set()
 
-    def _summary(self, robot: str, reachable: bool) -> RobotSummary:
-        return robot_summary(
-            self._state, robot, reachable=reachable, stopped=self._core.interlock.stopped
-        )
-
     def _summaries(self, now_ns: int) -> tuple[RobotSummary, ...]:
         """Return the members that work, drive or have an order. The others may be fixed cameras."""
         state = self._state
-        reachable = self._reachable(now_ns)
+        activities = FleetActivities(self._core, self._reachable(now_ns))
         mobile = {*state.roster.rows, *state.controls.orders, *state.of(RouteTable).view.routes}
         robots = sorted(mobile.intersection(self._core.log_members.robots))
-        return tuple(self._summary(robot, robot in reachable) for robot in robots)
+        return tuple(map(activities.summary, robots))
 
     def _outlooks(self, now_ns: int) -> Iterator[TaskOutlook]:
         book = self._state.tasks
@@ -226,6 +223,9 @@ class ControlFeature(Feature):
         task = book.loads.get(self._robot, '')
         if not self._state.controls.awaits_confirmation(book, task):
             outputs.append(Notice('confirm_button is ignored: no step waits for it', warning=True))
+            return
+        if refusal := confirmation_refusal(self._core, task):
+            outputs.append(Notice(f'confirm_button is ignored: {refusal}', warning=True))
             return
 
         def ended(outcome: object) -> None:

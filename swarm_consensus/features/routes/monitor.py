@@ -25,8 +25,8 @@ from swarm_consensus.features.routes.fitness import pose_findings
 from swarm_consensus.features.routes.listing import ClosedArea, RouteListResponse, RouteState
 from swarm_consensus.features.routes.messages import RoutePose
 from swarm_consensus.features.routes.protocol.operations import FloorClosure
-from swarm_consensus.features.routes.protocol.parking import owners_near, wanted_steps
-from swarm_consensus.features.routes.protocol.view import RobotRoute, RouteView
+from swarm_consensus.features.routes.protocol.view import RouteView
+from swarm_consensus.features.routes.route_states import ObservedRoute, observe_routes
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.tasks.protocol.state import with_tasks
 from swarm_consensus.features.tasks.runtime.locations import locations_of
@@ -54,18 +54,9 @@ class _Episode:
     at: PointMm
 
 
-@value
-class _Observed:
-    """A route with its state, as in RouteState."""
-
-    route: RobotRoute
-    state: str
-    waits_for: tuple[str, ...] = ()
-
-    @property
-    def episode(self) -> _Episode:
-        route = self.route
-        return _Episode(route.robot, self.state, route.points[route.reached])
+def _episode_of(observed: ObservedRoute) -> _Episode:
+    route = observed.route
+    return _Episode(route.robot, observed.state, route.points[route.reached])
 
 
 class WaitCause(Enum):
@@ -107,7 +98,7 @@ class RouteMonitor:
             status=status,
             reason=reason,
             index=self._core.state.index,
-            routes=tuple(self._describe(view, each, now_ns) for each in _observe_all(view)),
+            routes=tuple(self._describe(view, each, now_ns) for each in observe_routes(view)),
             areas=tuple(_area_of(view.closures[name]) for name in sorted(view.closures)),
             manual=view.manual,
         )
@@ -128,7 +119,7 @@ class RouteMonitor:
         self, view: RouteView, inactive: str, cause: WaitCause | None, now_ns: int
     ) -> Iterator[Finding]:
         """Yield the findings; `cause` is why this robot has no route."""
-        observed = _observe_all(view)
+        observed = observe_routes(view)
         causes = []
         # Without a quorum, this robot's copy of the log may be out of date.
         if inactive and self._core.raft.has_quorum:
@@ -162,9 +153,9 @@ class RouteMonitor:
         return [each for each in found if now_ns - since_ns[each.code] >= UNFIT_S * SECOND]
 
     def _update_times(
-        self, observed: list[_Observed], causes: list[WaitCause], now_ns: int
+        self, observed: list[ObservedRoute], causes: list[WaitCause], now_ns: int
     ) -> None:
-        episodes = [each.episode for each in observed if each.state in _TIMED_STATES]
+        episodes = [_episode_of(each) for each in observed if each.state in _TIMED_STATES]
         for episode in episodes:
             if episode.state == 'waiting' and episode in self._since_ns:
                 self._waited_ns[episode.robot] += now_ns - self._observed_ns
@@ -176,7 +167,7 @@ class RouteMonitor:
         return (now_ns - self._since_ns.get(key, now_ns)) / SECOND
 
     def _lost_finding(
-        self, view: RouteView, observed: list[_Observed], now_ns: int
+        self, view: RouteView, observed: list[ObservedRoute], now_ns: int
     ) -> Finding | None:
         """Return a finding about the lost robot that blocks the most others."""
         if unlocated := view.unlocated():
@@ -204,18 +195,21 @@ class RouteMonitor:
         fix = f'bring it back, or remove it and run `swarm routes clear {robot}`'
         return ROBOT_LOST.finding(text, fix, shared=True, about=robot)
 
-    def _is_retired(self, lost: _Observed, observed: list[_Observed]) -> bool:
+    def _is_retired(self, lost: ObservedRoute, observed: list[ObservedRoute]) -> bool:
         """Return whether a robot was switched off out of service, and hinders no other."""
         robot = lost.route.robot
         hinders = lost.route.unconfirmed or _queue(robot, observed)
         return with_tasks(self._core.state).controls.may_be_off(robot) and not hinders
 
     def _conflict_finding(
-        self, view: RouteView, observed: list[_Observed], now_ns: int
+        self, view: RouteView, observed: list[ObservedRoute], now_ns: int
     ) -> Finding | None:
         """Return a finding about the first conflict that lasts."""
         for each in observed:
-            if each.state == 'conflict' and self._duration_s(each.episode, now_ns) >= CONFLICT_S:
+            if (
+                each.state == 'conflict'
+                and self._duration_s(_episode_of(each), now_ns) >= CONFLICT_S
+            ):
                 others = ', '.join(each.waits_for)
                 place = self._describe(view, each, now_ns).place
                 text = f'{each.route.robot} and {others} hold the same floor {place}'
@@ -232,7 +226,7 @@ class RouteMonitor:
         distance_m, name = min(distances, default=(math.inf, ''))
         return name if distance_m <= NEAR_M else ''
 
-    def _describe(self, view: RouteView, observed: _Observed, now_ns: int) -> RouteState:
+    def _describe(self, view: RouteView, observed: ObservedRoute, now_ns: int) -> RouteState:
         route = observed.route
         points = [point_to_metres(each) for each in route.points[route.reached :]]
         goal = route.goal - route.reached
@@ -247,7 +241,7 @@ class RouteMonitor:
             clearance=to_metres(route.clearance),
             near=self._location_near(route.points[route.held]),
             waits_for=observed.waits_for,
-            seconds=self._duration_s(observed.episode, now_ns),
+            seconds=self._duration_s(_episode_of(observed), now_ns),
             waits_at=self.waits_at(view, route.robot, observed.waits_for),
             waited=self._waited_ns[route.robot] / SECOND,
         )
@@ -258,43 +252,7 @@ def _area_of(closure: FloorClosure) -> ClosedArea:
     return ClosedArea(closure.name, edge=not closure.area, corners=corners, why=closure.reason)
 
 
-def _observe_all(view: RouteView) -> list[_Observed]:
-    return [_observe(view, view.routes[robot]) for robot in sorted(view.routes)]
-
-
-def _observe(view: RouteView, route: RobotRoute) -> _Observed:
-    if route.lost:
-        return _Observed(route, 'lost')
-    if route.robot in view.manual:
-        return _Observed(route, 'manual')
-    if route.conflicts:
-        # A robot that is driven by hand only passes by, so that conflict is no fault.
-        passing = set(route.conflicts) <= set(view.manual)
-        return _Observed(route, 'waiting' if passing else 'conflict', route.conflicts)
-    if unlocated := view.unlocated():
-        return _Observed(route, 'waiting', unlocated)
-    if route.paused and route.reached == route.goal:
-        return _Observed(route, 'at_goal')
-    if route.reached < route.held:
-        return _Observed(route, 'driving')
-    others = tuple(sorted({*view.waiting_for(route.robot), *_blockers(view, route)}))
-    return _Observed(route, 'waiting' if others or route.wanted else 'idle', others)
-
-
-def _blockers(view: RouteView, route: RobotRoute) -> tuple[str, ...]:
-    """Return the robots whose routes end on the path that a robot without a route wants."""
-    if not route.wanted:
-        return ()
-    steps = [
-        (other, step)
-        for other in view.routes.values()
-        if other is not route and other.held == len(other.points) - 1
-        for step in wanted_steps(other.held_points)
-    ]
-    return owners_near(steps, wanted_steps(route.wanted), route.clearance)
-
-
-def _queue(robot: str, observed: list[_Observed]) -> list[str]:
+def _queue(robot: str, observed: list[ObservedRoute]) -> list[str]:
     """Return the robots that wait for one, directly or behind another."""
     found = {robot}
     pending = [robot]

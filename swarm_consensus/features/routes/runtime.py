@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.geometry.types import Point, point_to_metres
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import NEVER, Feature, ticks_until
@@ -25,6 +26,7 @@ from swarm_consensus.features.routes.protocol.parking import waiting_behind
 from swarm_consensus.features.routes.protocol.plans import NoRouteReason
 from swarm_consensus.features.routes.protocol.table import RouteTable
 from swarm_consensus.features.routes.protocol.view import RouteView
+from swarm_consensus.features.routes.standstills import Standstills
 from swarm_consensus.features.site.blockages import FloorState
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.tasks.protocol.directive import ParkingState
@@ -43,8 +45,10 @@ class RouteFeature(Feature):
         self._core = core
         self._settings = core.config.of(SiteSettings)
         self._monitor = RouteMonitor(core)
-        self._blockages = BlockageWatch(core.config.robot)
+        self._standstills = core.shared(Standstills)
+        self._blockages = BlockageWatch(core.config.robot, self._standstills)
         self._floor = core.shared(FloorState)
+        self._floor.position_of = self._position_of
         self._searches = core.shared(RobotSearches)
         self._parking = core.shared(ParkingState)
         self._progress = ProgressRelay(core)
@@ -100,9 +104,7 @@ class RouteFeature(Feature):
         if self._is_path_due(view, stopped, now_ns):
             self._publish_path(self._runner.step(view, stopped, now_ns, outputs), now_ns, outputs)
             if not self._runner.refusal() and self._core.behaviour.reports_blockages:
-                self._floor.blocked = self._blockages.observe(view, now_ns)
-                agent = self._runner.agent
-                self._floor.lacks_route = agent is not None and agent.lacks_route
+                self._share_blockages(view, stopped, now_ns)
                 self._publish_demand(view, now_ns, outputs)
                 self._runner.new_disk.store()
                 self._share_with_controls(now_ns)
@@ -138,6 +140,22 @@ class RouteFeature(Feature):
         if self._progress.leading_term and self.view.routes:
             ticks = min(ticks, ticks_until(round(BATCH_S * SECOND), 0, tick_ns))
         return ticks
+
+    def _share_blockages(self, view: RouteView, stopped: bool, now_ns: int) -> None:
+        floor = self._floor
+        if self._core.behaviour.avoids_taken_places:
+            is_halted = stopped or not self._core.raft.has_quorum
+            self._standstills.observe(view, now_ns, is_halted=is_halted)
+        floor.blocked = self._blockages.observe(view, now_ns)
+        floor.blocked_for_others = self._blockages.with_own_floor(view, floor.blocked)
+        agent = self._runner.agent
+        floor.lacks_route = agent is not None and agent.lacks_route
+        if agent is not None:
+            agent.planning.takes_place = floor.blocked_for_others is not None
+
+    def _position_of(self, robot: str) -> Point | None:
+        route = self.view.routes.get(robot)
+        return None if route is None else point_to_metres(route.points[route.reached])
 
     def _share_with_controls(self, now_ns: int) -> None:
         pose = self._runner.located_pose(now_ns)

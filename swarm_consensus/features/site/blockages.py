@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from enum import Enum, auto
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import PointMm
+from swarm_consensus.core.geometry.types import Point, PointMm
 
 # A text names at most this many blockages.
 _NAMED_MAX = 3
@@ -20,8 +20,10 @@ class BlockageKind(Enum):
     AREA = auto()
     # The ends of one edge of the graph.
     EDGE = auto()
-    # The path that a robot holds, and does not leave.
+    # The path that a robot holds, and cannot leave because it is lost or in conflict.
     ROBOT = auto()
+    # The same for a robot that can drive, but stands for long.
+    STANDING_ROBOT = auto()
 
 
 @value
@@ -34,9 +36,14 @@ class Blockage:
     clearance_mm: int = 0
 
     @property
+    def is_standing_robot(self) -> bool:
+        """Whether the blockage ends when its robot drives on."""
+        return self.kind is BlockageKind.STANDING_ROBOT
+
+    @property
     def title(self) -> str:
         """The blockage as a message names it."""
-        if self.kind is BlockageKind.ROBOT:
+        if self.kind in (BlockageKind.ROBOT, BlockageKind.STANDING_ROBOT):
             return f'the floor that {self.name} holds'
         return f"the closed {self.kind.name.lower()} '{self.name}'"
 
@@ -48,6 +55,16 @@ class BlockedFloor:
     blockages: tuple[Blockage, ...]
     clearance_mm: int = 0
 
+    @property
+    def standing_robots(self) -> frozenset[str]:
+        """The robots that block floor by standing."""
+        return frozenset(each.name for each in self.blockages if each.is_standing_robot)
+
+    def without_standing_robots(self) -> BlockedFloor | None:
+        """Return the other blockages; None if there are none."""
+        others = tuple(each for each in self.blockages if not each.is_standing_robot)
+        return BlockedFloor(others, self.clearance_mm) if others else None
+
 
 @dataclass(slots=True)
 class FloorState:
@@ -55,11 +72,15 @@ class FloorState:
     What right of way tells the other features of its robot; get it from `Core.shared`.
 
     :param blocked: None if all floor is open.
+    :param blocked_for_others: the same with this robot's own floor; None unless it stands for long.
     :param lacks_route: whether the planner has found no route to the robot's goal.
+    :param position_of: returns where a robot last was on its route; None if it has no route.
     """
 
     blocked: BlockedFloor | None = None
+    blocked_for_others: BlockedFloor | None = None
     lacks_route: bool = False
+    position_of: Callable[[str], Point | None] = lambda robot: None
 
 
 def titles_of(blockages: Iterable[Blockage]) -> str:

@@ -6,6 +6,7 @@ from random import Random
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.behaviour import Behaviour
+from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.features.routes.protocol import operations as ops
 from swarm_consensus.features.routes.protocol.agent_state import (
@@ -65,6 +66,8 @@ class RoutePlanning:
         self._behaviour = behaviour
         # Whether an operator wants the robot on the nearest parking spot; set by the runtime.
         self.must_park = False
+        # Whether the robot has stood for long; set by the runtime.
+        self.takes_place = False
         self.retries = RouteRetries(random)
         self._improvement = ImprovementTimer()
 
@@ -88,6 +91,8 @@ class RoutePlanning:
         if goal.point is None or goal.park_next or goal.is_unreachable:
             goal.park_next = False
             self._park_if_needed(row, route, goal, must_replace)
+        elif self.takes_place and route.is_at(goal) and not (route.prepared or goal.prepare_next):
+            self._end_route_at_goal(view, row, route, goal)
         elif must_replace or not route.leads_to(goal):
             self._start_search(route, goal, goal.point)
         elif goal.prepare_next and route.is_at(goal):
@@ -196,6 +201,35 @@ class RoutePlanning:
             self._improvement.due_s = self._input.now_s + IMPROVE_S
         elif goal.failure:
             self.retries.back_off(self._input.now_s)
+
+    def _end_route_at_goal(
+        self, view: RouteView, row: RobotRoute, route: ActiveRoute, goal: AgentGoal
+    ) -> None:
+        """
+        Give up the way from the goal to a parking spot, so that no robot queues behind this one.
+
+        Only a yield cuts the routes of those robots; they then plan around this one, or park. It
+        also ends the pause, so a second proposal restores that.
+        """
+        start = route.tracker.reached
+        ticket = self._pending.new_ticket()
+        proposal = PendingProposal(start, goal.number)
+        if not route.has_ended or self._pending.proposals:
+            give_up = ops.YieldFloor(self._robot, view.version, ticket, start=start, keep=0)
+            self._pending.propose(give_up, proposal)
+        elif not row.paused:
+            stay = ops.ProposeRoute(
+                self._robot,
+                view.version,
+                ticket,
+                start=start,
+                keep=0,
+                moves=(),
+                work_ms=round(goal.work_s * MS_PER_S),
+                speed=row.speed,
+                pause=True,
+            )
+            self._pending.propose(stay, proposal)
 
     def _is_held_up(self, view: RouteView, route: ActiveRoute) -> bool:
         """Return whether the held floor ends before the goal, because of another robot."""

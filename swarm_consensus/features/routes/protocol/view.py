@@ -99,6 +99,11 @@ class RobotRoute:
         """The points from `reached` to `held`."""
         return self.points[self.reached : self.held + 1]
 
+    @property
+    def is_at_goal(self) -> bool:
+        """Whether the robot has reached its goal, and stays there."""
+        return self.paused and self.reached == self.goal
+
     def key_of(self, step: int) -> int:
         """Return the key of one of the route's steps."""
         return self.slot * STRIDE + step

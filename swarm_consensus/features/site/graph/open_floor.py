@@ -1,5 +1,5 @@
 """
-Paths around closed floor and lost robots.
+Paths around closed floor, and around robots that are lost or stand for long.
 
 The rules are those of the planner of routes, so that a robot takes only work that it can reach. A
 robot keeps half its clearance from an area, and may leave one only towards the nearest border. It
@@ -28,7 +28,7 @@ from swarm_consensus.core.geometry.segments import (
     rows_of,
     same_as,
 )
-from swarm_consensus.core.geometry.types import Point, point_to_mm
+from swarm_consensus.core.geometry.types import Point, PointMm, point_to_mm
 from swarm_consensus.features.site.blockages import Blockage, BlockageKind, BlockedFloor
 from swarm_consensus.features.site.graph.paths import EdgeMatrix
 from swarm_consensus.features.site.graph.roadmap import Roadmap
@@ -57,10 +57,10 @@ class OpenFloor:
         self.reversed_edges = EdgeMatrix(open_graph, roadmap.lanes, reverse=True)
         _, self.regions = connected_components(self.edges.lengths_m, connection='strong')
 
-    def covering(self, point: Point) -> list[Blockage]:
-        """Return the blockages that keep a robot from standing on a point."""
-        at = rows_of([Segment.at(point_to_mm(point))])
-        return [each for each in self.blockages if self._blocks(each, at).any()]
+    def covering(self, *path: Point) -> list[Blockage]:
+        """Return the blockages that keep a robot from a point, or from the path over several."""
+        steps = _steps_of(tuple(map(point_to_mm, path)))
+        return [each for each in self.blockages if self._blocks(each, steps).any()]
 
     def usable(self, point: Point, waypoints: Sequence[int], *, leaving: bool) -> list[int]:
         """Return those of a point's waypoints over which a robot can leave it, or arrive at it."""
@@ -157,6 +157,10 @@ def _is_near(blockage: Blockage, segments: Ints, distance_mm: int) -> Mask:
         return near_box(segments, points[0], points[1], distance_mm)
     if blockage.kind is BlockageKind.EDGE:
         return same_as(segments, points[0], points[1])
-    steps = rows_of(Segment.between(*each) for each in pairwise((points[0], *points)))
-    near, _ = close_pairs(segments, steps, distance_mm)
+    near, _ = close_pairs(segments, _steps_of(points), distance_mm)
     return np.isin(np.arange(len(segments)), near)
+
+
+def _steps_of(points: Sequence[PointMm]) -> Ints:
+    """Return the segments of a path, beginning with one of length 0 on its first point."""
+    return rows_of(Segment.between(*each) for each in pairwise((points[0], *points)))

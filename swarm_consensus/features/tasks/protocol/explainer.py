@@ -3,14 +3,19 @@
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Collection, Iterable
+from collections.abc import Callable, Collection, Iterable
 import difflib
 
+from swarm_consensus.core.base.behaviour import CURRENT, Behaviour
 from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.base.values import replace, value
+from swarm_consensus.core.geometry.types import Point
+from swarm_consensus.features.charging.protocol.status import CHARGING_CODES
+from swarm_consensus.features.tasks.protocol.absence import absence
 from swarm_consensus.features.tasks.protocol.allocation.distances import (
     STRAIGHT,
     DistancesPending,
+    Obstruction,
     TaskDistances,
     end_position,
     position,
@@ -49,8 +54,6 @@ NAMED_MAX = 5
 MAY_REPEAT = 'its mission ran before a restore or a recovery, and may already have moved this load'
 
 _PENDING = 'its path is not computed yet'
-# Reason codes of a robot that charges, or is about to.
-_CHARGING = ('charger_queue', 'to_charger', 'charging')
 
 
 @value
@@ -90,6 +93,7 @@ class WorkExplainer:
     :param distances: the distances by this robot's map.
     :param aging_ms: see `task_ranks`.
     :param repeats: the transports that wait because their missions may have done them before.
+    :param position_of: see `FloorState`.
     :ivar workers: all known workers, sorted by robot.
     :ivar queue: None until it is needed. It is costly, so a caller may supply a recent one.
     """
@@ -107,6 +111,8 @@ class WorkExplainer:
         aging_ms: int = 0,
         repeats: Collection[str] = (),
         controls: OperatorControls,
+        position_of: Callable[[str], Point | None] = lambda robot: None,
+        behaviour: Behaviour = CURRENT,
     ) -> None:
         self._book = book
         self._roster = roster
@@ -117,6 +123,8 @@ class WorkExplainer:
         self._aging_ms = aging_ms
         self._repeats = repeats
         self._controls = controls
+        self._position_of = position_of
+        self._behaviour = behaviour
         self.queue: TaskQueue | None = None
         rows = {name: row for name, row in roster.rows.items() if name in members or name in alive}
         robots = sorted({*rows, *book.robots_on_duty})
@@ -170,6 +178,11 @@ class WorkExplainer:
             return _Activity(WorkerActivity.PAUSED, description.code, description.reason)
         if description.robot not in self._book.robots_on_duty:
             return _Activity(WorkerActivity.UNKNOWN, 'no_duty', 'it has no duty in the log')
+        load = self._book.loads.get(description.robot)
+        if load and not busy and self._behaviour.avoids_taken_places:
+            is_unconfirmed = self._controls.awaits_confirmation(self._book, load)
+            waits = 'waits for a confirmation of' if is_unconfirmed else 'has the load of'
+            return _Activity(WorkerActivity.BUSY, description.code, f"it {waits} '{load}'")
         if busy or description.code == MISSION_CODE:
             return _Activity(WorkerActivity.BUSY, description.code, description.reason)
         return _Activity(WorkerActivity.IDLE, description.code, description.reason)
@@ -177,7 +190,7 @@ class WorkExplainer:
     def charges(self, robot: str) -> bool:
         """Return whether a robot is reachable, and charges or is about to."""
         summary = self._summaries.get(robot)
-        return robot in self._alive and summary is not None and summary.code in _CHARGING
+        return robot in self._alive and summary is not None and summary.code in CHARGING_CODES
 
     def awaits_confirmation(self, task: str) -> bool:
         """Return whether a transport waits for a confirmation, and its robot is reachable."""
@@ -250,16 +263,19 @@ class WorkExplainer:
             return _Cause(TaskCause.LOAD_WAITING, text, (robot,))
         if self.awaits_confirmation(record.name):
             text = f'{robot} waits for a person to confirm the {trip.step} at {place}'
+            away = absence(self._roster, trip, self._position_of(robot))
+            if away and self._behaviour.confirms_at_place:
+                text = f'{away}; a person must confirm the {trip.step} when it has returned'
             return _Cause(TaskCause.CONFIRMATION, text, (robot,))
         row = self._roster.rows.get(robot)
         worker = None if row is None else row.description.worker
         if record.holders and worker is not None and trip.step != PICKUP:
             try:
-                blockage = self._distances.blockage(worker, record.task)
+                obstruction = self._distances.obstruction(worker, record.task)
             except DistancesPending:
                 return _Cause(TaskCause.UNKNOWN, f'{robot} has the load; {_PENDING}', (robot,))
-            if blockage:
-                text = f'{robot} has the load for {place}, but {blockage}'
+            if obstruction:
+                text = f'{robot} has the load for {place}, but {self._blocked_text(obstruction)}'
                 return _Cause(TaskCause.CLOSED_OFF, text, (robot,))
         if record.holders:
             doing = 'picks up the load at' if trip.step == PICKUP else 'carries the load to'
@@ -344,12 +360,36 @@ class WorkExplainer:
             undescribed = [each.robot for each in self.workers if not each.described]
             return self._undescribed(task, capable, undescribed)
         connected = [each for each in capable if self._distances.unblocked.has_path(each, task)]
-        blockages = {each.robot: self._distances.blockage(each, task) for each in connected}
-        closed_off = [robot for robot, text in blockages.items() if text and robot in self._alive]
-        on_open_floor = [each for each in connected if each.robot not in closed_off]
-        if closed_off and sum(each.robot in self._alive for each in on_open_floor) < task.robots:
-            return _Cause(TaskCause.CLOSED_OFF, blockages[closed_off[0]], closed_off)
+        blocked = [each for each in connected if self._distances.is_blocked(each, task)]
+        closed_off = [each for each in blocked if each.robot in self._alive]
+        on_open_floor = [each for each in connected if each not in closed_off]
+        if closed_off and (obstruction := self._distances.obstruction(closed_off[0], task)):
+            # The robot that is in the way can reach the task, but not soon.
+            able = {each.robot for each in on_open_floor} - set(obstruction.standing_robots)
+            if sum(robot in self._alive for robot in able) < task.robots:
+                return self._closed_off(obstruction, [each.robot for each in closed_off])
         return self._wait_for(task, self._preferred(record, on_open_floor))
+
+    def _closed_off(self, obstruction: Obstruction, robots: list[str]) -> _Cause:
+        """Explain a task behind blocked floor. Waiting for another task's end is no stall."""
+        causes = obstruction.causes
+        is_queued = all(x.is_standing_robot and self._book.tasks_of(x.name) for x in causes)
+        code = TaskCause.BUSY if is_queued else TaskCause.CLOSED_OFF
+        return _Cause(code, self._blocked_text(obstruction), robots)
+
+    def _blocked_text(self, obstruction: Obstruction) -> str:
+        """Return the text of an obstruction, and why its robots stand."""
+        if not obstruction.standing_robots:
+            return obstruction.text
+        return f'{obstruction.text}; {_listed(map(self._stay_text, obstruction.standing_robots))}'
+
+    def _stay_text(self, robot: str) -> str:
+        summary = self._summaries.get(robot)
+        if summary is not None and summary.tasks:
+            return f"{robot} has the task '{summary.tasks[0]}'"
+        if summary is not None and summary.reason:
+            return _state_text(summary)
+        return f'{robot} has no task, but does not make way'
 
     def _not_due(self, task: Task) -> _Cause | None:
         """Return why no robot may start a task yet, or None."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import contextmanager
 from copy import copy
 from dataclasses import dataclass
@@ -14,7 +14,7 @@ import numpy as np
 from scipy.sparse.csgraph import connected_components
 
 from swarm_consensus.core.geometry.types import Point, Point3
-from swarm_consensus.features.site.blockages import BlockedFloor, titles_of
+from swarm_consensus.features.site.blockages import Blockage, BlockedFloor
 from swarm_consensus.features.site.graph.open_floor import OpenFloor, open_floor
 from swarm_consensus.features.site.graph.paths import EdgeMatrix
 from swarm_consensus.features.site.graph.roadmap import Roadmap
@@ -23,6 +23,7 @@ from swarm_consensus.features.tasks.protocol.allocation.distances import (
     NO_PATH_M,
     DistanceRow,
     DistancesPending,
+    Obstruction,
     TaskDistances,
     end_position,
     position,
@@ -102,11 +103,18 @@ class SiteDistances(TaskDistances):
         # The distances for each robot with a size of its own, and for the others under ''.
         self._by_robot: dict[str, SiteDistances] = {'': self}
         self._entries = lru_cache(POSITIONS_CACHED)(self._find_entries)
+        self._open_all_floor()
+
+    def _open_all_floor(self) -> None:
         self._blocked: BlockedFloor | None = None
         # None while no floor is blocked.
         self._open: OpenFloor | None = None
         # None until floor is first blocked.
         self._unblocked: SiteDistances | None = None
+        # A standing robot is not in its own way, so these robots get distances that ignore all
+        # standing robots. Those are None until a robot first stands.
+        self._standing_robots: frozenset[str] = frozenset()
+        self._for_standing_robots: SiteDistances | None = None
         self._reset_caches()
 
     def _reset_caches(self) -> None:
@@ -131,6 +139,8 @@ class SiteDistances(TaskDistances):
 
     def of_robot(self, robot: str) -> SiteDistances:
         """See `TaskDistances`."""
+        if self._for_standing_robots is not None and robot in self._standing_robots:
+            return self._for_standing_robots.of_robot(robot)
         return self._by_robot.get(robot) or self._by_robot['']
 
     @property
@@ -145,8 +155,15 @@ class SiteDistances(TaskDistances):
         self._blocked = blocked
         sizes = dict.fromkeys(self._by_robot.values())
         if self._unblocked is None:
-            self._keep_unblocked_copies(sizes)
+            for sized, unblocked in self._unblocked_copies().items():
+                sized._unblocked = unblocked
+        standing_robots = frozenset() if blocked is None else blocked.standing_robots
+        if blocked is not None and standing_robots:
+            self._for_standing_robots = self._for_standing_robots or self.unblocked_copy()
+            self._for_standing_robots.block(blocked.without_standing_robots())
         for sized in sizes:
+            sized._standing_robots = standing_robots
+            sized._for_standing_robots = self._for_standing_robots
             if blocked is None:
                 sized._open = None
             else:
@@ -156,24 +173,47 @@ class SiteDistances(TaskDistances):
             sized._reset_caches()
         return True
 
-    def _keep_unblocked_copies(self, sizes: Collection[SiteDistances]) -> None:
-        copies = {sized: copy(sized) for sized in sizes}
-        by_robot = {robot: copies[sized] for robot, sized in self._by_robot.items()}
-        for sized, unblocked in copies.items():
-            unblocked._by_robot = by_robot
-            unblocked._reset_caches()
-            sized._unblocked = unblocked
+    def unblocked_copy(self) -> SiteDistances:
+        """See `TaskDistances`."""
+        return self._unblocked_copies()[self]
 
-    def blockage(self, worker: Worker, task: Task) -> str:
+    def _unblocked_copies(self) -> dict[SiteDistances, SiteDistances]:
+        """Return a copy for each size. The copies share the graphs and the budget."""
+        copies = {sized: copy(sized) for sized in self._by_robot.values()}
+        by_robot = {robot: copies[sized] for robot, sized in self._by_robot.items()}
+        for each in copies.values():
+            each._by_robot = by_robot
+            each._open_all_floor()
+        return copies
+
+    def is_blocked(self, worker: Worker, task: Task) -> bool:
+        """See `TaskDistances`."""
+        own = self.of_robot(worker.robot)
+        if own._open is None or self.has_path(worker, task):
+            return False
+        return own.unblocked.has_path(worker, task)
+
+    def obstruction(self, worker: Worker, task: Task) -> Obstruction | None:
         """See `TaskDistances`."""
         own = self.of_robot(worker.robot)
         floor = own._open
-        if floor is None or self.has_path(worker, task) or not own.unblocked.has_path(worker, task):
-            return ''
-        reaches_start = own.connected(position(worker), position(task))
-        place = end_position(task) if reaches_start else position(task)
-        causes = floor.covering(place[:2]) or floor.blockages
-        return f'{titles_of(causes)} blocks the way to {shown(place)}'
+        if floor is None or not self.is_blocked(worker, task):
+            return None
+        start = position(worker)
+        place = position(task)
+        if own.connected(start, place):
+            start = place
+            place = end_position(task)
+        causes = floor.covering(place[:2]) or own._possible_causes(floor, start, place)
+        return Obstruction(tuple(causes), place)
+
+    def _possible_causes(self, floor: OpenFloor, start: Point3, goal: Point3) -> Sequence[Blockage]:
+        """Return the blockages, or with standing robots only those on the shortest path."""
+        if not self._standing_robots:
+            return floor.blockages
+        self._spend(self._size, SEARCH_LOOKUPS)
+        path = self._roadmap.path(self._entries(start[:2]).place, self._entries(goal[:2]).place)
+        return (floor.covering(*path) if path else ()) or floor.blockages
 
     @contextmanager
     def limited(self, factor: int = 1) -> Iterator[None]:

@@ -1,4 +1,4 @@
-"""Hands back a task that closed floor or a lost robot keeps this robot from."""
+"""Hands back a task that this robot cannot reach, because of closed floor or a taken place."""
 
 from __future__ import annotations
 
@@ -57,4 +57,5 @@ class ClosedOffTasks:
             # The robot may have arrived, and then finishes its work.
             return ''
         task = held.planned or held.record.task
-        return self._distances.blockage(worker, task)
+        obstruction = self._distances.obstruction(worker, task)
+        return '' if obstruction is None else obstruction.text

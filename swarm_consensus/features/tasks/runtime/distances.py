@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.features.site.blockages import FloorState
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.tasks.protocol.allocation.distances import STRAIGHT, TaskDistances
 
 
 class _Shared:
-    """Holds the one instance of a robot, so that all users share its caches."""
+    """Holds the instances of a robot, so that all users share their caches."""
 
     distances: TaskDistances | None = None
+    for_others: TaskDistances | None = None
 
 
 def distances_of(core: Core) -> TaskDistances:
@@ -23,3 +25,14 @@ def distances_of(core: Core) -> TaskDistances:
 
         shared.distances = SiteDistances.of_site(site)
     return shared.distances or STRAIGHT
+
+
+def fleet_distances(core: Core) -> TaskDistances:
+    """Return the present distances for all robots, in which this robot may be in the way too."""
+    blocked = core.shared(FloorState).blocked_for_others
+    if blocked is None:
+        return distances_of(core)
+    shared = core.shared(_Shared)
+    shared.for_others = shared.for_others or distances_of(core).unblocked_copy()
+    shared.for_others.block(blocked)
+    return shared.for_others

@@ -3,17 +3,21 @@
 from __future__ import annotations
 
 from dataclasses import replace
+import shlex
 
 from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.proposals import OperationKind
 from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.features.site.blockages import FloorState
+from swarm_consensus.features.tasks.protocol.absence import absence
 from swarm_consensus.features.tasks.protocol.explainer import WorkExplainer
+from swarm_consensus.features.tasks.protocol.itinerary import PICKUP
 from swarm_consensus.features.tasks.protocol.operations import TaskResult
 from swarm_consensus.features.tasks.protocol.roster import ROSTER_FORMAT
 from swarm_consensus.features.tasks.protocol.state import with_tasks
-from swarm_consensus.features.tasks.runtime.distances import distances_of
+from swarm_consensus.features.tasks.runtime.distances import distances_of, fleet_distances
 from swarm_consensus.features.tasks.runtime.repeats import possible_repeats
 from swarm_consensus.features.tasks.settings import TaskSettings
 
@@ -31,10 +35,12 @@ def explainer(core: Core, now_ns: int) -> WorkExplainer:
         alive={core.config.robot, *core.members.alive(now_ns)},
         members=core.log_members.robots,
         complete=state.format >= ROSTER_FORMAT,
-        distances=distances_of(core),
+        distances=fleet_distances(core),
         aging_ms=core.config.of(TaskSettings).aging_ns // MILLISECOND,
         repeats=possible_repeats(state),
         controls=state.controls,
+        position_of=core.shared(FloorState).position_of,
+        behaviour=core.behaviour,
     )
 
 
@@ -61,3 +67,24 @@ def with_warning(core: Core, kind: OperationKind) -> OperationKind:
     if not distances_of(core).digest:
         return kind
     return core.shared(_WarningKinds).setdefault(kind, replace(kind, response=response))
+
+
+def carrier_absence(core: Core, task: str) -> str:
+    """Return that the robot of a transport is away from where it awaits a confirmation, or ''."""
+    state = with_tasks(core.state)
+    if not (core.behaviour.confirms_at_place and state.controls.is_held_back(state.tasks, task)):
+        return ''
+    trip = state.tasks.itineraries[task]
+    return absence(state.roster, trip, core.shared(FloorState).position_of(trip.carrier))
+
+
+def confirmation_refusal(core: Core, task: str) -> str:
+    """Return why a step must not be confirmed now, or ''."""
+    away = carrier_absence(core, task)
+    if not away:
+        return ''
+    resolution = 'on-robot' if with_tasks(core.state).tasks.step_of(task) == PICKUP else 'delivered'
+    return (
+        f'{away}; confirm when it has returned, or if the step is done, run '
+        f'`swarm tasks resolve {shlex.quote(task)} {resolution}`'
+    )

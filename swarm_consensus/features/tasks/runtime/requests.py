@@ -34,7 +34,7 @@ from swarm_consensus.features.tasks.runtime.commands import (
     TASKS_WITH_DATA,
     TASKS_WITH_PLACES,
 )
-from swarm_consensus.features.tasks.runtime.explain import with_warning
+from swarm_consensus.features.tasks.runtime.explain import confirmation_refusal, with_warning
 
 # Maximum number of tasks per page.
 RECORDS_MAX = 1_000
@@ -63,6 +63,9 @@ def propose_change(
     operation = request.operation
     kind = with_warning(core, _KINDS.get(type(operation), TASKS))
     reason = _format_refusal(core, operation) or _content_refusal(core, operation) or refusal
+    # A retry gets the result of its first attempt.
+    if isinstance(operation, ConfirmStep) and not core.state.is_duplicate(request.request_id):
+        reason = reason or confirmation_refusal(core, operation.task)
     core.proposals.request(kind, request, now_ns, outputs, reason)
 
 

@@ -33,6 +33,7 @@ SUBJECTS_MAX = 12
 LINKS_MAX = 12
 _TONES = {
     ActivityKind.WORKING: 'busy',
+    ActivityKind.WAITING: '',
     ActivityKind.IDLE: '',
     ActivityKind.HELD: 'warn',
     ActivityKind.UNAVAILABLE: 'warn',

@@ -14,7 +14,7 @@ function robotState(pose, row, task, activity, way) {
   if (row?.problem) return ['troubled', 'no progress'];
   if (row?.blind) return ['troubled', 'sees nothing'];
   if (activity?.kind === 'held') return ['held', activity.text];
-  if (activity?.kind === 'working' && !task) return ['working', activity.text];
+  if (['working', 'waiting'].includes(activity?.kind) && !task) return ['working', activity.text];
   return task ? ['working', way?.text || task.id] : ['idle', way?.text || activity?.text || ''];
 }
 

@@ -37,8 +37,11 @@ function headline(swarm, robots, found) {
   if (!heard.length) return ['unknown', `No robot is heard${swarm.swarm ? '' : ' yet'}.`];
   const all = robots.every((robot) => robot.heard || isOff(robot));
   const online = `${heard.length} of ${counted(robots.length, 'robot')} online`;
-  const working = heard.filter(({ robot }) => activityOf(robot)?.kind === 'working').length;
-  const start = working ? `${online}, ${working} working` : online;
+  const counts = ['working', 'waiting'].map((kind) => {
+    const count = heard.filter(({ robot }) => activityOf(robot)?.kind === kind).length;
+    return count && `${count} ${kind}`;
+  });
+  const start = [online, ...counts].filter(Boolean).join(', ');
   const stop = swarm.stops.length ? 'a stop is in force' : '';
   if (!swarm.has_quorum) {
     return ['bad', `${start}: too few are in contact to decide anything${stop && `, and ${stop}`}.`];
@@ -151,7 +154,7 @@ function robotItem(robot) {
 function ranked(robots) {
   if (robots.length <= ROBOTS_SHOWN) return robots;
   const rank = (robot) => (trouble(robot) ? 0
-    : { unavailable: 1, held: 2, working: 3 }[activityOf(robot.robot)?.kind] ?? 4);
+    : { unavailable: 1, held: 2, waiting: 3, working: 4 }[activityOf(robot.robot)?.kind] ?? 5);
   return [...robots].sort((a, b) => rank(a) - rank(b));
 }
 

@@ -2,11 +2,13 @@
 
 import math
 
-from swarm_testing.depot import Depot
+import pytest
+from swarm_testing.depot import TIMEOUT_NS, Depot
 from swarm_testing.finding_codes import produces
 
 from swarm_consensus.features.controls.messages import ConfirmButton
-from swarm_consensus.features.tasks.messages import TaskRequest
+from swarm_consensus.features.tasks.messages import TaskRequest, TermsRequest
+from swarm_consensus.features.tasks.protocol.control_values import ConfirmStep
 from swarm_consensus.features.tasks.protocol.operations import CancelTask
 
 
@@ -80,3 +82,28 @@ def test_robot_that_waits_for_long_charges_and_comes_back():
     assert depot.run(150, lambda: is_at(depot, 'dock'))
     assert depot.run(300, lambda: is_at(depot, 'west_2'))
     assert depot.confirm('tray')
+
+
+@pytest.mark.rotate(1)
+@pytest.mark.parametrize('right_of_way', [True, False])
+def test_step_is_not_confirmed_while_the_robot_is_away(right_of_way):
+    depot = Depot(
+        1,
+        right_of_way=right_of_way,
+        locations='dock: {at: [0.7, 7.0], charger: true}',
+        simulation='battery_charge_time: 200',
+    )
+    assert depot.add('tray', 'west_2', 'west_1', confirm_dropoff=True, confirm_timeout_ms=5000)
+    assert waits_at(depot, 'dropoff')
+    depot.body('robot_1').battery.level = 0.12
+    assert depot.run(150, lambda: is_at(depot, 'dock'))
+    depot.run(20)
+    assert depot.doing('robot_1').activity == 'charging'
+    assert 'west_1' in depot.why('tray') and 'when it has returned' in depot.why('tray')
+    assert 'wait until the robot has returned' in depot.findings()['confirmation-overdue']
+    response = depot.ask(TermsRequest, ConfirmStep('tray'), '', TIMEOUT_NS)
+    assert response.status.name == 'REFUSED'
+    assert response.reason.endswith('`swarm tasks resolve tray delivered`')
+    depot.swarm.put('robot_1', ConfirmButton(True))
+    assert not depot.finishes('tray', 3)
+    assert depot.resolve('tray', 'DELIVERED') and depot.status('tray') == 'DONE'

@@ -10,8 +10,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.core.base.units import MS_PER_S
+from swarm_consensus.core.base.values import value
 from swarm_consensus.core.geometry.types import Point3
-from swarm_consensus.features.site.blockages import BlockedFloor
+from swarm_consensus.features.site.blockages import Blockage, BlockedFloor, titles_of
 from swarm_consensus.features.tasks.protocol.allocation.values import (
     NUMBER_MAX,
     Task,
@@ -27,6 +28,24 @@ NO_PATH_M = 1e12
 
 class DistancesPending(Exception):
     """The work limit is reached. The results so far are cached, so a retry makes progress."""
+
+
+@value
+class Obstruction:
+    """The blockages that may keep a robot from one place of a task."""
+
+    causes: tuple[Blockage, ...]
+    place: Point3
+
+    @property
+    def text(self) -> str:
+        """The obstruction as a reason."""
+        return f'{titles_of(self.causes)} blocks the way to {shown(self.place)}'
+
+    @property
+    def standing_robots(self) -> list[str]:
+        """The causes that are robots which stand for long."""
+        return [each.name for each in self.causes if each.is_standing_robot]
 
 
 class TaskDistances:
@@ -48,16 +67,24 @@ class TaskDistances:
 
     @property
     def unblocked(self) -> TaskDistances:
-        """The distances that ignore closed floor and lost robots."""
+        """The distances that ignore all blockages."""
         return self
 
     def block(self, blocked: BlockedFloor | None) -> bool:
         """Lead all paths around some floor; return whether that is a change."""
         return False
 
-    def blockage(self, worker: Worker, task: Task) -> str:
-        """Return why blocked floor keeps a robot from a task that it could reach, or ''."""
-        return ''
+    def unblocked_copy(self) -> TaskDistances:
+        """Return distances for which other floor can be blocked."""
+        return self
+
+    def is_blocked(self, worker: Worker, task: Task) -> bool:
+        """Return whether blocked floor keeps a robot from a task that it could reach."""
+        return False
+
+    def obstruction(self, worker: Worker, task: Task) -> Obstruction | None:
+        """Return the causes if `is_blocked`, which may cost a search."""
+        return None
 
     def between(self, start: Point3, goal: Point3) -> float:
         """Return the distance in m, or NO_PATH_M."""

@@ -45,8 +45,6 @@ if TYPE_CHECKING:
 TAKEN_OVER = 'another client has sent the robot a navigation goal'
 # The expected stay on a charger, by which other robots plan their routes.
 CHARGE_S = 600.0
-# The same for a robot that waits for a person.
-DIRECTED_S = 60.0
 # The oldest outcomes are dropped if no shift log takes them.
 OUTCOMES_MAX = 100
 # Codes of the driver's refusals that mean that Nav2 is down.
@@ -374,7 +372,9 @@ class WorkerCore:
         if self.charging is not None and self.charging.stays:
             self._driver.occupy(True, CHARGE_S)
         elif self.directed.stays and self._task is None:
-            self._driver.occupy(True, DIRECTED_S)
+            # The stay has an unknown length. With a long one, the planner would first let the
+            # robots that want this place pass, and lead the robot away from a person who loads it.
+            self._driver.occupy(True, 0.0)
         elif run is not None:
             self._driver.occupy(True, run.plan.stay_ns / SECOND)
         else:
