@@ -108,6 +108,8 @@ class Behaviour:
     """A robot announces its format as soon as it has a new leader, unless the format is in use."""
     elects_early: bool = True
     """A leader that has left or answers no probes is replaced before the election timeout."""
+    shares_alarms: bool = True
+    """A release warns of an active alarm, and a missed alarm does not repeat a "park all"."""
     moves_idle_votes: bool = True
     """The vote of a robot that is out of service goes to a learner, or its order warns."""
     sends_commit_before_apply: bool = True
@@ -155,6 +157,7 @@ RELEASE_0_5 = replace(
     spares_crowded_radio=False,
     announces_format_to_new_leader=False,
     elects_early=False,
+    shares_alarms=False,
     moves_idle_votes=False,
     sends_commit_before_apply=False,
     skips_steps_for_replies=False,

@@ -126,7 +126,11 @@ class ControlMethods(ClientMethods):
     def release(
         self, *, timeout: float = 2.0, request_id: str = ''
     ) -> PollingFuture[ControlOutcome]:
-        """End `park_all`. A stop, and the orders of single robots, stay in force."""
+        """
+        End `park_all`. A stop, and the orders of single robots, stay in force.
+
+        The `reason` of a success warns of an alarm that will park the robots again.
+        """
         return self._change(_Request.RELEASE, '', timeout, request_id)
 
     def add_location(

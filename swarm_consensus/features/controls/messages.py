@@ -49,6 +49,11 @@ class ParkAlarm(FeatureInput):
 
 
 @value
+class ParkAlarmEnded(FeatureInput):
+    """Input: `false` was received on the topic `park_all`."""
+
+
+@value
 class ConfirmButton(FeatureInput):
     """A message on the topic `confirm_button`."""
 
@@ -78,4 +83,4 @@ class OwnActivity(FeatureOutput):
     may_be_off: tuple[str, ...]
 
 
-ControlInput = ControlRequest | FleetListRequest | ParkAlarm | ConfirmButton
+ControlInput = ControlRequest | FleetListRequest | ParkAlarm | ParkAlarmEnded | ConfirmButton

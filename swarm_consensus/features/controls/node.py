@@ -78,7 +78,7 @@ class ControlServices(NodePart):
         )
         self._destroyers.append(self._alarms.destroy)
         # A release has no lasting effect while a latched alarm is true.
-        context.status_observers.append(lambda *_: self._on_alarm(self._alarms.latched))
+        context.status_observers.append(lambda *_: self._repeat_latched_alarm())
 
     def deliver(
         self, output: messages.LocationsChanged | messages.OwnActivity | messages.TopicChange
@@ -98,9 +98,13 @@ class ControlServices(NodePart):
         self._position = position
         self._position_s = time.monotonic()
 
-    def _on_alarm(self, message: Bool | None) -> None:
-        if message is not None and message.data and (driver := self._driver) is not None:
-            driver.put(messages.ParkAlarm())
+    def _on_alarm(self, message: Bool) -> None:
+        if (driver := self._driver) is not None:
+            driver.put(messages.ParkAlarm() if message.data else messages.ParkAlarmEnded())
+
+    def _repeat_latched_alarm(self) -> None:
+        if (latched := self._alarms.latched) is not None and latched.data:
+            self._on_alarm(latched)
 
     def _on_button(self, message: Bool) -> None:
         if (driver := self._driver) is not None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 import zlib
 
@@ -15,6 +15,7 @@ from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.state.replicated import Applied
 from swarm_consensus.features.controls import messages
 from swarm_consensus.features.controls.activity import FleetActivities
+from swarm_consensus.features.controls.alarm import BuildingAlarm
 from swarm_consensus.features.controls.estimates import TaskEstimates
 from swarm_consensus.features.controls.finding_kinds import ALARM_PENDING
 from swarm_consensus.features.controls.findings import ControlFindings
@@ -26,6 +27,7 @@ from swarm_consensus.features.controls.listing import (
 )
 from swarm_consensus.features.controls.refusals import change_refusal, format_refusal
 from swarm_consensus.features.controls.votes import kept_votes_warning
+from swarm_consensus.features.keyvalue.protocol.operations import Event
 from swarm_consensus.features.missions.protocol.state import with_missions
 from swarm_consensus.features.routes.protocol.table import RouteTable
 from swarm_consensus.features.site.locations import Location
@@ -69,12 +71,14 @@ class ControlFeature(Feature):
         self._findings = ControlFindings(core)
         self._parking = core.shared(ParkingState)
         self._out_of_service_order = replace(CHANGE, response=self._respond_about_votes)
+        self._release = replace(CHANGE, response=self._respond_about_alarms)
+        self._alarm = BuildingAlarm(core)
+        # The warning for the last request to release the fleet.
+        self._release_warning = ''
         # What the node has last received.
         self._locations: tuple[Location, ...] | None = None
         self._activity: messages.OwnActivity | None = None
         self._check_due_ns = 0
-        # Whether `park_all` was true, and the log has not taken that yet.
-        self._has_alarm = False
         # When the button was last reported as pressed; None if it is released.
         self._pressed_ns: int | None = None
         # The outputs of proposals that have ended since the last step.
@@ -85,6 +89,9 @@ class ControlFeature(Feature):
         if isinstance(request, messages.ControlRequest):
             refusal = change_refusal(self._core, request)
             kind = self._out_of_service_order if _ends_service(request.operation) else CHANGE
+            if _is_release(request.operation) and self._core.behaviour.shares_alarms:
+                kind = self._release
+                self._note_release(request, now_ns)
             self._core.proposals.request(kind, request, now_ns, outputs, refusal)
         elif isinstance(request, messages.FleetListRequest):
             outputs.append(
@@ -92,11 +99,23 @@ class ControlFeature(Feature):
             )
         elif isinstance(request, messages.ConfirmButton):
             self._on_button(request.pressed, now_ns, outputs)
-        elif not self._has_alarm and not (
-            self._state.controls.parked and self._core.raft.has_quorum
-        ):
-            self._has_alarm = True
+        elif isinstance(request, messages.ParkAlarmEnded):
+            self._alarm.on_false()
+        elif self._alarm.on_true(now_ns):
             self._check_due_ns = now_ns
+
+    def _note_release(self, request: messages.ControlRequest, now_ns: int) -> None:
+        self._release_warning = self._alarm.release_warning(now_ns)
+        if not (request.request_id and self._state.is_duplicate(request.request_id)):
+            self._alarm.on_release_requested(now_ns)
+
+    def _respond_about_alarms(
+        self, key: int, status: Status, reason: str, outcome: ControlResult | None
+    ) -> Output:
+        if status is Status.DECIDED:
+            self._alarm.on_released()
+            reason = self._release_warning
+        return CHANGE.response(key, status, reason, outcome)
 
     def _respond_about_votes(
         self, key: int, status: Status, reason: str, outcome: ControlResult | None
@@ -115,17 +134,22 @@ class ControlFeature(Feature):
         for record in applied.records:
             self._estimates.observe(record)
 
+    def on_commits_applied(self, changed: Sequence[Event], outputs: list[Output]) -> None:
+        """Collect the inquiries about missed alarms."""
+        self._alarm.note_inquiries(changed)
+
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
         """Output changed locations and activity, and retry the "park all" of an alarm."""
         outputs += self._ended
         self._ended.clear()
+        self._alarm.answer_inquiries(now_ns)
         if (locations := locations_of(self._core)) is not self._locations:
             self._locations = locations
             outputs.append(messages.LocationsChanged(locations))
         if now_ns < self._check_due_ns or format_refusal(self._core):
             return
         self._check_due_ns = now_ns + CHECK_NS
-        if self._has_alarm and not self._core.log_writer.paused_by_full_disk:
+        if not self._core.log_writer.paused_by_full_disk and self._alarm.step(now_ns):
             alarm = ParkAll(True, f'the topic park_all of {self._robot}')
             self._core.proposals.propose(CHANGE, alarm, self._on_alarm_ended)
         reachable = [self._robot] if self._core.raft.has_quorum else []
@@ -140,7 +164,9 @@ class ControlFeature(Feature):
 
     def ticks_until_due(self, now_ns: int) -> int:
         """Wake up only for an alarm; the robot's status is frequent enough for the rest."""
-        retries = self._has_alarm and not format_refusal(self._core)
+        retries = (self._alarm.is_pending or self._alarm.has_keys) and not format_refusal(
+            self._core
+        )
         return ticks_until(
             self._check_due_ns if retries else None, now_ns, self._core.config.tick_ns
         )
@@ -152,7 +178,7 @@ class ControlFeature(Feature):
         yield from self._findings.orders(robots, now_ns)
         yield from self._findings.confirmations()
         reason = format_refusal(self._core)
-        if self._has_alarm and (reason or not self._core.raft.has_quorum):
+        if self._alarm.is_pending and (reason or not self._core.raft.has_quorum):
             text = f'the topic park_all was true, but no robot parks: {reason or "no quorum"}'
             yield ALARM_PENDING.finding(text, 'move the robots by hand', Severity.ERROR)
 
@@ -209,8 +235,8 @@ class ControlFeature(Feature):
                 yield AwaitedSignals(row.mission, signals.awaited, signals.handled)
 
     def _on_alarm_ended(self, outcome: object) -> None:
-        if self._has_alarm and _is_done(outcome):
-            self._has_alarm = False
+        if self._alarm.is_pending and _is_done(outcome):
+            self._alarm.on_parked()
             self._ended.append(messages.TopicChange('park_all'))
 
     def _on_button(self, pressed: bool, now_ns: int, outputs: list[Output]) -> None:
@@ -241,6 +267,10 @@ class ControlFeature(Feature):
 def _ends_service(operation: object) -> bool:
     ending = (RobotAction.OUT_OF_SERVICE, RobotAction.GO_TO)
     return isinstance(operation, OrderRobot) and operation.action in ending
+
+
+def _is_release(operation: object) -> bool:
+    return isinstance(operation, ParkAll) and not operation.parked
 
 
 def _is_done(outcome: object) -> bool:

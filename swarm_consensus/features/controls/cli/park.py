@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import argparse
+import sys
 from typing import Any
 
 from swarm_consensus.core.cli.asking import add_robot_arguments, ask, exit_code
+from swarm_consensus.core.cli.printing import escaped
 
 GROUP = 'operate'
 MANUAL = 'controls.md#park-all'
@@ -23,7 +25,10 @@ def run(arguments: argparse.Namespace) -> int:
     """Run the verb."""
 
     async def release(client: Any) -> int:
-        return exit_code(await client.controls.release(timeout=arguments.timeout))
+        outcome = await client.controls.release(timeout=arguments.timeout)
+        if outcome.status.answered and outcome.reason:
+            print(escaped(f'warning: {outcome.reason}'), file=sys.stderr)
+        return exit_code(outcome)
 
     async def park(client: Any) -> int:
         return exit_code(await client.controls.park_all(arguments.why, timeout=arguments.timeout))

@@ -128,9 +128,9 @@ export function formDialog(title, { onDone, showsWarning, ...settings }) {
   return form.element;
 }
 
-/** Send a request at once. Its dialog stays only if it fails, with the reason and a button to retry. */
+/** Send a request at once. Its dialog stays only with a warning, or with a failure and a button to retry. */
 export function sendNow(title, path, request) {
-  formDialog(title, { path, fields: [], submit: ['Send again', 'primary'], dismiss: 'Close', body: () => request }).requestSubmit();
+  formDialog(title, { path, fields: [], submit: ['Send again', 'primary'], dismiss: 'Close', showsWarning: true, body: () => request }).requestSubmit();
 }
 
 /** Return a button for a change, or false if the user cannot make changes. */

@@ -132,8 +132,7 @@ def test_operator_uses_each_control(processes, tmp_path, repository, monkeypatch
         alarm = probe.publisher(Bool, 'park_all', latched_qos(1))
         alarm.publish(Bool(data=True))
         probe.wait_for(lambda: 'cannot park' in verb('robots'))
-        verb('park --release')
-        # The alarm is still on.
+        assert 'is still active' in verb('park --release')
         probe.wait_for(lambda: 'cannot park' in verb('robots'))
 
     def audited():
