@@ -15,7 +15,7 @@ from swarm_consensus.core.recovery.founding import found_generation
 from swarm_consensus.core.recovery.generation import restored_generation
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
-from swarm_consensus.features.controls.messages import ControlRequest
+from swarm_consensus.features.controls.messages import ControlRequest, ParkAlarm, ParkAlarmEnded
 from swarm_consensus.features.controls.runtime import ControlFeature
 from swarm_consensus.features.findings.messages import AcknowledgeRequest
 from swarm_consensus.features.fleet_state.state import FleetState
@@ -201,6 +201,10 @@ class Depot:
 
     def park_all(self, parked=True):
         return self.change(ControlRequest, ParkAll(parked))
+
+    def alarm(self, robot, is_active=True):
+        """Publish once on a robot's topic `park_all`. A latched alarm repeats with each status."""
+        self.swarm.put(robot, ParkAlarm() if is_active else ParkAlarmEnded())
 
     def resolve(self, task, resolution):
         return self.change(TaskRequest, ResolveTransport(task, LoadResolution[resolution]))
