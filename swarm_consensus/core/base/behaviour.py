@@ -110,6 +110,8 @@ class Behaviour:
     """A leader that has left or answers no probes is replaced before the election timeout."""
     shares_alarms: bool = True
     """A release warns of an active alarm, and a missed alarm does not repeat a "park all"."""
+    lends_robots_without_code: bool = True
+    """A mission can reserve a robot that has no missions or activities."""
     moves_idle_votes: bool = True
     """The vote of a robot that is out of service goes to a learner, or its order warns."""
     sends_commit_before_apply: bool = True
@@ -158,6 +160,7 @@ RELEASE_0_5 = replace(
     announces_format_to_new_leader=False,
     elects_early=False,
     shares_alarms=False,
+    lends_robots_without_code=False,
     moves_idle_votes=False,
     sends_commit_before_apply=False,
     skips_steps_for_replies=False,

@@ -56,6 +56,7 @@ from swarm_consensus.features.missions.protocol.rows import ActivityState, Missi
 from swarm_consensus.features.missions.protocol.state import with_missions
 from swarm_consensus.features.missions.runtime.activities import ActivityHost
 from swarm_consensus.features.missions.runtime.findings import MissionFindings
+from swarm_consensus.features.missions.runtime.last_resort import LastResort
 from swarm_consensus.features.missions.runtime.lease import MissionLease
 from swarm_consensus.features.missions.runtime.requests import MISSIONS, MissionRequests
 from swarm_consensus.features.missions.runtime.robots import MissionRobots
@@ -205,6 +206,7 @@ class MissionFeature(Feature):
             core.log_members,
             self._interpreter,
             self._pauses.reason,
+            names_lacking_code=core.behaviour.lends_robots_without_code,
         )
         self._observer.view = self._requests.view_of
         self._locals: dict[str, _Local] = {}
@@ -214,7 +216,8 @@ class MissionFeature(Feature):
         # Time since which each mission, or one of its activities, has been free to claim.
         self._free_ns: dict[str, int] = {}
         self._claiming: set[str] = set()
-        self._works = bool(registry.missions or registry.activities)
+        self._has_code = bool(registry.missions or registry.activities)
+        self._last_resort = LastResort(core)
         # Missions for which this robot is the worker or has work to do.
         self._mine: set[str] = set()
         self._replayed = 0
@@ -294,7 +297,7 @@ class MissionFeature(Feature):
         if touched:
             self._observer.notify(touched, outputs)
             self._steps.report_steps(touched)
-        if not self._works:
+        if not (self._has_code or self._core.behaviour.lends_robots_without_code):
             return
         if not (missions.running or touched or self._locals or self._activities.any):
             return
@@ -309,8 +312,10 @@ class MissionFeature(Feature):
             row = missions.running.get(mission)
             if row is None:
                 self._let_go(mission)
-            else:
+            elif self._has_code:
                 self._review(row, now_ns, outputs)
+            else:
+                self._review_without_code(row, now_ns, outputs)
         self._activities.step(now_ns, outputs)
         self._robots.step(now_ns)
         self._note_mover()
@@ -355,6 +360,19 @@ class MissionFeature(Feature):
         self._robots.look(row)
         if row.activities:
             self._review_steps(row, now_ns, turn_ns, outputs)
+
+    def _review_without_code(self, row: MissionRow, now_ns: int, outputs: list[Output]) -> None:
+        """Lend this robot to a mission, whose steps then fail with the name of what is missing."""
+        self._end_old_leases(row)
+        is_searching = self._last_resort.observe(row, now_ns)
+        bids = self._last_resort.offers(row.mission, now_ns)
+        if is_searching and not bids:
+            self._unfinished[row.mission] = None
+        self._robots.look(row, bids=bids)
+        if self._searches.holder == row.mission:
+            self._review_steps(row, now_ns, now_ns, outputs)
+        else:
+            self._activities.begun(row, now_ns, outputs)
 
     def _claimable_code(self, row: MissionRow) -> MissionCode | None:
         """Return this robot's code for a mission if it may claim the mission, or else None."""
@@ -556,6 +574,7 @@ class MissionFeature(Feature):
         self._mine.discard(mission)
         self._robots.drop(mission)
         self._trials.forget(mission)
+        self._last_resort.forget(mission)
 
 
 def _names(signals: Iterable[object]) -> tuple[str, ...]:

@@ -84,6 +84,7 @@ class MissionRequests:
     :param registry: the robot's mission code.
     :param running: returns a mission's interpreter if the mission runs on this robot.
     :param paused: returns the stop that pauses a mission, if any.
+    :param names_lacking_code: whether the reason of a search names the setting `activities`.
     """
 
     def __init__(
@@ -95,6 +96,8 @@ class MissionRequests:
         log_members: LogMembers,
         running: Callable[[MissionRow], Interpreter | None],
         paused: Callable[[MissionRow], str],
+        *,
+        names_lacking_code: bool,
     ) -> None:
         self._config = config
         self._state = state
@@ -103,6 +106,7 @@ class MissionRequests:
         self._log_members = log_members
         self._running = running
         self._paused = paused
+        self._names_lacking_code = names_lacking_code
         # The warning for each signal that is under way, by the key of its request.
         self._warnings: dict[int, str] = {}
         self._signals = dataclasses.replace(MISSIONS, response=self._signal_response)
@@ -200,6 +204,8 @@ class MissionRequests:
             if looks and not activity.robot:
                 duties = ', '.join(self._state.tasks.duties) or 'none'
                 reason = f'the mission looks for a robot; those that take tasks: {duties}'
+                if self._names_lacking_code and self._state.tasks.duties:
+                    reason += '; one without `activities` is only a last resort'
                 return replace(seen, reason=reason)
             if activity.scheduled.name == SEARCH_ACTIVITY and not activity.beat:
                 return replace(seen, reason=SEARCH_NEEDS_UPDATE)

@@ -69,8 +69,8 @@ class MissionRobots:
             return True
         return bool(self._held) and any(self._end_of(each) for _, each in self._held.values())
 
-    def look(self, row: MissionRow) -> None:
-        """Update the searches and reservations of a mission."""
+    def look(self, row: MissionRow, *, bids: bool = True) -> None:
+        """Update the reservations of a mission, and its searches if this robot `bids` for them."""
         self.drop(row.mission)
         for number, activity in row.activities.items():
             if activity.scheduled.name != ROBOT_ACTIVITY:
@@ -80,10 +80,10 @@ class MissionRobots:
             if activity.state is ActivityState.RUNNING:
                 if (activity.robot, activity.lease) == (self._robot, self._lease.lease):
                     self._held[name] = (attempt, activity)
-            elif activity.attempt == 1:
+            elif activity.attempt == 1 and bids:
                 self._open.setdefault(row.mission, {})[name] = attempt
                 self._searches.tasks[name] = _task(name, activity.scheduled.input)
-            elif _last_robot(row, number) == self._robot:
+            elif activity.attempt > 1 and _last_robot(row, number) == self._robot:
                 self._again[name] = attempt
         self._note()
 

@@ -64,18 +64,32 @@ async def stubborn(mission: Mission, given: Any) -> object:
                 await robot.activity('step', 2)
 
 
+async def borrow(mission: Mission, given: Any) -> object:
+    async with mission.robot(**given) as robot:
+        await mission.sleep(20)
+        return robot.name
+
+
 def code(robot: str) -> Registry:
     def step(context: object, given: object) -> object:
         return given
 
-    return Registry({f.__name__: f for f in (carry, impossible, stubborn)}, {'step': step})
+    return Registry({f.__name__: f for f in (carry, impossible, stubborn, borrow)}, {'step': step})
 
 
 class Crew:
     """Robots in a row, 10 m apart, that report their position every second."""
 
-    def __init__(self, robots: int = 3, seed: int = 1, takes_ms: int = 50, **more: Any) -> None:
-        self.swarm = VirtualSwarm(robots, seed, missions=code, **more)
+    def __init__(
+        self,
+        robots: int = 3,
+        seed: int = 1,
+        takes_ms: int = 50,
+        workers: int | None = None,
+        **more: Any,
+    ) -> None:
+        self._workers = workers
+        self.swarm = VirtualSwarm(robots, seed, **{'missions': code} | more)
         self.missions = MissionDriver(self.swarm, takes_ms=takes_ms)
         self.off_duty: set[str] = set()
         self.paused: set[str] = set()
@@ -84,7 +98,7 @@ class Crew:
         self.swarm.run(2)
 
     def _tell(self) -> None:
-        for place, robot in enumerate(self.swarm.robots):
+        for place, robot in enumerate(self.swarm.robots[: self._workers]):
             if self.swarm.world.up(robot):
                 worker = None if robot in self.off_duty else Worker(robot, 10.0 * place, 0.0)
                 update = WorkerPause() if robot in self.paused else WorkerUpdate(worker)
@@ -235,9 +249,9 @@ def test_robot_search_reports_waiting_and_times_out() -> None:
     crew.swarm.run(1)
     crew.swarm.world.put('r2', MissionsRequest(1, 'm', '', 0, 10))
     (answer,) = crew.swarm.outputs('r2', MissionsResponse)
-    assert (
-        answer.missions[0].reason
-        == 'the mission looks for a robot; those that take tasks: r1, r2, r3'
+    assert answer.missions[0].reason == (
+        'the mission looks for a robot; those that take tasks: r1, r2, r3; '
+        'one without `activities` is only a last resort'
     )
     assert crew.missions.finish('m') is MissionStatus.COMPLETED
     assert crew.result('m') == 'no robot was found in time'
@@ -291,3 +305,37 @@ def test_robot_blocks_use_only_assigned_robots_despite_crashes(seed: int) -> Non
         assert crew.missions.finish(mission, 200) is MissionStatus.COMPLETED, f'seed {seed}'
         robots = [each for each in crew.result(mission) if each in crew.swarm.robots]
         assert set(crew.ran(mission)) <= set(robots), f'seed {seed}: {mission}'
+
+
+def crew_with_code_on(coded: str, workers: int = 3) -> Crew:
+    return Crew(
+        missions=lambda robot: code(robot) if robot == coded else Registry(), workers=workers
+    )
+
+
+@pytest.mark.slow
+def test_mission_reserves_a_robot_that_has_only_a_worker() -> None:
+    crew = crew_with_code_on('r3', workers=2)
+    crew.missions.begin('r3', 'm', 'borrow', {'at': [11, 0]})
+    crew.swarm.run(15)
+    crew.swarm.world.put('r2', TaskRequest(1, AddTask(Task('t', 10.0, 0.0)), 't', SECOND))
+    assert crew.missions.finish('m') is MissionStatus.COMPLETED and crew.result('m') == 'r2'
+    assert not crew.swarm.outputs('r2', TaskGo)
+
+
+@pytest.mark.slow
+def test_step_on_a_robot_that_has_only_a_worker_names_what_is_missing() -> None:
+    crew = crew_with_code_on('r3', workers=2)
+    for name in ('first', 'second'):
+        crew.missions.begin('r3', name, 'carry', {'at': [11, 0]})
+        assert crew.missions.finish(name) is MissionStatus.FAILED
+        assert "robot r2 has no activity 'step'" in crew.missions.events(name)[-1].message
+
+
+@pytest.mark.slow
+def test_mission_waits_for_a_robot_with_code_although_one_without_is_free() -> None:
+    crew = crew_with_code_on('r1')
+    crew.missions.begin('r1', 'long', 'borrow', {'at': [20, 0]})
+    crew.swarm.run(2)
+    crew.missions.begin('r1', 'm', 'carry', {'at': [20, 0]})
+    assert crew.missions.finish('m') is MissionStatus.COMPLETED and crew.result('m') == ['r1']
