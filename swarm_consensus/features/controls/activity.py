@@ -6,6 +6,11 @@ from collections.abc import Collection
 from typing import NamedTuple
 
 from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.features.charging.protocol.status import (
+    QUEUE_CODE,
+    UNCONFIRMED_CODE,
+    is_unconfirmed,
+)
 from swarm_consensus.features.controls.listing import ActivityCode, RobotSummary
 from swarm_consensus.features.controls.waits import RobotWaits, WaitChain
 from swarm_consensus.features.routes.protocol.table import RouteTable
@@ -26,9 +31,10 @@ class _Words(NamedTuple):
 
 # By the reason code of a worker that takes no tasks.
 CHARGING_WORDS = {
-    'charger_queue': _Words(ActivityCode.WAITS_FOR_CHARGER, 'queues for a charger'),
+    QUEUE_CODE: _Words(ActivityCode.WAITS_FOR_CHARGER, 'queues for a charger'),
     'to_charger': _Words(ActivityCode.CHARGING, 'going to a charger'),
     'charging': _Words(ActivityCode.CHARGING, 'charging'),
+    UNCONFIRMED_CODE: _Words(ActivityCode.WAITS_FOR_CHARGER, 'not seen to charge'),
     'no_charger': _Words(ActivityCode.NEEDS_PERSON, 'reaches no charger'),
 }
 # The activities that claim progress, and so are replaced while the robot stands.
@@ -216,6 +222,8 @@ def _order(state: StateWithTasks, robot: str) -> _Words | None:
     if order.action is RobotAction.CHARGE:
         if has_failed:
             return _Words(ActivityCode.NEEDS_PERSON, 'cannot charge', reason)
+        if is_unconfirmed(reason):
+            return CHARGING_WORDS[UNCONFIRMED_CODE]._replace(reason=reason)
         return _Words(ActivityCode.CHARGING, 'sent to charge', reason)
     if has_failed:
         text = 'out of service, not parked'

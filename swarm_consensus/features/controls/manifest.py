@@ -35,7 +35,7 @@ def _is_needed(core: Any) -> bool:
 
 MANIFEST = Manifest(
     name='controls',
-    requires=('keyvalue', 'missions', 'routes', 'schedules', 'site', 'tasks'),
+    requires=('charging', 'keyvalue', 'missions', 'routes', 'schedules', 'site', 'tasks'),
     findings='finding_kinds',
     commands=(LogCommandKind(22, 'protocol.table:ControlTable', format=FORMAT),),
     runtime=(

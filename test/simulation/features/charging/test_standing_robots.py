@@ -1,4 +1,4 @@
-"""A robot that cannot go and charge reports its battery, with a fix that works."""
+"""What a robot reports while it does not charge: under an order, or at a dead charger."""
 
 from __future__ import annotations
 
@@ -52,3 +52,22 @@ def test_robot_on_a_site_without_chargers_reports_its_reserve():
     assert depot.order('robot_1', 'OUT_OF_SERVICE')
     drain(depot)
     assert 'by hand' in depot.findings()['battery-low']
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize('battery', ['exact', 'counter', 'voltage', 'limited'])
+@pytest.mark.parametrize(('level', 'is_sent'), [(0.19, False), (0.6, True), (0.6, False)])
+def test_robot_at_a_dead_charger_is_not_shown_as_charging(battery, level, is_sent):
+    depot = Depot(1, locations=CHARGER, simulation=f'battery: {battery}, battery_start: {level}')
+    depot.fleet.chargers = []
+    charging = depot.fleet.robots['robot_1'].worker.charging
+    assert not is_sent or send_to_charge(depot)
+    assert depot.run(120, lambda: charging.visit.power)
+    depot.run(65)
+    while 'charger-faulty' not in depot.findings():
+        assert depot.swarm.now_s < 500
+        assert depot.doing('robot_1').activity != 'charging'
+        assert charging.status is None or charging.status.code != 'charging'
+        depot.run(5)
+    assert 'dock' in depot.findings()['charger-faulty']
+    assert 'robot_1' in depot.findings()['charger-faulty']
