@@ -14,12 +14,14 @@ from swarm_consensus.features.charging.protocol.battery import BatteryGauge
 from swarm_consensus.features.charging.protocol.readings import BatteryReading
 from swarm_consensus.features.charging.settings import ChargingSettings
 from swarm_consensus.features.controls.listing import FleetListing, RobotSummary
+from swarm_consensus.features.routes.listing import RouteState
 from swarm_consensus.features.tasks.protocol.execution.duty import Duty
 from swarm_consensus.operations.doctor.examination import absent_robots
 from swarm_consensus.views.activities import ActivityKind, RobotActivity, activities
 from swarm_consensus.views.detectors import ERROR, OK, SILENT_S, WARN
 from swarm_consensus.views.fleet import FleetView
 from swarm_consensus.views.picture import Picture
+from swarm_consensus.views.right_of_way import RightOfWayView
 from swarm_consensus.views.robot_reports import NAMESPACES_MAX, WARNINGS_MAX, RobotReports
 from swarm_consensus.views.values import (
     DutyRow,
@@ -63,6 +65,9 @@ def activity(duty: DutyRow = ON, work: WorkView = NO_WORK, **row: object) -> Rob
         (activity(work=OPEN), 'idle', 'waiting for a task'),
         (activity(work=MISSION), 'idle', 'idle'),
         (activity(work=LOADED), 'unavailable', 'has the load of a'),
+        (activity(work=listed('waits_for_robot')), 'waiting', 'from the log'),
+        (activity(work=listed('awaits_confirmation')), 'waiting', 'from the log'),
+        (activity(work=listed('blocked')), 'unavailable', 'from the log'),
         (activity(work=listed('parked')), 'unavailable', 'from the log'),
         (activity(work=listed('parked', problem='no quorum')), 'idle', 'idle'),
         (activity(work=listed('parked'), heard=False), 'unknown', 'not heard'),
@@ -204,3 +209,15 @@ def test_worker_timeout_follows_slow_simulation_time() -> None:
 def test_doctor_does_not_miss_a_robot_that_is_out_of_service(code, absent):
     view = replace(Picture().look(0), robots=(replace(ROW, heard=False),), work=listed(code))
     assert absent_robots(None, view) == absent
+
+
+@pytest.mark.parametrize(('state', 'kind'), [('driving', 'working'), ('at_goal', 'waiting')])
+def test_robot_of_a_mission_works_only_while_it_drives(state, kind):
+    route = RouteState('r1', state, x=(0.0,), y=(0.0,), held=0, goal=0, clearance=0.9, near='')
+    view = replace(
+        Picture().look(0),
+        robots=(ROW,),
+        work=listed('mission'),
+        right_of_way=RightOfWayView((route,)),
+    )
+    assert activities(view)['r1'].kind.value == kind
