@@ -213,7 +213,18 @@ def test_doctor_does_not_miss_a_robot_that_is_out_of_service(code, absent):
 
 @pytest.mark.parametrize(('state', 'kind'), [('driving', 'working'), ('at_goal', 'waiting')])
 def test_robot_of_a_mission_works_only_while_it_drives(state, kind):
-    route = RouteState('r1', state, x=(0.0,), y=(0.0,), held=0, goal=0, clearance=0.9, near='')
+    route = RouteState(
+        'r1',
+        state,
+        x=(0.0,),
+        y=(0.0,),
+        held=0,
+        goal=0,
+        clearance=0.9,
+        near='',
+        waits_for=(),
+        seconds=0.0,
+    )
     view = replace(
         Picture().look(0),
         robots=(ROW,),
