@@ -43,6 +43,8 @@ STEADY = 0.002
 # DIP_NS_MAX, or for `battery_rest_time` if that is shorter.
 DIP = 0.05
 DIP_NS_MAX = 20 * SECOND
+# A deeper fall is no dip, but another battery or a recalibration.
+DIP_MAX = 0.5
 # With only this share of its reserve, a battery is in danger, and a fall counts at once.
 DANGER_SHARE = 0.5
 
@@ -221,7 +223,7 @@ class BatteryGauge:
         patience_ns = min(DIP_NS_MAX, self.settings.battery_rest_time * SECOND)
         has_lasted = now_ns - self._dip_ns >= patience_ns
         is_in_danger = lowered <= DANGER_SHARE * self.settings.battery_reserve
-        return lowered if has_lasted or is_in_danger else level
+        return lowered if has_lasted or is_in_danger or lowered < level - DIP_MAX else level
 
     def _step_on_charger(self, now_ns: int, level: float, passed_s: float) -> None:
         lowest = self._readings.lowest

@@ -69,10 +69,12 @@ def test_short_dips_do_not_lower_the_level(dip, drives):
     assert bench.hold(10, 0.42, drives=drives) == 0.42 and not bench.gauge.is_low
 
 
-@pytest.mark.parametrize(('reading', 'seconds'), [(0.17, 21), (0.08, 4)])
-def test_lasting_or_very_low_reading_counts(reading, seconds):
+@pytest.mark.parametrize(
+    ('before', 'reading', 'seconds'), [(0.42, 0.17, 21), (0.42, 0.08, 4), (0.9, 0.17, 4)]
+)
+def test_lasting_or_very_low_reading_counts(before, reading, seconds):
     bench = Bench()
-    bench.hold(10, 0.42, drives=True)
+    bench.hold(10, before, drives=True)
     assert bench.hold(seconds, reading, drives=True) == reading and bench.gauge.is_low
 
 
