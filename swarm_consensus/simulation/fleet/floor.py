@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from functools import lru_cache
 import math
 from typing import Protocol
 
 import numpy as np
 from numpy.typing import NDArray
-from scipy.ndimage import distance_transform_edt, map_coordinates
+from scipy.ndimage import distance_transform_edt, map_coordinates, maximum_filter
 
 from swarm_consensus.core.geometry.types import Point, Pose
 from swarm_consensus.features.site.graph.grid import FloorGrid
@@ -18,6 +19,8 @@ from swarm_consensus.features.site.graph.outline import RobotOutline
 PARTED_M = 0.1
 # Against a footprint, a disc is a polygon with this many corners.
 DISC_CORNERS = 48
+# A ray is sampled twice in each cell, but only in those pieces of this many cells near a wall.
+PIECE_CELLS = 4
 
 
 class FloorBody(Protocol):
@@ -176,9 +179,7 @@ def cast_rays(
     discs: Iterable[tuple[Point, float]],
 ) -> NDArray[np.float64]:
     """Return how far each ray runs to a wall or a disc (centre, radius); inf beyond a range."""
-    ways_m = np.arange(0.0, range_m, walls.resolution / 2)
-    in_wall = walls.walls_at(origin + directions[:, None] * ways_m[:, None])
-    ranges_m = np.where(in_wall.any(axis=1), ways_m[in_wall.argmax(axis=1)], np.inf)
+    ranges_m = _wall_ranges_m(walls, origin, directions, range_m)
     for centre, radius_m in discs:
         offset = np.subtract(centre, origin)
         along_m = directions @ offset
@@ -187,3 +188,27 @@ def cast_rays(
         to_disc_m = along_m[hit] - np.sqrt(half_chords_squared[hit])
         ranges_m[hit] = np.minimum(ranges_m[hit], to_disc_m)
     return ranges_m
+
+
+def _wall_ranges_m(
+    walls: FloorGrid, origin: Point, directions: NDArray[np.float64], range_m: float
+) -> NDArray[np.float64]:
+    piece_m = PIECE_CELLS * walls.resolution
+    starts_m = np.arange(0.0, range_m, piece_m)
+    middles = origin + directions[:, None] * (starts_m + piece_m / 2)[:, None]
+    is_wall = walls.walls_at(middles)
+    is_hidden = is_wall.cumsum(axis=1) > is_wall
+    rays, pieces = np.nonzero(_thickened(walls).walls_at(middles) & ~is_hidden)
+    ways_m = starts_m[pieces, None] + np.arange(2 * PIECE_CELLS) * walls.resolution / 2
+    in_wall = walls.walls_at(origin + directions[rays, None] * ways_m[..., None])
+    hits_m = np.where(in_wall & (ways_m < range_m), ways_m, np.inf).min(axis=1)
+    ranges_m = np.full(len(directions), np.inf)
+    np.minimum.at(ranges_m, rays, hits_m)
+    return ranges_m
+
+
+@lru_cache(8)
+def _thickened(walls: FloorGrid) -> FloorGrid:
+    """Return a grid whose walls contain the middle of each piece that touches one of `walls`."""
+    thick = maximum_filter(walls.walls, PIECE_CELLS + 3, mode='constant', cval=True)
+    return FloorGrid(thick, walls.resolution, walls.origin)
