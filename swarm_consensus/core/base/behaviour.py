@@ -84,6 +84,8 @@ class Behaviour:
     # Since 0.6
     replans_quickly: bool = True
     """A robot does not drive further on an outdated route."""
+    attends_to_closures: bool = True
+    """A robot watches obstacles, parks outside closed areas, and names them in findings."""
     encodes_state_in_steps: bool = True
     """The encoding of a snapshot or backup is spread over several steps."""
     counts_fast_dds_headers: bool = True
@@ -147,6 +149,7 @@ RELEASE_0_5 = replace(
     release='0.5.0',
     newest_format=28,
     replans_quickly=False,
+    attends_to_closures=False,
     encodes_state_in_steps=False,
     counts_fast_dds_headers=False,
     tolerates_rounding=False,

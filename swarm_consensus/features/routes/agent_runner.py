@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import dataclasses
 from functools import partial
 
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.base.units import HOUR_S, SECOND
 from swarm_consensus.core.base.values import replace
+from swarm_consensus.core.geometry.types import point_to_mm
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.proposals import OperationKind
 from swarm_consensus.core.runtime_types.events import Output
@@ -16,7 +18,7 @@ from swarm_consensus.features.routes.fitness import lost_text
 from swarm_consensus.features.routes.freshness import LogFreshness
 from swarm_consensus.features.routes.manifest import FORMAT
 from swarm_consensus.features.routes.monitor import RouteMonitor
-from swarm_consensus.features.routes.obstacle_watch import ObstacleWatch
+from swarm_consensus.features.routes.obstacle_watch import ObstacleWatch, is_on_path
 from swarm_consensus.features.routes.predecessor import NewDiskMark, floor_to_close
 from swarm_consensus.features.routes.progress_relay import ProgressRelay
 from swarm_consensus.features.routes.protocol import operations as ops
@@ -24,6 +26,7 @@ from swarm_consensus.features.routes.protocol.agent import RouteAgent
 from swarm_consensus.features.routes.protocol.agent_effects import AgentStatus, PlanWanted, Propose
 from swarm_consensus.features.routes.protocol.agent_leader import SILENCE_S
 from swarm_consensus.features.routes.protocol.agent_position import dock_lines
+from swarm_consensus.features.routes.protocol.barriers import barriers
 from swarm_consensus.features.routes.protocol.clearance import ClearanceRule
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.routes.protocol.table import RouteTable
@@ -188,6 +191,14 @@ class AgentRunner:
         pose = self.fresh_pose(now_ns)
         return None if pose is None or lost_text(self._settings, pose) else pose
 
+    def barriers(self, view: RouteView) -> list[ops.FloorClosure]:
+        """Return the closures that keep the robot from its goal, the nearest first."""
+        agent = self.agent
+        goal = self._goal.point
+        if agent is None or goal is None or agent.robot not in view.routes:
+            return []
+        return barriers(agent.planning.planner, view, agent.robot, point_to_mm(goal))
+
     def propose(self, operation: ops.RouteOperation, ticket: int | None = None) -> None:
         """Propose an operation. With a ticket, the agent gets the outcome."""
         try:
@@ -206,14 +217,39 @@ class AgentRunner:
         if self.agent is None or self.located_pose(now_ns) is None:
             return
         view = self._core.state.of(RouteTable).view
-        if report.name:
-            if change := self._obstacles.on_answer(view, report, now_ns):
+        if report.name == messages.SIGHTING:
+            self._on_sighting(self.agent, view, report, now_ns)
+        elif report.name:
+            if change := self._obstacles.on_answer(self._aged(view), report, now_ns):
                 self.propose(change)
         elif report.present and now_ns >= self._resume_ns:
             if close := self._obstacles.close(view, report):
                 self.agent.report_obstacle(close)
             else:
                 self.agent.report_blocked()
+
+    def _aged(self, view: RouteView) -> RouteView:
+        """Return a view with the present time; its own stands still while all robots wait."""
+        if not self._core.behaviour.attends_to_closures:
+            return view
+        now_ms = with_tasks(self._core.state).keyvalue.leases.time_ms
+        return dataclasses.replace(view, time_ms=max(view.time_ms, now_ms))
+
+    def _on_sighting(
+        self, agent: RouteAgent, view: RouteView, report: messages.ObstacleReport, now_ns: int
+    ) -> None:
+        """Close the floor of a thing on the route. The robot stops only if its path leads there."""
+        if not agent.path:
+            return
+        planner = agent.planning.planner
+        close = self._obstacles.on_sighting(view, report, planner, now_ns)
+        if close is None:
+            return
+        if is_on_path(report, [point_to_mm(each) for each in agent.path], planner):
+            agent.report_obstacle(close)
+        else:
+            self.propose(close)
+            agent.planning.avoid(close.closure.name)
 
     def _start_agent(self) -> None:
         # The planner needs SciPy, which a leader without a site does not import.

@@ -34,9 +34,17 @@ FLOOR_CONFLICT = FindingKind(
 GOAL_CLOSED_OFF = FindingKind(
     'goal-closed-off',
     FindingGroup.RIGHT_OF_WAY,
-    meaning='closed areas or blocked edges leave this robot no way to its goal',
-    fix='reopen the area, or cancel the goal',
+    meaning='a closed area, or an [obstacle](routes.md#obstacles) that has stayed for 2.5 minutes, '
+    'leaves this robot no way to its goal',
+    fix='reopen the area, remove the obstacle, or cancel the goal',
     button='reopenAnyArea',
+)
+ROBOT_IN_CLOSED_AREA = FindingKind(
+    'robot-in-closed-area',
+    FindingGroup.RIGHT_OF_WAY,
+    meaning='this robot has not left a [closed area](routes.md#close-an-area) within 45 s',
+    fix='give it a goal or a parking spot outside, or drive it out by hand',
+    button='driveReporter',
 )
 FOLLOW_PATH_MISSING = FindingKind(
     'follow-path-missing',

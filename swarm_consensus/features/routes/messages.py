@@ -25,6 +25,8 @@ Corners = tuple[float, float, float, float]
 PATH_REPEAT_NS = SECOND // 2
 # A driver must not use a held path that is older.
 PATH_TIMEOUT_NS = 2 * SECOND
+# The name of an ObstacleReport about a thing that stands ahead, and has not stopped the robot.
+SIGHTING = 'ahead'
 # The table stores speeds in whole mm/s, and these bounds keep them positive and within its range.
 _SPEED_MIN_MPS = 0.001
 _SPEED_MAX_MPS = 1000
@@ -114,7 +116,7 @@ class ObstacleQuery(FeatureOutput):
 
 @value
 class ObstacleReport(FeatureInput):
-    """The answer to an ObstacleQuery; without a name, a new obstacle that blocks the robot."""
+    """The answer to an ObstacleQuery, a SIGHTING, or without a name what blocks the robot."""
 
     name: str
     corners: Corners

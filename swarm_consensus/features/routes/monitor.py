@@ -14,10 +14,10 @@ from swarm_consensus.core.geometry.types import PointMm, point_to_metres
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.findings import and_more, first_seen
+from swarm_consensus.features.routes.closure_findings import CLOSED_OFF_S, unnamed_closure_finding
 from swarm_consensus.features.routes.finding_kinds import (
     FLOOR_CONFLICT,
     FLOOR_TOO_NARROW,
-    GOAL_CLOSED_OFF,
     RIGHT_OF_WAY_INACTIVE,
     ROBOT_LOST,
 )
@@ -35,7 +35,6 @@ from swarm_consensus.features.tasks.runtime.locations import locations_of
 NEAR_M = 5.0
 # Each cause is reported once it has lasted this long.
 CONFLICT_S = 4
-CLOSED_OFF_S = 10
 CRAMPED_S = 30
 INACTIVE_S = 30
 UNFIT_S = 4
@@ -63,7 +62,7 @@ class WaitCause(Enum):
     """The causes of findings that concern only this robot."""
 
     INACTIVE = auto()
-    # Closures keep the robot from its goal.
+    # Closures keep the robot from its goal. Only replays of release 0.5 report that here.
     CLOSED_OFF = auto()
     # Other robots keep it from claiming the floor that its uncertainty needs.
     CRAMPED = auto()
@@ -112,8 +111,8 @@ class RouteMonitor:
         if other.unconfirmed or other.robot in view.unlocated():
             return ''
         if route.held + 1 < len(route.points):
-            return self._location_near(route.points[route.held + 1])
-        return self._location_near(other.points[other.held])
+            return self.location_near(route.points[route.held + 1])
+        return self.location_near(other.points[other.held])
 
     def findings(
         self, view: RouteView, inactive: str, cause: WaitCause | None, now_ns: int
@@ -132,9 +131,7 @@ class RouteMonitor:
             text = f'right of way is configured, but not in force: {inactive}'
             yield RIGHT_OF_WAY_INACTIVE.finding(text, 'update all robots; remove `format_max`')
         if self._duration_s(WaitCause.CLOSED_OFF, now_ns) >= CLOSED_OFF_S:
-            text = 'closed floor leaves the robot no way to its goal'
-            fix = '`swarm routes` lists the closed areas; reopen one, or cancel the goal'
-            yield GOAL_CLOSED_OFF.finding(text, fix)
+            yield unnamed_closure_finding()
         if self._duration_s(WaitCause.CRAMPED, now_ns) >= CRAMPED_S:
             text = 'the margin or an uncertain pose needs wider floor, and no way leads to room'
             fix = 'move a robot that it waits for, or improve its localization (nav2-parameters.md)'
@@ -219,7 +216,7 @@ class RouteMonitor:
                 )
         return None
 
-    def _location_near(self, at: PointMm) -> str:
+    def location_near(self, at: PointMm) -> str:
         """Return the name of the nearest location, or '' if none is near."""
         point = point_to_metres(at)
         distances = ((math.dist(each.point, point), each.name) for each in locations_of(self._core))
@@ -239,7 +236,7 @@ class RouteMonitor:
             held=route.held - route.reached,
             goal=goal if has_goal else _NO_GOAL,
             clearance=to_metres(route.clearance),
-            near=self._location_near(route.points[route.held]),
+            near=self.location_near(route.points[route.held]),
             waits_for=observed.waits_for,
             seconds=self._duration_s(_episode_of(observed), now_ns),
             waits_at=self.waits_at(view, route.robot, observed.waits_for),

@@ -2,34 +2,55 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from dataclasses import replace
 import math
+from typing import TYPE_CHECKING
 
-from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.geometry.types import Point, point_to_metres, point_to_mm
+from swarm_consensus.core.base.units import SECOND, to_mm
+from swarm_consensus.core.geometry.segments import near_box, rows_of
+from swarm_consensus.core.geometry.types import Point, PointMm, point_to_metres, point_to_mm
 from swarm_consensus.features.routes.messages import ObstacleQuery, ObstacleReport
 from swarm_consensus.features.routes.protocol import operations as ops
+from swarm_consensus.features.routes.protocol.agent_tracker import nearest
+from swarm_consensus.features.routes.protocol.barriers import barriers
 from swarm_consensus.features.routes.protocol.obstacles import (
     ObstacleMemory,
     axis_gaps_mm,
+    centre_of,
     obstacles_in,
+    overlap,
 )
+from swarm_consensus.features.routes.protocol.parking import wanted_steps
 from swarm_consensus.features.routes.protocol.view import RouteView
+
+if TYPE_CHECKING:
+    from swarm_consensus.features.routes.protocol.planner import RoutePlanner
 
 # The driver is asked at this interval about the obstacles within this distance.
 QUERY_NS = SECOND
 NEAR_MM = 4000
 # After a proposal, answers are ignored for this long, so that it is not repeated before its commit.
 PROPOSAL_NS = 3 * SECOND
+# The same for sightings. It is shorter, since the robot drives on.
+SIGHTING_NS = SECOND
+# A sighting matters if it is on this length of the route.
+AHEAD_MM = 4500
+# A route passes an obstacle that was seen from afar with this gap instead of the leeway, since the
+# controller sees it too. If the robot stalls there nevertheless, its report closes all of it.
+PASSING_GAP_MM = 100
 
 
 class ObstacleWatch:
     """The obstacles as one robot sees them."""
 
     def __init__(self, robot: str) -> None:
+        self._robot = robot
         self._memory = ObstacleMemory(robot)
         self._observed: RouteView | None = None
         self._query_due_ns = 0
         self._proposal_due_ns = 0
+        self._sighting_due_ns = 0
 
     def observe(self, view: RouteView) -> None:
         """Take the present version of the table."""
@@ -51,8 +72,33 @@ class ObstacleWatch:
 
     def close(self, view: RouteView, report: ObstacleReport) -> ops.CloseFloor | None:
         """Return the operation for a new obstacle; None if the table has too many."""
-        a_x, a_y, b_x, b_y = report.corners
-        return self._memory.close(view, point_to_mm((a_x, a_y)), point_to_mm((b_x, b_y)))
+        return self._memory.close(view, *_box_of(report))
+
+    def on_sighting(
+        self, view: RouteView, report: ObstacleReport, planner: RoutePlanner, now_ns: int
+    ) -> ops.CloseFloor | None:
+        """Return the operation for a thing that stands on the route, if a way leads around it."""
+        row = view.routes.get(self._robot)
+        if row is None or now_ns < self._sighting_due_ns:
+            return None
+        has_goal = row.reached < row.goal < len(row.points)
+        ahead = row.points[row.reached : row.goal + 1 if has_goal else None]
+        if not is_on_path(report, _beginning(ahead, AHEAD_MM), planner):
+            return None
+        leeway_mm = planner.graph.site_clearance // 2 - to_mm(planner.roadmap.radius)
+        spare_mm = max(0, leeway_mm - PASSING_GAP_MM)
+        close = self._memory.close(view, *_shrunk(*_box_of(report), spare_mm))
+        if close is None or _is_robot(view, self._robot, centre_of(close.closure)):
+            return None
+        closure = close.closure
+        if any(overlap(closure, each) for each in obstacles_in(view)):
+            return None
+        self._sighting_due_ns = now_ns + SIGHTING_NS
+        # Without another way the robot drives on, since a person may leave before it has stalled.
+        closed = replace(view, closures={**view.closures, closure.name: closure})
+        if has_goal and closure in barriers(planner, closed, self._robot, ahead[-1]):
+            return None
+        return close
 
     def on_answer(
         self, view: RouteView, report: ObstacleReport, now_ns: int
@@ -67,3 +113,40 @@ class ObstacleWatch:
         if change is not None:
             self._proposal_due_ns = now_ns + PROPOSAL_NS
         return change
+
+
+def is_on_path(report: ObstacleReport, path: Sequence[PointMm], planner: RoutePlanner) -> bool:
+    """Return whether a robot that follows a path would touch what a report shows."""
+    half_width_mm = to_mm(planner.roadmap.shape.half_width_m)
+    return bool(near_box(rows_of(wanted_steps(path)), *_box_of(report), half_width_mm).any())
+
+
+def _box_of(report: ObstacleReport) -> tuple[PointMm, PointMm]:
+    a_x, a_y, b_x, b_y = report.corners
+    return point_to_mm((a_x, a_y)), point_to_mm((b_x, b_y))
+
+
+def _beginning(path: Sequence[PointMm], length_mm: int) -> Sequence[PointMm]:
+    """Return the first steps of a path that together have at least a length."""
+    way_mm = 0.0
+    for index in range(1, len(path)):
+        way_mm += math.dist(path[index - 1], path[index])
+        if way_mm >= length_mm:
+            return path[: index + 1]
+    return path
+
+
+def _is_robot(view: RouteView, observer: str, point: PointMm) -> bool:
+    """Return whether a thing at a point may be another robot, since that holds the floor there."""
+    return any(
+        math.dist(point, nearest(point, route.held_points)) < route.clearance / 2
+        for name, route in view.routes.items()
+        if name != observer
+    )
+
+
+def _shrunk(a: PointMm, b: PointMm, by_mm: int) -> tuple[PointMm, PointMm]:
+    """Return a box whose sides have moved inwards, at most to its centre."""
+    x, y = ((p + q) // 2 for p, q in zip(a, b, strict=True))
+    half_x, half_y = (max(0, abs(p - q) // 2 - by_mm) for p, q in zip(a, b, strict=True))
+    return (x - half_x, y - half_y), (x + half_x, y + half_y)

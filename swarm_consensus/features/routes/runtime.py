@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.base.units import SECOND, to_mm
 from swarm_consensus.core.geometry.types import Point, point_to_metres
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.core import Core
@@ -14,6 +14,7 @@ from swarm_consensus.core.transport.guard import Receipt
 from swarm_consensus.features.routes import messages
 from swarm_consensus.features.routes.agent_runner import CHANGE, AgentRunner
 from swarm_consensus.features.routes.blockage_watch import BlockageWatch
+from swarm_consensus.features.routes.closure_findings import ClosureFindings
 from swarm_consensus.features.routes.listing import RouteListRequest, RouteListResponse
 from swarm_consensus.features.routes.monitor import RouteMonitor, WaitCause
 from swarm_consensus.features.routes.parking_progress import parking_progress
@@ -45,6 +46,7 @@ class RouteFeature(Feature):
         self._core = core
         self._settings = core.config.of(SiteSettings)
         self._monitor = RouteMonitor(core)
+        self._closures = ClosureFindings(self._monitor.location_near)
         self._standstills = core.shared(Standstills)
         self._blockages = BlockageWatch(core.config.robot, self._standstills)
         self._floor = core.shared(FloorState)
@@ -117,6 +119,10 @@ class RouteFeature(Feature):
         if not self._settings.right_of_way:
             return
         cause = _WAIT_CAUSES.get(self._held.reason) if self._held else None
+        if self._core.behaviour.attends_to_closures:
+            is_closed_off = cause is WaitCause.CLOSED_OFF
+            yield from self._closure_findings(now_ns, is_closed_off=is_closed_off)
+            cause = None if is_closed_off else cause
         yield from self._monitor.findings(self.view, self._runner.refusal(), cause, now_ns)
         yield from predecessor_findings(self.view)
         # A person may drive a robot off the map.
@@ -141,11 +147,29 @@ class RouteFeature(Feature):
             ticks = min(ticks, ticks_until(round(BATCH_S * SECOND), 0, tick_ns))
         return ticks
 
+    def _closure_findings(self, now_ns: int, *, is_closed_off: bool) -> Iterator[Finding]:
+        agent = self._runner.agent
+        # Without a quorum, this robot's copy of the log may be out of date.
+        if agent is None or not self._core.raft.has_quorum:
+            return
+        view = self.view
+        if is_closed_off:
+            barriers = self._runner.barriers(view)
+            if closed_off := self._closures.closed_off(barriers, now_ns):
+                yield closed_off
+        # A person may drive a robot into a closed area.
+        pose = None if agent.robot in view.manual else self._runner.located_pose(now_ns)
+        radius_mm = to_mm(agent.planning.planner.roadmap.radius)
+        if inside := self._closures.inside(view, pose.point if pose else None, radius_mm, now_ns):
+            yield inside
+
     def _share_blockages(self, view: RouteView, stopped: bool, now_ns: int) -> None:
         floor = self._floor
         if self._core.behaviour.avoids_taken_places:
             is_halted = stopped or not self._core.raft.has_quorum
             self._standstills.observe(view, now_ns, is_halted=is_halted)
+        if self._core.behaviour.attends_to_closures:
+            floor.has_obstacles = any(each.until_ms for each in view.closures.values())
         floor.blocked = self._blockages.observe(view, now_ns)
         floor.blocked_for_others = self._blockages.with_own_floor(view, floor.blocked)
         agent = self._runner.agent

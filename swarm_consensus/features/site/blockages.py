@@ -11,6 +11,8 @@ from swarm_consensus.core.geometry.types import Point, PointMm
 
 # A text names at most this many blockages.
 _NAMED_MAX = 3
+# Most people and carts leave within this time, so an obstacle calls for a person only after it.
+PASSING_S = 150
 
 
 class BlockageKind(Enum):
@@ -74,12 +76,14 @@ class FloorState:
     :param blocked: None if all floor is open.
     :param blocked_for_others: the same with this robot's own floor; None unless it stands for long.
     :param lacks_route: whether the planner has found no route to the robot's goal.
+    :param has_obstacles: whether some floor is closed that reopens by itself.
     :param position_of: returns where a robot last was on its route; None if it has no route.
     """
 
     blocked: BlockedFloor | None = None
     blocked_for_others: BlockedFloor | None = None
     lacks_route: bool = False
+    has_obstacles: bool = False
     position_of: Callable[[str], Point | None] = lambda robot: None
 
 

@@ -201,6 +201,8 @@ class RouteDriver:
             return False
 
         self._obey_speed_limit(line, here)
+        if held.points:
+            self._lookout.look_ahead(now_ns, line)
         to_goal = drive is not None and (arrived or self.ends_at_goal(line))
         heading = drive.yaw if drive is not None and to_goal else None
         if self.controller.steer(now_ns, (*here, yaw), line, heading, to_goal=to_goal):

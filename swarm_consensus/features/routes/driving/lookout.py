@@ -1,5 +1,5 @@
 """
-Uses the laser scan of a robot that stands: for obstacles, and for walls that are in its way.
+Uses the laser scan of a robot: for obstacles, and for walls that are in its way.
 
 A held path keeps its distance from the walls of the map. If a wall blocks it nevertheless, the
 localization is off, and AMCL does not improve while the robot stands. So the driver *sidesteps*: it
@@ -16,7 +16,13 @@ from typing import NamedTuple
 from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.core.geometry.uncertainty import error_m
 from swarm_consensus.features.routes.driving.scan import ObstacleFinder, PathView
-from swarm_consensus.features.routes.messages import Corners, ObstacleQuery, ObstacleReport
+from swarm_consensus.features.routes.driving.sightings import StandingThings
+from swarm_consensus.features.routes.messages import (
+    SIGHTING,
+    Corners,
+    ObstacleQuery,
+    ObstacleReport,
+)
 
 # The maximum length of a sidestep. The assumed localization error limits it too.
 SIDESTEP_MAX_M = 0.3
@@ -44,6 +50,7 @@ class Lookout:
         self.sidestep: Point = (0.0, 0.0)
         self._put = put
         self._finder = finder
+        self._things = StandingThings()
         # The open queries, by their name.
         self._queries: dict[str, ObstacleQuery] = {}
         # The arguments of the last `observe`.
@@ -76,6 +83,15 @@ class Lookout:
     def on_path(self, line: Sequence[Point]) -> PathView | None:
         """Return what the scan shows on a held path, or None without a scan."""
         return self._finder.on_path(self._moved(line), self._position, self._deviation_m)
+
+    def look_ahead(self, now_ns: int, line: Sequence[Point]) -> None:
+        """Report what stands on a held path or beyond it; the runtime knows if it is in the way."""
+        things = self._things
+        if things.is_due(now_ns):
+            seen = self._finder.ahead(self._moved(line), self._position, self._deviation_m)
+            things.observe(now_ns, seen)
+            for corners in things.standing:
+                self._put(ObstacleReport(SIGHTING, corners))
 
     def report(self, corners: Corners) -> None:
         """Report a new obstacle that blocks the robot."""

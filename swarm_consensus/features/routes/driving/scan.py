@@ -27,12 +27,19 @@ PADDING_M = 0.08
 # A scan point counts as a mapped wall if it is within the localization error of one.
 # This is the minimum of that tolerance.
 WALL_MIN_M = 0.12
+WALL_STEP_M = 0.08
 # Points that are this near to each other belong to one obstacle.
 LINK_M = 0.25
 # Only points within this distance are used, since the error of the heading grows with it.
 RANGE_M = 4.0
 # A scan shows only the front of an obstacle. It is taken to be half as deep as wide, up to this.
 DEPTH_MAX_M = 0.5
+# A look ahead also covers this distance from the end of a held path, since the route continues.
+BEYOND_M = 1.8
+# It returns at most this many things.
+THINGS_MAX = 4
+# It allows for this error of the heading, in rad, when it compares a point with the walls.
+HEADING_ERROR = 0.03
 # A path is moved away from a wall in these steps and directions, until it has this gap.
 SIDESTEP_M = 0.05
 WALL_GAP_M = 0.2
@@ -114,9 +121,25 @@ class ObstacleFinder:
         obstacle = _near(unmapped, path, reach_m)
         if not obstacle.any():
             return PathView(is_blocked=True)
-        while (grown := _near(unmapped, unmapped[obstacle], LINK_M)).sum() > obstacle.sum():
-            obstacle = grown
-        return PathView(is_blocked=True, obstacle=_corners(unmapped[obstacle], scan.origin))
+        front = unmapped[_linked(unmapped, obstacle)]
+        return PathView(is_blocked=True, obstacle=_corners(front, scan.origin))
+
+    def ahead(self, line: Sequence[Point], here: Point, deviation_m: float) -> list[Corners]:
+        """Return the unmapped things on a held path or near its end, the nearest first."""
+        scan = self._scan()
+        if scan is None:
+            return []
+        points = self._off_walls(scan, deviation_m)
+        path = _samples([here, *legs.ahead(line, here)], RANGE_M)
+        is_left = _near(points, path, self._radius_m) | _near(points, path[-1:], BEYOND_M)
+        away_m = np.linalg.norm(points - scan.origin, axis=1)
+        things: list[Corners] = []
+        while is_left.any() and len(things) < THINGS_MAX:
+            nearest = np.where(is_left, away_m, np.inf).argmin()
+            thing = _linked(points, np.arange(len(points)) == nearest)
+            things.append(_corners(points[thing], scan.origin))
+            is_left &= ~thing
+        return things
 
     def sidestep(self, line: Sequence[Point], here: Point, limit_m: float) -> Point | None:
         """Return the move, up to a length, that gives the next part of a path more room, if any."""
@@ -147,8 +170,22 @@ class ObstacleFinder:
         # Something beside the rectangle may be the obstacle, since two localizations disagree.
         beside = scan.points[gaps_m < max(2 * WALL_MIN_M, error_m(deviation_m))]
         x_m, y_m = (low + high) / 2
-        is_free = scan.sees_past((x_m, y_m)) and not len(self._unmapped(beside, deviation_m))
-        return False if is_free else None
+        has_neighbour = bool(len(self._unmapped(beside, deviation_m)))
+        if scan.sees_past((x_m, y_m)):
+            return None if has_neighbour else False
+        # The area of an obstacle that was seen from afar is smaller than the obstacle.
+        return True if has_neighbour else None
+
+    def _off_walls(self, scan: FloorScan, deviation_m: float) -> _Points:
+        """Like `_unmapped` for a whole scan: less exact, but fast enough for each look ahead."""
+        points = scan.points
+        away_m = np.linalg.norm(points - scan.origin, axis=1)
+        walls_m = max(WALL_MIN_M, error_m(deviation_m)) + HEADING_ERROR * away_m
+        # The samples of each direction are near enough to find a thin wall.
+        shares = np.linspace(0.0, 1.0, math.ceil(walls_m.max(initial=0.0) / WALL_STEP_M) + 1)
+        offsets = (shares[:, None, None] * _DIRECTIONS).reshape(-1, 2)
+        around = points[:, None] + walls_m[:, None, None] * offsets
+        return points[~self._walls.walls_at(around).any(axis=1)]
 
     def _unmapped(self, points: _Points, deviation_m: float) -> _Points:
         """Return the points that no wall of the map explains."""
@@ -157,8 +194,15 @@ class ObstacleFinder:
         return points.compress(is_apart, axis=0)
 
 
-def _samples(line: Sequence[Point]) -> _Points:
-    return np.array([legs.point_at(line, way_m) for way_m in np.arange(0, AHEAD_M, STEP_M)])
+def _samples(line: Sequence[Point], length_m: float = AHEAD_M) -> _Points:
+    return np.array([legs.point_at(line, way_m) for way_m in np.arange(0, length_m, STEP_M)])
+
+
+def _linked(points: _Points, seeds: NDArray[np.bool_]) -> NDArray[np.bool_]:
+    """Return which points belong to the same obstacle as some of them."""
+    while (grown := _near(points, points[seeds], LINK_M)).sum() > seeds.sum():
+        seeds = grown
+    return seeds
 
 
 def _distances_m(points: _Points, others: _Points) -> _Points:

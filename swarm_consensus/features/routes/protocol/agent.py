@@ -31,7 +31,7 @@ In each step with an active route and a position, `offered` grows to `held`, wit
   be committed, even one that has timed out. The new route gives up all floor beyond `offered`. The
   robot may still drive to the end of its path.
 - It does not grow on the route of an earlier request while that to a new goal is being planned,
-  for up to `REPLAN_S`.
+  nor towards an obstacle that the driver has seen ahead, for up to `REPLAN_S` (agent_planning.py).
 - It stops before a step that doubles back, until the robot has passed the earlier part.
 - It stays 0 on a route that was prepared for the next goal, until the driver has sent that goal.
 - After a new goal it moves back, once the driver has confirmed that (agent_shortening.py).
@@ -108,8 +108,6 @@ if TYPE_CHECKING:
 HEARTBEAT_S = 1.0
 # A released robot waits this long for its next goal before it parks.
 LINGER_S = 1.0
-# A new goal halts the old route for at most this long, since other robots may wait behind it.
-REPLAN_S = 3.0
 # A step on which the robot makes no progress stays closed for this long.
 BLOCKED_MS = 30_000
 # Others keep this much further from a robot that is driven by hand, since its claim lags behind.
@@ -258,6 +256,7 @@ class RouteAgent:
     def step(self, now_s: float, view: RouteView) -> list[AgentEffect]:
         """Act on the inputs so far and on this robot's replica of the table."""
         self._input.update(now_s, view)
+        self.planning.observe_closures(view)
         if self._goal.since_s is None:
             self._goal.since_s = now_s
         row = view.routes.get(self.robot)
@@ -443,7 +442,7 @@ class RouteAgent:
         # The table may have cut the route back to what it holds.
         tracker.points = row.points
         route.take_up(self._goal)
-        is_outdated = self._behaviour.replans_quickly and self._is_outdated(route)
+        is_outdated = self.planning.is_outdated(route, self._goal)
         if not (self._pending.freezes_path or route.prepared or is_outdated):
             tracker.extend(row.held)
         if route.kind is not RouteKind.ORDINARY or route.leads_to(self._goal):
@@ -466,13 +465,6 @@ class RouteAgent:
             return ()
         end = tracker.offered if shortened_end is None else shortened_end
         return tuple(map(point_to_metres, row.points[tracker.reached : end + 1]))
-
-    def _is_outdated(self, route: ActiveRoute) -> bool:
-        """Return whether the route to a new goal is about to replace this one."""
-        goal = self._goal
-        if goal.point is None or goal.failure or goal.has_lasted(REPLAN_S, self._input.now_s):
-            return False
-        return route.kind is RouteKind.ORDINARY and route.goal_number != goal.number
 
     def _propose_wanted_floor(self, view: RouteView, row: RobotRoute) -> None:
         wanted = self._goal.wanted

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Mapping
+from functools import partial
 from random import Random
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.behaviour import Behaviour
 from swarm_consensus.core.base.units import MS_PER_S
+from swarm_consensus.core.geometry.segments import Segment, rows_of
 from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.features.routes.protocol import operations as ops
 from swarm_consensus.features.routes.protocol.agent_state import (
@@ -23,8 +26,11 @@ from swarm_consensus.features.routes.protocol.agent_state import (
     StepInput,
 )
 from swarm_consensus.features.routes.protocol.agent_width import CRAMPED_S
+from swarm_consensus.features.routes.protocol.closures import closed_by
+from swarm_consensus.features.routes.protocol.obstacles import is_obstacle
 from swarm_consensus.features.routes.protocol.plans import (
     FoundRoute,
+    LookoutQuery,
     NearestSpotQuery,
     NoRoute,
     NoRouteReason,
@@ -42,6 +48,8 @@ CORRIDOR_S = 20.0
 GAIN_S = 2.0
 # After this many refusals, a proposal accepts the last place in the order.
 LAST_AFTER_REFUSALS = 2
+# An outdated route is halted for at most this long, since other robots may wait behind it.
+REPLAN_S = 3.0
 # Release 0.4 searched for a faster route when a robot held fewer steps than this.
 OLDER_AHEAD_STEPS = 2
 
@@ -70,6 +78,34 @@ class RoutePlanning:
         self.takes_place = False
         self.retries = RouteRetries(random)
         self._improvement = ImprovementTimer()
+        # The closure of an obstacle on the present route, and until when the route is halted.
+        self._avoided = ''
+        self._avoided_until_s = 0.0
+        # The closures as of `observe_closures`.
+        self._closures: Mapping[str, ops.FloorClosure] = {}
+
+    def observe_closures(self, view: RouteView) -> None:
+        """End the backoff when floor is closed or reopened, since a search may now succeed."""
+        if self._behaviour.attends_to_closures:
+            if view.closures.keys() != self._closures.keys():
+                self.retries.reset()
+            self._closures = view.closures
+
+    def avoid(self, closure: str) -> None:
+        """Replace the route as soon as the table has a closure that was just proposed."""
+        self._avoided = closure
+        self._avoided_until_s = self._input.now_s + REPLAN_S
+
+    def is_outdated(self, route: ActiveRoute, goal: AgentGoal) -> bool:
+        """Return whether a route around an obstacle or to a new goal is about to replace one."""
+        now_s = self._input.now_s
+        if now_s < self._avoided_until_s:
+            return True
+        if not self._behaviour.replans_quickly:
+            return False
+        if goal.point is None or goal.failure or goal.has_lasted(REPLAN_S, now_s):
+            return False
+        return route.kind is RouteKind.ORDINARY and route.goal_number != goal.number
 
     def may_request(self, view: RouteView) -> bool:
         """Return whether the agent may start a search or a claim."""
@@ -85,6 +121,9 @@ class RoutePlanning:
         """Start a search for a parking spot, for a route to the goal, or for a faster route."""
         # Only a new route makes the pending proposals stale, makes way, or replaces what was cut.
         must_replace = bool(self._pending.proposals or self.retries.askers or row.cut)
+        if self._input.now_s < self._avoided_until_s and self._avoided in view.closures:
+            # The table does not cut a route whose held part ends within the closure's margin.
+            must_replace = True
         if route.prepared and route.prepared.point != goal.next_point:
             # Other robots must not wait for a leg that is no longer expected.
             must_replace = True
@@ -193,6 +232,8 @@ class RoutePlanning:
         self._pending.stop_waiting()
         self.retries.refusals = 0
         self._improvement.interval_s = IMPROVE_S
+        if self._input.view and self._avoided in self._input.view.closures:
+            self._avoided_until_s = 0.0
         if proposal is None:
             return
         if proposal.is_claim or proposal.goal_number == goal.number:
@@ -259,11 +300,24 @@ class RoutePlanning:
             goal.has_sought_spot = self.must_park
             self._improvement.due_s = self._input.now_s + CORRIDOR_S
             self._start_search(route, goal, None, stays_long=True)
-        elif must_replace or leads_to_old_goal or not self.planner.is_parking_spot(end):
+        elif must_replace or leads_to_old_goal or not self._may_keep_end(row, route):
             self._start_search(route, goal, None)
         elif goal.failure:
             # The route already ends on a parking spot, so only the goal is left to retry.
             self.retries.back_off(self._input.now_s)
+
+    def _may_keep_end(self, row: RobotRoute, route: ActiveRoute) -> bool:
+        """Return whether a robot that parks has no reason to search for another place."""
+        end = row.points[-1]
+        if closed_by(self._closures.values(), rows_of([Segment.at(end)]), row.clearance).any():
+            return False
+        if self._watches_obstacles():
+            # Only the planner knows whether one of them needs to be watched, and from where.
+            return not route.has_ended
+        return self.planner.is_parking_spot(end)
+
+    def _watches_obstacles(self) -> bool:
+        return not self.must_park and any(map(is_obstacle, self._closures.values()))
 
     def _start_search(
         self,
@@ -277,7 +331,11 @@ class RoutePlanning:
         """Ask for a route that begins with the points that the driver already has."""
         tracker = route.tracker
         work_s = goal.work_s if point == goal.point else goal.next_work_s
-        kind = NearestSpotQuery if self.must_park and point is None else RouteQuery
+        kind: Callable[..., RouteQuery] = RouteQuery
+        if point is None and self.must_park:
+            kind = NearestSpotQuery
+        if point is None and self._watches_obstacles():
+            kind = partial(LookoutQuery, wanted_goal=goal.point)
         query = kind(
             self._robot,
             point,

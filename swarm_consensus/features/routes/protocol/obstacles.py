@@ -38,9 +38,21 @@ class _Stay:
     closed_ms: int
 
 
+def is_obstacle(closure: ops.FloorClosure) -> bool:
+    """Return whether a closure is the area of an obstacle."""
+    return bool(closure.area and closure.by and closure.until_ms)
+
+
 def obstacles_in(view: RouteView) -> list[ops.FloorClosure]:
     """Return the closures of obstacles."""
-    return [each for each in view.closures.values() if each.area and each.by and each.until_ms]
+    return [each for each in view.closures.values() if is_obstacle(each)]
+
+
+def centre_of(closure: ops.FloorClosure) -> PointMm:
+    """Return the centre of a closed area or edge."""
+    a_x, a_y = closure.a
+    b_x, b_y = closure.b
+    return (a_x + b_x) // 2, (a_y + b_y) // 2
 
 
 def axis_gaps_mm(closure: ops.FloorClosure, point: PointMm) -> list[int]:
@@ -95,10 +107,11 @@ class ObstacleMemory:
 
     def _since_ms(self, closure: ops.FloorClosure, view: RouteView) -> int:
         """Return when an obstacle was first seen on the floor of a closure."""
-        same = [each for each in self._stays.values() if _overlap(each.closure, closure)]
+        same = [each for each in self._stays.values() if overlap(each.closure, closure)]
         return min((each.since_ms for each in same), default=view.time_ms)
 
 
-def _overlap(one: ops.FloorClosure, other: ops.FloorClosure) -> bool:
+def overlap(one: ops.FloorClosure, other: ops.FloorClosure) -> bool:
+    """Return whether two closed areas have a point in common."""
     spans = zip(one.a, one.b, other.a, other.b, strict=True)
     return all(min(a, b) <= max(c, d) and min(c, d) <= max(a, b) for a, b, c, d in spans)

@@ -21,6 +21,7 @@ from swarm_consensus.core.base.units import HOUR_MS, MS_PER_S, to_mm
 from swarm_consensus.core.geometry.segments import Segment
 from swarm_consensus.core.geometry.types import PointMm, bearing, point_to_mm
 from swarm_consensus.features.routes.protocol.agent_state import LARGE_FLEET
+from swarm_consensus.features.routes.protocol.barriers import lookouts
 from swarm_consensus.features.routes.protocol.operations import POINTS_MAX, RouteStatus
 from swarm_consensus.features.routes.protocol.ordering import propose_route
 from swarm_consensus.features.routes.protocol.planner_floor import QueryFloor
@@ -36,6 +37,7 @@ from swarm_consensus.features.routes.protocol.planner_times import (
 )
 from swarm_consensus.features.routes.protocol.plans import (
     FoundRoute,
+    LookoutQuery,
     NearestSpotQuery,
     NoRoute,
     NoRouteReason,
@@ -260,6 +262,8 @@ class _Plan:
         spots = planner.spot_groups(floor.base.clearance)
         if isinstance(query, NearestSpotQuery):
             spots = [np.array(planner.parking.clear_spots, np.int64), *spots]
+        elif isinstance(query, LookoutQuery):
+            spots = [*lookouts(planner, view, query), *spots]
         self._end_choices = floor.end_choices(spots, stays_long=query.stays_long)
 
         slack_ms = _SLACK_CLEARANCES * floor.base.clearance * MS_PER_S // self._speed_mm_per_s

@@ -55,6 +55,17 @@ class NearestSpotQuery(RouteQuery):
 
 
 @value
+class LookoutQuery(RouteQuery):
+    """
+    Ask for a route to park, if possible in sight of an obstacle that closes off `wanted_goal`.
+
+    Without that point, the obstacle is one that closes off a location, and that no robot watches.
+    """
+
+    wanted_goal: Point | None = None
+
+
+@value
 class FoundRoute:
     """A route, and its proposal. It reaches its goal in `arrival_s`."""
 

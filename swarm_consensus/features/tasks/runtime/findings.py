@@ -11,6 +11,7 @@ from swarm_consensus.core.base.units import MS_PER_S, SECOND
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.findings import acknowledged, and_more, first_seen
+from swarm_consensus.features.site.blockages import PASSING_S, FloorState
 from swarm_consensus.features.tasks.finding_kinds import (
     LOAD_WAITING,
     TASK_IMPOSSIBLE,
@@ -67,6 +68,7 @@ class TaskFindings:
     def __init__(self, core: Core) -> None:
         self._core = core
         self._state = with_tasks(core.state)
+        self._floor = core.shared(FloorState)
         # Since when each watched task has had its cause without interruption.
         self._since_ns: dict[_Watched, int] = {}
         # The live tasks that the current round of sampling has not reached yet.
@@ -176,6 +178,8 @@ class TaskFindings:
                 causes[_Watched(TASK_IMPOSSIBLE.code, record.name)] = _Cause(
                     why.text, _IMPOSSIBLE_S[why.code]
                 )
+            elif why.code == TaskCause.CLOSED_OFF and self._floor.has_obstacles:
+                causes[_Watched(TASKS_STALLED.code, record.name)] = _Cause(why.text, PASSING_S)
             elif why.code in stalling or why.code == TaskCause.CLOSED_OFF:
                 causes[_Watched(TASKS_STALLED.code, record.name)] = _Cause(why.text, STALLED_S)
         return causes

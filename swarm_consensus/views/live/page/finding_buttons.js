@@ -17,6 +17,7 @@ export const BUTTON_OF_CODE = {
   'mission-stalled': 'cancelMission',
   'order-failed': 'driveOrShowRobot',
   'question-waiting': 'showQuestions',
+  'robot-in-closed-area': 'driveReporter',
   'robot-in-the-way': 'serviceReporter',
   'robot-lost': 'clearRobot',
   'robot-off-map': 'driveReporter',

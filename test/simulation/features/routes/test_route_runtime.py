@@ -23,6 +23,7 @@ from swarm_consensus.core.state.snapshots import encode_state, restore_state
 from swarm_consensus.features.driving.protocol.calls import CallEnd
 from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.routes import messages, searches
+from swarm_consensus.features.routes.driving.scan import ObstacleFinder
 from swarm_consensus.features.routes.protocol import operations as ops
 from swarm_consensus.features.routes.protocol.agent_tracker import nearest
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
@@ -297,7 +298,7 @@ def closures(floor):
 @pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('controller', ['pure_pursuit', 'mppi'])
-def test_a_box_costs_one_try_for_all_robots_and_its_floor_reopens_when_seen_free(controller):
+def test_a_box_stalls_no_robot_and_its_floor_reopens_when_seen_free(controller):
     floor = Floor(controller=controller)
     goals = {A: (1.5, 4.15)}
     floor.send(A, goals=goals)
@@ -305,9 +306,11 @@ def test_a_box_costs_one_try_for_all_robots_and_its_floor_reopens_when_seen_free
     floor.fleet.robots[A].routes.drive(floor.world.now_ns, (6.0, 4.0, 0), 0.0, lambda *_: None)
     box = put_box(floor, (4.0, 4.15))
     floor.run(50, lambda: not floor.fleet.robots[A].routes.has_goal)
-    assert floor.x(A) > 5.8 and floor.fleet.robots[A].routes.recoveries == 1
+    assert floor.x(A) > 5.8 and floor.fleet.robots[A].routes.recoveries == 0
     (closure,) = closures(floor)
-    assert closure.a < (4000, 4150) < closure.b and closure.by == A
+    # The area of a sighting is the core of what the lidar has seen.
+    assert all(math.dist(each, (4000, 4150)) < 200 for each in (closure.a, closure.b))
+    assert closure.by == A
     # A stays in sight of the box, while B drives past it.
     driver = floor.fleet.robots[A].routes
     driver.occupy(True, 100.0)
@@ -324,8 +327,9 @@ def test_a_box_costs_one_try_for_all_robots_and_its_floor_reopens_when_seen_free
 @pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('seed', [0, 7, 10])
-def test_the_jumps_of_a_stock_amcl_do_not_hide_that_mppi_sways_before_a_box(seed):
+def test_the_jumps_of_a_stock_amcl_do_not_hide_that_mppi_sways_before_a_box(seed, monkeypatch):
     """With these seeds, a driver that takes the jumps as progress needs over 35 s."""
+    monkeypatch.setattr(ObstacleFinder, 'ahead', lambda *_: [])
     floor = Floor(amcl_deviation=0.6, seed=seed)
     floor.send(A, goals={A: (1.5, 4.0)})
     floor.arrive(A)

@@ -55,6 +55,7 @@ class Robot:
         self.box, self.wheels, self.controller_id = None, True, ''
         self.goal, self.blocked, self.off_m, self.ended, self.codes = None, 0, 0.0, [], []
         self.has_lidar, self.obstacles, self.reason, self.backwards = False, [], '', False
+        self.sightings = []
         self.limit_floor, self.braked_s, self.ghost = None, 0.0, None
         self.confirmed = None
         self.nav2 = Nav2Model(self, speed_mps=speed, **nav2)
@@ -82,7 +83,7 @@ class Robot:
         if isinstance(request, RouteGoal):
             self.goal = request
         elif isinstance(request, ObstacleReport):
-            self.obstacles.append(request)
+            (self.sightings if request.name else self.obstacles).append(request)
         elif isinstance(request, PathConfirmation):
             self.confirmed = request.goal
         else:
@@ -312,6 +313,7 @@ def test_an_obstacle_in_the_scan_is_reported_with_its_floor_and_is_no_fault(cont
     robot = Robot(controller=controller)
     robot.box, robot.has_lidar = (2.5, 0.0), True
     robot.run(60)
+    assert robot.sightings[0].corners == pytest.approx((2.3, -0.2, 2.65, 0.2), abs=0.15)
     assert len(robot.obstacles) >= 5 and not (robot.ended or robot.blocked)
     assert robot.obstacles[0].corners == pytest.approx((2.3, -0.2, 2.65, 0.2), abs=0.07)
     robot.box = None
