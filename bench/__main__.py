@@ -71,6 +71,7 @@ MODULES = {
     'throughput': 'bench.features.routes.throughput',
     'door': 'bench.features.routes.door',
     'localization': 'bench.features.routes.localization',
+    'people': 'bench.features.routes.people',
     'charging': 'bench.features.charging.charging',
     'sizes': 'bench.features.site.sizes',
     'batteries': 'bench.features.charging.batteries',
