@@ -265,7 +265,7 @@ def _site(new: NewSwarm) -> list[str]:
         'site:',
         _line(f'  map: {_scalar(new.map)}', 'relative to this file, or absolute'),
         size,
-        _line(right_of_way, 'robots take turns where they cannot pass each other'),
+        _line(right_of_way, 'robots take turns; `swarm sim` compares both ways if they jam'),
         _line('  locations:', 'examples; `swarm site` draws them with coordinates'),
         *(f'    location_{n}: [{x}, {y}]' for n, (x, y) in enumerate(new.points, 1)),
         '    #dock: {at: [1.0, 2.0], heading: 90 deg, charger: true}',

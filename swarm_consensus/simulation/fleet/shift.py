@@ -27,6 +27,7 @@ from swarm_consensus.features.tasks.protocol.operations import AddTask
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
 from swarm_consensus.features.tasks.protocol.state import with_tasks
 from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
+from swarm_consensus.simulation.fleet.advice import RunFigures
 from swarm_consensus.simulation.fleet.body import KinematicBody
 from swarm_consensus.simulation.fleet.fleet import KinematicFleet
 from swarm_consensus.simulation.fleet.starts import start_places
@@ -36,8 +37,6 @@ from swarm_consensus.simulation.robot_settings import settings_of
 
 # The work at each end of a transport.
 WORK_S = 2.0
-# Without right of way, the report advises it if robots were blocked for this share of their time.
-JAMMED_SHARE = 0.25
 # The timeout of the request that adds a transport; after it, the request is repeated.
 ADD_NS = 3 * SECOND
 
@@ -189,6 +188,18 @@ class TransportShift:
         """The number of transports that have ended without a delivery."""
         return len(self.records) - len(self._live) - self.done
 
+    def figures(self) -> RunFigures:
+        """Return the results so far that a comparison needs."""
+        fleet = self.fleet
+        return RunFigures(
+            right_of_way=any(each.routes for each in fleet.robots.values()),
+            robots=len(fleet.robots),
+            done=self.done,
+            failed=self.failed,
+            contacts=fleet.floor.robot_contacts,
+            blocked_share=fleet.times.for_robots_s / fleet.driving_s if fleet.driving_s else 0.0,
+        )
+
     def lines(self) -> list[str]:
         """Return the results so far, as text."""
         fleet = self.fleet
@@ -200,8 +211,6 @@ class TransportShift:
         if len(robots) < len(self.swarm.robots):
             count = f'{len(robots)} of {len(self.swarm.robots)} robots drive'
             lines.append(f'warning   only {count}, for lack of parking spots; {MORE_PARKING}')
-        if blocked_s > JAMMED_SHARE * fleet.driving_s and not any(x.routes for x in robots):
-            lines.append('warning   robots block each other; set `site.right_of_way: true`')
         levels = [each.body.battery.level for each in robots]
         floor = fleet.floor
         contacts = f'{floor.robot_contacts} between robots, {floor.wall_contacts} with walls'
