@@ -164,9 +164,8 @@ class ControlFeature(Feature):
 
     def ticks_until_due(self, now_ns: int) -> int:
         """Wake up only for an alarm; the robot's status is frequent enough for the rest."""
-        retries = (self._alarm.is_pending or self._alarm.has_keys) and not format_refusal(
-            self._core
-        )
+        has_work = self._alarm.is_pending or self._alarm.has_keys
+        retries = has_work and not format_refusal(self._core)
         return ticks_until(
             self._check_due_ns if retries else None, now_ns, self._core.config.tick_ns
         )

@@ -209,9 +209,8 @@ class Charging:
             return ChargingStatus('to_charger', f'it {doing} {name}')
         if visit.power.is_unconfirmed:
             denies = self.gauge.denies_power
-            return unconfirmed(
-                name, 'its battery reports no power' if denies else 'its level is not rising'
-            )
+            why = 'its battery reports no power' if denies else 'its level is not rising'
+            return unconfirmed(name, why)
         if visit.power.state is not Power.CHARGING:
             return ChargingStatus('charging', f'it waits for power at {name}')
         text = f'it charges at {name}'
