@@ -21,15 +21,12 @@ def absence(roster: WorkerRoster, trip: Itinerary, on_route: Point | None) -> st
     :param on_route: the robot's position in the route table, if it has one.
     """
     place = trip.place
-    at = on_route
-    if at is None and (row := roster.rows.get(trip.carrier)):
-        described = row.description
-        # The roster has no new position of a robot that takes no tasks.
-        if described.code in (*CHARGING_CODES, PARK_ALL_CODE):
-            purpose = 'park' if described.code == PARK_ALL_CODE else 'charge'
-            return f'{trip.carrier} has left {place.title} to {purpose}'
-        if described.worker is not None:
-            at = described.worker.x_m, described.worker.y_m
-    if at is None or math.dist(at, (place.x, place.y)) <= AT_PLACE_M:
-        return ''
-    return f'{trip.carrier} is not at {place.title}'
+    if on_route is not None:
+        is_there = math.dist(on_route, (place.x, place.y)) <= AT_PLACE_M
+        return '' if is_there else f'{trip.carrier} is not at {place.title}'
+    # The roster's position proves nothing: a worker need not update it, and does not off duty.
+    row = roster.rows.get(trip.carrier)
+    code = '' if row is None else row.description.code
+    if code == PARK_ALL_CODE:
+        return f'{trip.carrier} has left {place.title} to park'
+    return f'{trip.carrier} has left {place.title} to charge' if code in CHARGING_CODES else ''
