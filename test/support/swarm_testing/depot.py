@@ -21,9 +21,15 @@ from swarm_consensus.features.findings.messages import AcknowledgeRequest
 from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.routes.areas import closure_of
 from swarm_consensus.features.routes.messages import RouteRequest
-from swarm_consensus.features.routes.protocol.operations import CloseFloor, ReopenFloor
+from swarm_consensus.features.routes.protocol.operations import (
+    ClearRobot,
+    CloseFloor,
+    ReopenFloor,
+    SetManual,
+)
 from swarm_consensus.features.routes.protocol.table import RouteTable
 from swarm_consensus.features.site.checks import site_settings
+from swarm_consensus.features.stop.messages import ReleaseRequest, StopRequest
 from swarm_consensus.features.tasks.client.places import task_place
 from swarm_consensus.features.tasks.manifest import LOAD_KEY
 from swarm_consensus.features.tasks.messages import (
@@ -40,6 +46,7 @@ from swarm_consensus.features.tasks.protocol.control_values import (
     OrderRobot,
     ParkAll,
     RobotAction,
+    SetLocation,
     TaskTerms,
 )
 from swarm_consensus.features.tasks.protocol.itinerary import (
@@ -48,7 +55,7 @@ from swarm_consensus.features.tasks.protocol.itinerary import (
     ResolveTransport,
     TaskPlace,
 )
-from swarm_consensus.features.tasks.protocol.operations import AddTask
+from swarm_consensus.features.tasks.protocol.operations import AddTask, CancelTask
 from swarm_consensus.simulation.fleet.shift import fleet_of
 from swarm_consensus.simulation.in_process import InProcessSwarm
 from swarm_consensus.simulation.robot_settings import settings_of
@@ -57,7 +64,7 @@ MAP = Path(__file__).parents[3] / 'worlds' / 'two_rooms' / 'map.yaml'
 FILE = """
 swarm: depot
 robots: {robots}
-worker: nav2
+worker: {{type: nav2, {worker}}}
 site:
   map: {map}
   robot_radius: 0.2
@@ -87,12 +94,13 @@ class Depot:
 
     def __init__(self, robots, seed=1, **settings):
         defaults = dict.fromkeys(
-            ('site', 'starts', 'locations', 'consensus', 'simulation', 'more'), ''
+            ('worker', 'site', 'starts', 'locations', 'consensus', 'simulation', 'more'), ''
         )
         defaults['right_of_way'] = True
         self._settings = {**defaults, 'margin': 0.5, 'robots': robots, 'seed': seed, **settings}
         file = self._file()
         self.site = site_settings(file).load()
+        self.locations = {each.name: each.point for each in self.site.locations}
         self.swarm = InProcessSwarm(settings_of(file), seed, slot_ns=SECOND // 5)
         self.world = self.swarm.world
         # Is called with the robot and the `TaskEnded` of each report of a worker.
@@ -163,9 +171,9 @@ class Depot:
         (found,) = self.ask(ExplainRequest, task, '', '', 10).tasks
         return f'{found.code}: {found.text}'
 
-    def listing(self):
+    def listing(self, with_tasks=True):
         feature = self.world.runtime(self._most_current()).feature(ControlFeature)
-        return feature.listing(self.world.now_ns)
+        return feature.listing(self.world.now_ns, with_tasks=with_tasks)
 
     def doing(self, robot):
         return next(each for each in self.listing().robots if each.robot == robot)
@@ -184,13 +192,16 @@ class Depot:
     def change(self, kind, *fields, robot=''):
         return self.ask(kind, *fields, '', TIMEOUT_NS, robot=robot).status.name == 'DECIDED'
 
-    def add(self, task, *locations, work=2.0, **terms):
-        places = [TaskPlace(*self.site.location(each).point, 0.0, each) for each in locations]
+    def add(self, task, *locations, work=2.0, priority=0, **terms):
+        places = [TaskPlace(*self.locations[each], 0.0, each) for each in locations]
         add = AddTask(Task(task, 0.0, 0.0, work=work))
-        placed = AddTaskWithPlaces(add, tuple(places))
+        placed = AddTaskWithPlaces(add, tuple(places), priority=priority)
         if terms:
             return self.change(TermsRequest, AddTaskWithTerms(placed, TaskTerms(**terms)))
         return self.change(TaskRequest, placed)
+
+    def cancel(self, task):
+        return self.change(TaskRequest, CancelTask(task))
 
     def confirm(self, task, step=''):
         return self.change(TermsRequest, ConfirmStep(task, step))
@@ -206,6 +217,24 @@ class Depot:
         """Publish once on a robot's topic `park_all`. A latched alarm repeats with each status."""
         self.swarm.put(robot, ParkAlarm() if is_active else ParkAlarmEnded())
 
+    def stop(self):
+        self.ask(StopRequest, True, 0)
+
+    def release_stop(self):
+        return self.change(ReleaseRequest, ())
+
+    def set_location(self, name, at):
+        """Add or move a location, or without a place remove it, even if it is in use."""
+        change = SetLocation(name, at and TaskPlace(*at, location=name))
+        is_new = name not in self.locations
+        if self.ask(ControlRequest, change, '', TIMEOUT_NS, is_new, True).status.name != 'DECIDED':
+            return False
+        if at:
+            self.locations[name] = at
+        else:
+            del self.locations[name]
+        return True
+
     def resolve(self, task, resolution):
         return self.change(TaskRequest, ResolveTransport(task, LoadResolution[resolution]))
 
@@ -215,6 +244,12 @@ class Depot:
 
     def reopen(self, area):
         return self.change(RouteRequest, ReopenFloor(area))
+
+    def set_manual(self, robot, manual):
+        return self.change(RouteRequest, SetManual(robot, manual))
+
+    def clear(self, robot):
+        return self.change(RouteRequest, ClearRobot(robot))
 
     def acknowledge(self, code, robot=''):
         return self.change(AcknowledgeRequest, code, 0, robot=robot)
@@ -283,6 +318,12 @@ async def hold(mission, _):
     """A mission that holds a robot."""
     async with mission.robot(at='west_1'):
         await mission.sleep(20)
+
+
+async def occupy(mission, order):
+    """A mission that holds a robot at a location for some seconds."""
+    async with mission.robot(at=order['at']):
+        await mission.sleep(order['seconds'])
 
 
 async def nudge(mission, _):

@@ -1,141 +1,128 @@
 """
-Checks a depot by its true bodies and loads, without the product's graph.
+Checks a depot by its true bodies, batteries and loads.
 
 1. No robot stands for over two minutes while a task that it could do is open.
 2. No transport is DONE without its load, and no load is picked up twice.
-3. No robots touch.
+3. No robots touch, and none moves 5 s into a fleet stop.
+4. No robot's activity contradicts the truth for over 30 s; `depot_activities.py` has the rules.
+5. A battery at half of its reserve is on its way to a charger, or has a finding within 30 s.
+6. A step that is confirmed far from its place is refused, or the response warns.
 """
 
 from __future__ import annotations
 
-from itertools import pairwise
 import math
 
-import numpy as np
-from scipy import ndimage
-
-from swarm_consensus.features.tasks.messages import TaskStepRenewal
+from swarm_consensus.features.tasks.messages import TermsRequest
+from swarm_consensus.features.tasks.protocol.control_values import ConfirmStep
+from swarm_testing.depot import TIMEOUT_NS
+from swarm_testing.depot_activities import ActivityRules
+from swarm_testing.depot_truth import DELIVERED, RESERVE, WAITING, DepotTruth
 
 STANDS_MAX_S = 120.0
 # A robot stands while it stays within this distance.
 STANDS_M = 0.5
-CELL_M = 0.1
-SIZE_M = (14.0, 8.0)
-RADIUS_M = 0.2
-CLEARANCE_M = 0.9
-# Waypoints are not everywhere, so a path counts only with this much more room beside a blockage.
-SLACK_M = 0.6
-WAITING = 'at its pickup'
-DELIVERED = 'delivered'
-TOWED = 'towed away'
+# The fleet notices a silent robot in 10 s and an obstacle in 8 s, and reports every 5 s.
+LAG_S = 30.0
+BRAKES_S = 5.0
+FAR_M = 2.0
 
 
 class DepotChecker:
     """
     Call `check` every second or so.
 
-    :ivar loads: where each load is that has been touched: on a robot, or one of the three places.
+    :ivar activities: the codes that the listing has shown.
     """
 
     def __init__(self, depot):
-        self.loads = {}
+        self.truth = DepotTruth(depot)
+        self.activities = set()
         self._depot = depot
-        self._cells = np.stack(np.mgrid[: SIZE_M[0] : CELL_M, : SIZE_M[1] : CELL_M], axis=-1)
-        wall_m = np.apply_along_axis(lambda x: depot.fleet.floor.wall_m(tuple(x)), 2, self._cells)
-        self._floor = wall_m > RADIUS_M
+        self._rules = ActivityRules(depot, self.truth)
+        self._checked_s = depot.swarm.now_s
         # For each robot, where it stands, and for how much of that time it could have worked.
         self._stood = {}
-        self._checked_s = depot.swarm.now_s
-        self._regions_by_blockages = {}
-        # The step of each order, by robot, task and award.
-        self._steps = {}
-        depot.swarm.listen(self._on_output)
-        depot.on_report = self._on_report
-
-    def _on_output(self, now_ns, robot, output):
-        if isinstance(output, TaskStepRenewal):
-            self._steps[robot, output.record.name, output.record.award] = output.itinerary.step
-
-    def _on_report(self, robot, item):
-        """Move a load when a worker reports a step as done."""
-        if item.kind.name != 'DONE':
-            return
-        step = self._steps[robot, item.task, item.award]
-        where = self.loads.get(item.task, WAITING)
-        if step == 'pickup' and where != robot:
-            assert where == WAITING, f'{robot} picks up {item.task}, which is {where}'
-            assert robot not in self.loads.values(), f'{robot} picks up a second load'
-            self.loads[item.task] = robot
-        elif step == 'dropoff' and where == robot:
-            self.loads[item.task] = DELIVERED
+        # Since when a condition has held without a break, by its name and robot.
+        self._since_s = {}
 
     def check(self):
         depot = self._depot
-        assert depot.fleet.floor.robot_contacts == 0, 'robots have touched'
-        for record in depot.state.tasks.newest_ended():
-            if record.status.name == 'CANCELLED':
-                continue
-            where = self.loads.get(record.name, WAITING)
-            assert record.status.name == 'DONE', f'{record.name} has failed: {record.reason}'
-            assert where == DELIVERED, f'{record.name} is DONE, but its load is {where}'
+        self.truth.observe()
         passed_s = depot.swarm.now_s - self._checked_s
         self._checked_s = depot.swarm.now_s
+        assert depot.fleet.floor.robot_contacts == 0, 'robots have touched'
+        self._check_ended_tasks()
         for robot in depot.swarm.robots:
-            here = depot.body(robot).at[:2]
-            place, stood_s = self._stood.get(robot, (here, 0.0))
-            if math.dist(here, place) >= STANDS_M:
-                self._stood[robot] = here, 0.0
-            elif task := self.task_for(robot):
-                self._stood[robot] = place, stood_s + passed_s
-                assert stood_s + passed_s <= STANDS_MAX_S, f'{robot} stands; {task} is open'
+            self._check_standing(robot, passed_s)
+            self._check_stop(robot)
+            self._check_battery(robot)
+        for row in depot.listing(with_tasks=False).robots:
+            self._check_activity(row)
 
-    def task_for(self, robot):
-        """Return an open task that a robot could do, or ''."""
-        depot = self._depot
-        book = depot.state.tasks
-        report = depot.swarm.status(robot)
-        is_loaded = robot in self.loads.values() or robot in book.loads
-        if report is None or not report.status.has_quorum or is_loaded:
-            return ''
-        if any(
-            x.unconfirmed and x.robot not in depot.running for x in depot.routes.routes.values()
-        ):
-            # A robot that has been off since a restore may be anywhere, so no floor is safe.
-            return ''
-        regions, near_regions = self._regions()
-        own = near_regions[_cell(depot.body(robot).at)]
-        for name, record in book.live.items():
-            places = [regions[_cell(each.position)] for each in book.itineraries[name].places]
-            if own and set(places) == {own} and not (record.holders or book.carried(name)):
-                return name
-        return ''
+    def confirm(self, task):
+        """Confirm the step of a transport, and check the response."""
+        was_far = self.is_far_from_step(task)
+        response = self._depot.ask(TermsRequest, ConfirmStep(task), '', TIMEOUT_NS)
+        is_silent = response.status.name == 'DECIDED' and not response.reason
+        assert not (was_far and is_silent), f'{task} is confirmed from afar without a warning'
 
-    def _regions(self):
-        """Return the connected floor that has room to spare, and the same grown by that room."""
-        view = self._depot.routes
-        boxes = [(each.a, each.b, CLEARANCE_M / 2) for each in view.closures.values()]
-        for name, route in view.routes.items():
-            if name not in self._depot.running:
-                held = route.points[route.reached : route.held + 1]
-                boxes += [(a, b, CLEARANCE_M) for a, b in pairwise((held[0], *held))]
-        key = tuple(boxes)
-        if key not in self._regions_by_blockages:
-            self._regions_by_blockages[key] = self._label(boxes)
-        return self._regions_by_blockages[key]
+    def is_far_from_step(self, task):
+        """Return whether the robot of a transport is far from the place of its step."""
+        trip = self._depot.state.tasks.itineraries[task]
+        here = self._depot.body(trip.carrier).position
+        return math.dist(here, trip.place.position[:2]) > FAR_M
 
-    def _label(self, boxes):
-        room_m = np.full(self._floor.shape, math.inf)
-        for a_mm, b_mm, keep_m in boxes:
-            low, high = np.sort([a_mm, b_mm], axis=0) / 1000
-            gap_m = np.maximum(low - self._cells, self._cells - high).max(axis=2)
-            room_m = np.minimum(room_m, gap_m - keep_m)
-        regions, _ = ndimage.label(self._floor & (room_m > SLACK_M))
-        near = regions
-        for _ in range(round(SLACK_M / CELL_M)):
-            is_new = (near == 0) & self._floor & (room_m > 0.0)
-            near = np.where(is_new, ndimage.maximum_filter(near, 3), near)
-        return regions, near
+    def _check_ended_tasks(self):
+        book = self._depot.state.tasks
+        for record in book.newest_ended():
+            if record.status.name == 'CANCELLED':
+                continue
+            assert record.status.name == 'DONE', f'{record.name} has failed: {record.reason}'
+            if len(book.itineraries[record.name].places) == 2:
+                where = self.truth.loads.get(record.name, WAITING)
+                assert where == DELIVERED, f'{record.name} is DONE, but its load is {where}'
+
+    def _check_standing(self, robot, passed_s):
+        here = self._depot.body(robot).position
+        place, stood_s = self._stood.setdefault(robot, (here, 0.0))
+        if math.dist(here, place) >= STANDS_M or self.truth.works(robot):
+            self._stood[robot] = here, 0.0
+        elif not self.truth.moves(robot) and (task := self.truth.task_for(robot)):
+            self._stood[robot] = place, stood_s + passed_s
+            assert stood_s + passed_s <= STANDS_MAX_S, f'{robot} stands; {task} is open'
+
+    def _check_stop(self, robot):
+        is_stopped = robot in self._depot.running and self.truth.is_stopped(robot)
+        if self._lasted_s('stop', robot, is_stopped) > BRAKES_S:
+            assert not any(self._depot.body(robot).velocity), f'{robot} moves during a stop'
+
+    def _check_battery(self, robot):
+        battery = self._depot.body(robot).battery
+        is_unreported = (
+            battery.level < RESERVE / 2
+            and robot in self._depot.running
+            and not (battery.charging or self._rules.drives_to_charger(robot))
+            and not any(_is_about_battery(x, robot) for x in self._depot.fleet.findings())
+        )
+        lasted_s = self._lasted_s('battery', robot, is_unreported)
+        assert lasted_s <= LAG_S, f'{robot} is at {battery.level:.0%} without a finding'
+
+    def _check_activity(self, row):
+        self.activities.add(row.activity)
+        contradiction = self._rules.contradiction(row)
+        assert self._lasted_s('activity', row.robot, contradiction) <= LAG_S, (
+            f'{row.robot} is shown as {row.activity} ({row.text}; {row.reason}), '
+            f'but {contradiction}'
+        )
+
+    def _lasted_s(self, condition, robot, holds):
+        if not holds:
+            self._since_s.pop((condition, robot), None)
+            return 0.0
+        return self._checked_s - self._since_s.setdefault((condition, robot), self._checked_s)
 
 
-def _cell(point):
-    return round(point[0] / CELL_M), round(point[1] / CELL_M)
+def _is_about_battery(finding, robot):
+    names_robot = robot in finding.robots or robot in finding.text
+    return names_robot and ('battery' in finding.text or 'charge' in finding.text)

@@ -1,191 +1,179 @@
 """
-A depot through random closures, dead robots, replaced disks, restores and clean shutdowns.
+A depot with people, small batteries and the gate, through random controls and faults.
 
-Each fault lasts longer than the checker lets a robot stand. An operator resolves loads truthfully.
-When all faults have ended, the oldest transports and all loads must be delivered.
+One or two episodes of a seed last longer than the checker lets a robot stand, and several short
+ones overlap them. When all have ended, the oldest transports and all loads must be delivered.
+
+`python -m swarm_testing.depot_storm FIRST COUNT` runs seeds, and prints a line for each.
 """
 
 from __future__ import annotations
 
-from functools import partial
-import math
+import argparse
+from collections import Counter
 from random import Random
+import time
 
-from swarm_consensus.features.tasks.messages import TaskRequest
-from swarm_consensus.features.tasks.protocol.operations import CancelTask
-from swarm_testing.depot import DOOR, LOCATIONS, Depot
-from swarm_testing.depot_checker import DELIVERED, TOWED, WAITING, DepotChecker
+from swarm_consensus.features.controls.listing import ActivityCode
+from swarm_testing.depot import Depot
+from swarm_testing.depot_checker import DepotChecker
+from swarm_testing.depot_controls import Controls
+from swarm_testing.depot_faults import Faults
+from swarm_testing.depot_operator import DepotOperator
 
-FAULTS = ('closure', 'death', 'spare', 'restore', 'shutdown')
-ROBOTS = 4
-FAULT_COUNT = 3
-BEGIN_S = (10.0, 80.0)
-LASTS_S = (190.0, 220.0)
-# Orders come in while the empty robots have no open task, up to this many live ones.
-LIVE_MAX = 20
-ORDERS_KEPT = 2
-OPERATOR_PERIOD_S = 50.0
-DRAIN_S = 600.0
+ROBOTS = 3
+CHARGERS = ('dock_1: {at: [0.7, 7.0], charger: true}', 'dock_2: {at: [13.3, 0.7], charger: true}')
+WORKER = 'battery_range: 400 m, battery_charge_time: 100 s, charge_timeout: 40 s'
+BATTERIES = 'battery_range: 500 m, battery_idle_time: 1500 s, battery_charge_time: 100 s'
+START_LEVELS = (0.25, 1.0)
+EPISODES = (*Controls.names(), *Faults.names())
+LONG_BEGINS_S = (5.0, 30.0)
+LONG_LASTS_S = (190.0, 210.0)
+SHORT_COUNT = 4
+# In half of the seeds, the short episodes come early and leave the long ones undisturbed.
+SHORT_BEGINS_S = ((0.0, 40.0), (0.0, 180.0))
+SHORT_LASTS_S = (10.0, 50.0)
+# The oldest open orders are those that the storm has held up. The others would only cost CPU time.
+ORDERS_KEPT = 1
+DRAIN_S = 500.0
 
 
 class DepotStorm:
-    """One seed; `run` raises AssertionError if it finds a fault."""
+    """
+    One seed; `run` raises AssertionError if it finds a fault.
+
+    :ivar history: the time, the kind and the details of each event.
+    """
 
     def __init__(self, seed):
-        self.depot = Depot(ROBOTS, seed)
-        self.checker = DepotChecker(self.depot)
+        random = Random(f'{seed}/storm')
+        self.depot = depot = _depot(seed, random)
+        self.checker = DepotChecker(depot)
         self.history = []
         self._seed = seed
-        self._random = Random(seed)
-        self._orders = 0
-        # The actions that are still to come, with their times.
-        self._agenda = []
-        for fault in self._random.choices(FAULTS, k=FAULT_COUNT):
-            self._after(BEGIN_S, getattr(self, f'_{fault}'))
+        self._operator = DepotOperator(depot, self.checker, random, self._note)
+        parts = depot, self.checker.truth, self._operator, random, self._note
+        self._groups = Controls(*parts), Faults(*parts)
+        # The time at which each episode that has not ended continues.
+        self._due_s = {}
+        # Consecutive seeds give each episode its turn as a long one.
+        first = EPISODES[seed % len(EPISODES)]
+        second, *short = random.sample([x for x in EPISODES if x != first], 1 + SHORT_COUNT)
+        for name in (first, second)[: random.randint(1, 2)]:
+            self._plan(name, random.uniform(*LONG_BEGINS_S), random.uniform(*LONG_LASTS_S))
+        begins_s = random.choice(SHORT_BEGINS_S)
+        for name in short:
+            self._plan(name, random.uniform(*begins_s), random.uniform(*SHORT_LASTS_S))
 
     def run(self):
         try:
-            self._run()
-        except AssertionError as error:
-            error.add_note(f'seed {self._seed} at {self.depot.swarm.now_s:.0f} s: {self.history}')
+            while self._due_s:
+                self._step()
+            self._drain()
+        except Exception as error:
+            error.add_note(f'seed {self._seed} at {self.depot.swarm.now_s:.0f} s:')
+            error.add_note(self.history_text())
             raise
 
-    def _run(self):
+    def history_text(self):
+        return '\n'.join(f'{at_s:5.0f} s {kind} {details}' for at_s, kind, details in self.history)
+
+    def _plan(self, name, begins_s, lasts_s):
+        self._due_s[self._episode(name, lasts_s)] = self.depot.swarm.now_s + begins_s
+
+    def _episode(self, name, lasts_s):
+        (group,) = (each for each in self._groups if name in each.names())
+        self._note(name, 'begins')
+        yield from getattr(group, name)(lasts_s)
+        self._note(name, 'ends')
+
+    def _step(self):
         depot = self.depot
-        operator_s = 0.0
-        calm_s = 0.0
-        while self._agenda or depot.state.tasks.live:
-            now_s = depot.swarm.now_s
-            if self._agenda:
-                calm_s = now_s
-                if self._needs_order():
-                    self._orders += 1
-                    depot.add(f'order_{self._orders}', *self._random.sample(LOCATIONS, 2))
-                if now_s >= self._agenda[0][0]:
-                    _, action = self._agenda.pop(0)
-                    action()
-                if not self._agenda:
-                    self._cancel_newer_orders()
-                    operator_s = now_s
-            if now_s >= operator_s:
-                operator_s = now_s + OPERATOR_PERIOD_S
-                self._operate()
-            depot.run(1)
-            self.checker.check()
-            assert now_s < calm_s + DRAIN_S, f'not delivered: {list(depot.state.tasks.live)}'
+        for episode, due_s in list(self._due_s.items()):
+            if depot.swarm.now_s < due_s:
+                continue
+            wait_s = next(episode, None)
+            if wait_s is None:
+                del self._due_s[episode]
+            else:
+                self._due_s[episode] = depot.swarm.now_s + wait_s
+        self._operator.step()
+        depot.run(1)
+        self.checker.check()
 
-    def _needs_order(self):
-        book = self.depot.state.tasks
-        has_work = any(map(self.checker.task_for, self.depot.running))
-        has_empty_robot = any(each not in book.loads for each in self.depot.running)
-        return has_empty_robot and not has_work and len(book.live) < LIVE_MAX
-
-    def _cancel_newer_orders(self):
-        """Save CPU time. The oldest open orders are those that the faults have held up."""
-        book = self.depot.state.tasks
-        waiting = [x for x in book.live.values() if not (x.holders or book.carried(x.name))]
-        for record in sorted(waiting, key=lambda each: each.added_index)[ORDERS_KEPT:]:
-            self.depot.change(TaskRequest, CancelTask(record.name))
-
-    def _after(self, range_s, action):
-        self._agenda.append((self.depot.swarm.now_s + self._random.uniform(*range_s), action))
-        self._agenda.sort(key=lambda each: each[0])
-
-    def _note(self, text):
-        self.history.append(f'{self.depot.swarm.now_s:.0f} s: {text}')
-
-    # -- faults ------------------------------------------------------------------------------------
-
-    def _closure(self):
-        x_m = self._random.uniform(0.0, 12.0)
-        y_m = self._random.uniform(0.0, 6.0)
-        anywhere = x_m, y_m, x_m + self._random.uniform(0.5, 4), y_m + self._random.uniform(0.5, 4)
-        place = self._random.choice([DOOR, anywhere, *self._random.sample(LOCATIONS, 2)])
-        area = f'area_{len(self.history)}'
-        self._note(f'close {place}')
-        self.depot.close(area, place)
-        self._after(LASTS_S, partial(self.depot.reopen, area))
-
-    def _death(self):
-        robot = self._switch_off('dies', self.depot.fleet.power_off)
-        self._after(LASTS_S, partial(self._switch_on, robot))
-
-    def _shutdown(self):
-        robot = self._switch_off('shuts down', self.depot.shut_down)
-        self._after(LASTS_S, partial(self._switch_on, robot))
-
-    def _spare(self):
-        robot = self._switch_off('breaks', self.depot.fleet.power_off)
-        self._after((5.0, 60.0), partial(self._replace, robot))
-
-    def _restore(self):
-        backup = self.depot.backup()
-
-        def restore():
-            self._note('restore')
-            self.depot.restore(backup)
-
-        self._after((5.0, 60.0), restore)
-
-    def _switch_off(self, what, switch):
-        robot = self._random.choice(self.depot.running)
-        self._note(f'{robot} {what}')
-        switch(robot)
-        return robot
-
-    def _switch_on(self, robot):
-        if robot not in self.depot.running:
-            self.depot.fleet.power_on(robot)
-
-    def _replace(self, robot):
+    def _drain(self):
         depot = self.depot
-        if robot in depot.running:
-            return
-        reports = [depot.swarm.status(each) for each in depot.running]
-        if not all(x and x.status.has_quorum and not x.status.lost for x in reports):
-            # A majority without logs would need `swarm recover`, so the robot is repaired instead.
-            self._switch_on(robot)
-            return
-        self._note(f'a spare replaces {robot}')
-        self._unload(robot, TOWED)
-        taken = [
-            (x / 1000, y / 1000) for each in depot.routes.routes.values() for x, y in each.points
-        ]
-        spots = [depot.site.roadmap.point(each) for each in depot.site.parking.spots]
-        depot.start_spare(robot, max(spots, key=lambda x: min(math.dist(x, y) for y in taken)))
-        # The operator leaves the floor of the predecessor closed until then.
-        self._after(LASTS_S, lambda: None)
+        depot.fleet.crowd.leave()
+        self._operator.is_hurried = True
+        self._operator.cancel_open_orders(ORDERS_KEPT)
+        is_restored = any(kind == 'restored' for _, kind, _ in self.history)
+        end_s = depot.swarm.now_s + DRAIN_S
+        while live := list(depot.state.tasks.live):
+            assert depot.swarm.now_s < end_s, f'not delivered: {live}; {depot.why(live[0])}'
+            for area in self.checker.truth.closed_areas():
+                depot.reopen(area.name)
+            if is_restored:
+                self._lift_restored_controls()
+            self._step()
 
-    # -- the operator ------------------------------------------------------------------------------
-
-    def _unload(self, robot, to):
-        loads = self.checker.loads
-        loads.update({task: to for task, where in loads.items() if where == robot})
-
-    def _operate(self):
+    def _lift_restored_controls(self):
+        """End what a backup has brought back after its episode had ended it."""
         depot = self.depot
-        for finding in depot.fleet.findings():
-            if finding.code == 'load-unknown':
-                for robot in finding.robots:
-                    self._unload(robot, WAITING)
-                    depot.acknowledge(finding.code, robot)
-        if 'load-waiting' in depot.findings():
-            for task in list(depot.state.tasks.live):
-                self._resolve(task)
-        if not self._agenda:
-            for area in list(depot.routes.closures):
-                depot.reopen(area)
+        for robot in list(depot.state.controls.orders):
+            depot.order(robot, 'IN_SERVICE')
+        for robot in depot.routes.manual:
+            depot.set_manual(robot, False)
+        if depot.state.controls.parked:
+            depot.park_all(False)
+        if any(map(self.checker.truth.is_stopped, depot.running)):
+            depot.release_stop()
 
-    def _resolve(self, task):
-        depot = self.depot
-        book = depot.state.tasks
-        if task not in book.live or book.live[task].holders or not book.carried(task):
-            return
-        where = self.checker.loads.get(task, WAITING)
-        if where == DELIVERED:
-            depot.resolve(task, 'DELIVERED')
-        elif book.loads.get(where) == task:
-            depot.resolve(task, 'ON_ROBOT')
-        elif where in (WAITING, TOWED):
-            self.checker.loads[task] = WAITING
-            depot.resolve(task, 'AT_PICKUP')
+    def _note(self, kind, details=''):
+        self.history.append((self.depot.swarm.now_s, kind, details))
+
+
+def _depot(seed, random):
+    depot = Depot(
+        ROBOTS,
+        seed,
+        worker=WORKER,
+        locations=', '.join(CHARGERS[: random.randint(1, 2)]),
+        consensus='missions: [swarm_testing.depot:occupy]',
+        simulation=f'{BATTERIES}, people: {random.randint(1, 3)}, carts: {random.randint(0, 1)}',
+        more='velocity_gate: {enabled: true}',
+    )
+    for robot in depot.running:
+        depot.body(robot).battery.level = random.uniform(*START_LEVELS)
+    return depot
+
+
+def main():
+    parser = argparse.ArgumentParser(description='Run seeds of the storm, also after a failure.')
+    parser.add_argument('first', type=int, help='the first seed')
+    parser.add_argument('count', type=int, help='the number of seeds')
+    arguments = parser.parse_args()
+    reached = Counter(dict.fromkeys((*EPISODES, *map(str, ActivityCode)), 0))
+    failures = 0
+    for seed in range(arguments.first, arguments.first + arguments.count):
+        begun_s = time.process_time()
+        storm = DepotStorm(seed)
+        result = 'passed'
+        try:
+            storm.run()
+        except Exception as error:  # noqa: BLE001 - a crash of the product fails only its seed
+            failures += 1
+            result = f'FAILED: {type(error).__name__}: {error}'
+        reached.update({kind for _, kind, _ in storm.history} | storm.checker.activities)
+        if arguments.count == 1:
+            print(storm.history_text())
+        times = f'{storm.depot.swarm.now_s:.0f} s, {time.process_time() - begun_s:.1f} s of CPU'
+        print(f'seed {seed} ({times}) {result}', flush=True)
+    print(
+        'seeds by event:', ', '.join(f'{kind} {count}' for kind, count in sorted(reached.items()))
+    )
+    print(f'{failures} of {arguments.count} seeds have failed')
+    return 1 if failures else 0
+
+
+if __name__ == '__main__':
+    raise SystemExit(main())

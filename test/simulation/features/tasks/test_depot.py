@@ -4,8 +4,9 @@ import math
 
 import pytest
 from swarm_testing.depot import DOOR, Depot
-from swarm_testing.depot_checker import TOWED, DepotChecker
+from swarm_testing.depot_checker import DepotChecker
 from swarm_testing.depot_storm import DepotStorm
+from swarm_testing.depot_truth import TOWED
 from swarm_testing.finding_codes import produces
 from swarm_testing.seeds import seeds
 
@@ -59,7 +60,7 @@ def test_checker_finds_a_spare_that_delivers_nothing(monkeypatch):
     carry(depot, 'pallet', 'west_1', 'east_3')
     depot.fleet.power_off('robot_1')
     depot.run(20)
-    checker.loads['pallet'] = TOWED
+    checker.truth.loads['pallet'] = TOWED
     depot.start_spare('robot_1', (10.275, 7.45))
     with pytest.raises(AssertionError, match='is DONE, but its load is towed away'):
         depot.run(120, checker.check)
