@@ -124,6 +124,8 @@ class Behaviour:
     """A robot that stands for long blocks its floor for bids and routes, and reasons name it."""
     confirms_at_place: bool = True
     """A step cannot be confirmed while its robot is away, and the robot's activity says so."""
+    shows_waits_for_chargers: bool = True
+    """A robot that queues by order, or stands on its way to a charger, is not `charging`."""
 
     def limited_to(self, format_max: int) -> Behaviour:
         """Return the behaviour of a robot that uses no format above `format_max`."""
@@ -169,6 +171,7 @@ RELEASE_0_5 = replace(
     skips_steps_for_replies=False,
     avoids_taken_places=False,
     confirms_at_place=False,
+    shows_waits_for_chargers=False,
 )
 RELEASE_0_4 = replace(
     RELEASE_0_5,

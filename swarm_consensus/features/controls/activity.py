@@ -7,9 +7,10 @@ from typing import NamedTuple
 
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.features.charging.protocol.status import (
+    ON_WAY_CODE,
     QUEUE_CODE,
     UNCONFIRMED_CODE,
-    is_unconfirmed,
+    code_of,
 )
 from swarm_consensus.features.controls.listing import ActivityCode, RobotSummary
 from swarm_consensus.features.controls.waits import RobotWaits, WaitChain
@@ -27,12 +28,13 @@ class _Words(NamedTuple):
     code: ActivityCode
     text: str
     reason: str = ''
+    drives_to_charger: bool = False
 
 
 # By the reason code of a worker that takes no tasks.
 CHARGING_WORDS = {
     QUEUE_CODE: _Words(ActivityCode.WAITS_FOR_CHARGER, 'queues for a charger'),
-    'to_charger': _Words(ActivityCode.CHARGING, 'going to a charger'),
+    ON_WAY_CODE: _Words(ActivityCode.CHARGING, 'going to a charger', drives_to_charger=True),
     'charging': _Words(ActivityCode.CHARGING, 'charging'),
     UNCONFIRMED_CODE: _Words(ActivityCode.WAITS_FOR_CHARGER, 'not seen to charge'),
     'no_charger': _Words(ActivityCode.NEEDS_PERSON, 'reaches no charger'),
@@ -60,6 +62,8 @@ class FleetActivities:
         words = self._words(robot)
         if words.code in _MAY_WAIT:
             words = self._wait(robot, words) or words
+        elif words.drives_to_charger and self._core.behaviour.shows_waits_for_chargers:
+            words = self._wait_on_way_to_charger(robot, words) or words
         text = words.text
         load = state.tasks.loads.get(robot, '')
         if load and load not in text:
@@ -93,7 +97,7 @@ class FleetActivities:
         return (
             _waiting_load(state, load)
             or _work(state, robot)
-            or _order(state, robot)
+            or _order(self._core, robot)
             or _availability(state, robot)
         )
 
@@ -101,7 +105,7 @@ class FleetActivities:
         state = self._state
         if not state.controls.awaits_confirmation(state.tasks, load):
             return _needs_person(state.tasks.live[load])
-        if state.controls.parked and (parking := _order(state, robot)):
+        if state.controls.parked and (parking := _order(self._core, robot)):
             return parking
         words = _availability(state, robot)
         if words.code is not ActivityCode.LOADED:
@@ -120,6 +124,13 @@ class FleetActivities:
             return _Words(ActivityCode.WAITS_FOR_ROBOT, words.text, self._chain_text(chain))
         if task and (blockage := self._waits.blockage(robot, book.live[task])):
             return _Words(ActivityCode.BLOCKED, f'cannot continue with {task}', blockage)
+        return None
+
+    def _wait_on_way_to_charger(self, robot: str, words: _Words) -> _Words | None:
+        if chain := self._waits.chain(robot):
+            return _Words(ActivityCode.WAITS_FOR_ROBOT, words.text, self._chain_text(chain))
+        if blockage := self._waits.errand_blockage(robot):
+            return _Words(ActivityCode.BLOCKED, 'cannot continue to a charger', blockage)
         return None
 
     def _chain_text(self, chain: WaitChain) -> str:
@@ -205,8 +216,8 @@ def _work(state: StateWithTasks, robot: str) -> _Words | None:
     return _Words(ActivityCode.WORKING, f'{verb} {task}')
 
 
-def _order(state: StateWithTasks, robot: str) -> _Words | None:
-    controls = state.controls
+def _order(core: Core, robot: str) -> _Words | None:
+    controls = with_tasks(core.state).controls
     if not controls.order_index(robot):
         return None
     report = controls.progress(robot)
@@ -222,9 +233,9 @@ def _order(state: StateWithTasks, robot: str) -> _Words | None:
     if order.action is RobotAction.CHARGE:
         if has_failed:
             return _Words(ActivityCode.NEEDS_PERSON, 'cannot charge', reason)
-        if is_unconfirmed(reason):
-            return CHARGING_WORDS[UNCONFIRMED_CODE]._replace(reason=reason)
-        return _Words(ActivityCode.CHARGING, 'sent to charge', reason)
+        if not core.behaviour.shows_waits_for_chargers:
+            return _Words(ActivityCode.CHARGING, 'sent to charge', reason)
+        return CHARGING_WORDS[code_of(reason)]._replace(text='sent to charge', reason=reason)
     if has_failed:
         text = 'out of service, not parked'
     else:

@@ -20,6 +20,7 @@ from swarm_consensus.features.tasks.runtime.distances import fleet_distances
 # A robot may stand this long to plan, to turn or to let a person pass.
 BLOCKED_S = 10.0
 
+_DOES_NOT_MOVE = 'it has right of way, but does not move'
 # By the state of a route on which no robot drives by itself.
 _HINDRANCES = {
     'lost': 'it no longer reports its position',
@@ -77,8 +78,20 @@ class RobotWaits:
         if route.is_at_goal or stood_s < BLOCKED_S + next_step_s(route):
             return ''
         if route.reached < route.held:
-            return 'it has right of way, but does not move'
+            return _DOES_NOT_MOVE
         return self._obstruction(route, record) or 'it has no route'
+
+    def errand_blockage(self, robot: str) -> str:
+        """Return the same as `blockage` for a robot that drives without a task."""
+        route = self._view.routes.get(robot)
+        if route is None or route.is_at_goal:
+            return ''
+        if self._standstills.stood_s(robot) < BLOCKED_S + next_step_s(route):
+            return ''
+        if route.reached < route.held:
+            return _DOES_NOT_MOVE
+        # The robot may have stood for long before its drive, and is then about to get a route.
+        return 'it has no route, and floor is closed' if self._view.closures else ''
 
     def _obstruction(self, route: RobotRoute, record: TaskRecord) -> str:
         row = self._state.roster.rows.get(route.robot)

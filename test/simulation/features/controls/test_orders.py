@@ -252,3 +252,31 @@ def test_random_orders_lose_no_load_and_leave_no_robot_behind(seed):
     assert depot.run(500, confirm_all), depot.findings()
     assert {each.status.name for each in depot.state.tasks.records()} == {'DONE'}
     assert depot.fleet.floor.robot_contacts == 0 and depot.findings() == {}
+
+
+@pytest.mark.slow
+def test_robot_that_is_sent_to_a_charger_in_use_is_shown_as_waiting():
+    depot = Depot(2, locations=CHARGER, simulation='battery_start: 0.6')
+    assert depot.order('robot_1', 'CHARGE')
+    assert depot.run(60, lambda: depot.body('robot_1').battery.charging)
+    assert depot.order('robot_2', 'CHARGE')
+    depot.run(10)
+    assert [each.activity for each in depot.listing().robots] == ['charging', 'waits_for_charger']
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize('is_ordered', [False, True])
+def test_robot_that_stands_on_its_way_to_a_charger_is_not_shown_as_charging(is_ordered):
+    depot = Depot(
+        2, locations=CHARGER, starts='13.45,1.275,0, 7.0,4.0,0', simulation='battery_start: 0.6'
+    )
+    depot.body('robot_2').at = (7.0, 4.0, 0.0)
+    assert depot.set_manual('robot_2', True)
+    depot.body('robot_1').battery.level = 0.6 if is_ordered else 0.18
+    assert not is_ordered or depot.order('robot_1', 'CHARGE')
+    assert depot.run(60, lambda: depot.doing('robot_1').activity == 'waits_for_robot')
+    assert 'robot_2' in depot.doing('robot_1').reason
+
+    depot.body('robot_1').move = lambda command, duration_s: None
+    assert depot.set_manual('robot_2', False)
+    assert depot.run(40, lambda: depot.doing('robot_1').activity == 'blocked')

@@ -11,6 +11,7 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.features.charging.protocol.charging import Charging
 from swarm_consensus.features.charging.protocol.errand import Errand, ErrandKind
+from swarm_consensus.features.charging.protocol.status import ASKS_TEXT
 from swarm_consensus.features.site.locations import Location
 from swarm_consensus.features.tasks.protocol.control_values import OrderState
 from swarm_consensus.features.tasks.protocol.directive import (
@@ -138,6 +139,4 @@ def _charge_progress(charging: Charging | None) -> DirectiveProgress:
     if charging.stranded:
         return DirectiveProgress(OrderState.FAILED, charging.stranded)
     status = charging.status
-    return DirectiveProgress(
-        OrderState.UNDER_WAY, status.text if status else 'it asks for a charger'
-    )
+    return DirectiveProgress(OrderState.UNDER_WAY, status.text if status else ASKS_TEXT)
