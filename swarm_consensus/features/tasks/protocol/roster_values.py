@@ -14,6 +14,8 @@ from swarm_consensus.features.tasks.protocol.operations import REASON_CHARACTERS
 
 # Reason code of a worker that is paused by a stop of the swarm.
 STOP_CODE = 'stop'
+# The code of a worker whose robot follows the goal of another client.
+TAKEN_OVER_CODE = 'taken_over'
 # The stored value of `RosterRow.absent_ms` for a worker that is not absent.
 NOT_ABSENT = -1
 

@@ -20,7 +20,7 @@ from swarm_consensus.features.tasks.protocol.directive import (
     is_progress_code,
 )
 from swarm_consensus.features.tasks.protocol.explanations import WorkerActivity, WorkerSummary
-from swarm_consensus.features.tasks.protocol.roster_values import STOP_CODE
+from swarm_consensus.features.tasks.protocol.roster_values import STOP_CODE, TAKEN_OVER_CODE
 from swarm_consensus.features.tasks.runtime.descriptions import AbsenceReason
 
 # A pause is reported once it has lasted this long.
@@ -38,6 +38,7 @@ _INTENDED = (
     SENT_TO_CHARGE_CODE,
     'charging',
     UNCONFIRMED_CODE,
+    TAKEN_OVER_CODE,
 )
 
 

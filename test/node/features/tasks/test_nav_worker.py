@@ -21,8 +21,8 @@ from swarm_testing.nav_robot import Body, FaultyNavigator, Orders
 from swarm_testing.node_probe import NodeProbe
 
 from swarm_consensus.features.tasks.node.convert import is_pause
+from swarm_consensus.features.tasks.protocol.execution.foreign_goal import TAKEN_OVER
 from swarm_consensus.features.tasks.protocol.execution.gate_hold import RUNAWAY
-from swarm_consensus.features.tasks.protocol.execution.worker_core import TAKEN_OVER
 from swarm_consensus.features.tasks.protocol.itinerary import TRANSPORT
 from swarm_consensus.features.tasks.worker.nav_worker import STOP, NavWorker
 from swarm_consensus.msg import StopState, WorkerCondition

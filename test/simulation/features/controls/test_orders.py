@@ -280,3 +280,19 @@ def test_robot_that_stands_on_its_way_to_a_charger_is_not_shown_as_charging(is_o
     depot.body('robot_1').move = lambda command, duration_s: None
     assert depot.set_manual('robot_2', False)
     assert depot.run(40, lambda: depot.doing('robot_1').activity == 'blocked')
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize('activity', ['unavailable', 'mission'])
+def test_robot_that_follows_the_goal_of_a_user_is_not_free_and_a_mission_keeps_it(activity):
+    depot = Depot(1, starts='2.35,0.55,0', consensus='missions: [swarm_testing.depot:occupy]')
+    if activity == 'mission':
+        order = b'{"at": "west_1", "seconds": 100}'
+        assert depot.change(MissionRequest, BeginMission('held', 'occupy', order))
+        assert depot.run(20, lambda: depot.doing('robot_1').activity == 'mission')
+    nav2 = depot.fleet.robots['robot_1'].nav2
+    assert nav2.send('user', (11.5, 6.0, 0.0), depot.swarm.now_s)
+    depot.run(15)
+    assert depot.doing('robot_1').activity == activity
+    nav2.cancel('user')
+    assert depot.run(10, lambda: depot.doing('robot_1').activity != 'unavailable')

@@ -27,6 +27,7 @@ from swarm_consensus.features.tasks.protocol.execution.execution import (
     ExecutionResult,
 )
 from swarm_consensus.features.tasks.protocol.execution.floor_check import FloorCheck
+from swarm_consensus.features.tasks.protocol.execution.foreign_goal import TAKEN_OVER, ForeignGoal
 from swarm_consensus.features.tasks.protocol.execution.gate_hold import GateHold
 from swarm_consensus.features.tasks.protocol.execution.run import (
     ExecutionRun,
@@ -42,7 +43,6 @@ from swarm_consensus.features.tasks.protocol.itinerary import PICKUP
 if TYPE_CHECKING:
     from swarm_consensus.features.site.graph.roadmap import Roadmap
 
-TAKEN_OVER = 'another client has sent the robot a navigation goal'
 # The expected stay on a charger, by which other robots plan their routes.
 CHARGE_S = 600.0
 # The oldest outcomes are dropped if no shift log takes them.
@@ -108,6 +108,7 @@ class WorkerCore:
         self._gate = GateHold(now_ns, driver, charging)
         self._floor = FloorCheck(now_ns, roadmap)
         self._sensors = SensorWait()
+        self._foreign_goal = ForeignGoal()
         # If there are both, only the errand is executed, and the task waits for its end.
         self._task: ExecutionRun | None = None
         self._errands = ErrandRunner(
@@ -231,8 +232,13 @@ class WorkerCore:
             has_arrived = progress.state is OrderState.ARRIVED and self.position is not None
             return for_order if has_arrived else self.hindrance(now_ns) or for_order
         for_charging = self.charging.refusal() if self.charging else None
-        off_floor = self._floor.refusal
-        return self.hindrance(now_ns) or off_floor or for_charging or self.duty.refusal(now_ns)
+        return (
+            self.hindrance(now_ns)
+            or self._floor.refusal
+            or for_charging
+            or self.duty.refusal(now_ns)
+            or self._foreign_goal.refusal
+        )
 
     @property
     def off_duty(self) -> bool:
@@ -298,6 +304,7 @@ class WorkerCore:
         # A dock is meant to be at a wall, and a drive ends by its own errors.
         self._floor.step(now_ns, self.located, is_exempt=self._is_docked or self._task is not None)
         self._check_sensors(now_ns)
+        self._foreign_goal.step(now_ns, is_active=self._has_foreign_goal(now_ns))
         run = self._select_run(now_ns)
         self._occupy_driver(run)
         self._progress.step(now_ns, driving=run is not None and run.has_goal)
@@ -315,6 +322,13 @@ class WorkerCore:
     def _is_docked(self) -> bool:
         """Whether the robot may be in a dock."""
         return self.charging is not None and self.charging.visit.docked is not None
+
+    def _has_foreign_goal(self, now_ns: int) -> bool:
+        """Return whether the robot follows another client's goal, and no mission has it."""
+        if not self._driver.taken_over or self._survey is None or self._survey.lent:
+            return False
+        # The survey does not show the mission of a robot that is paused for another reason.
+        return self.refusal(now_ns) == self._foreign_goal.refusal
 
     def _check_sensors(self, now_ns: int) -> None:
         refusal = self._driver.refusal(now_ns, self.busy)
