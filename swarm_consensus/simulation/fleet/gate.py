@@ -14,7 +14,7 @@ from swarm_consensus.simulation.nav2.model import REST
 
 class FloorGate:
     """
-    Runs the production `FloorLimit` on what velocity_gate would receive.
+    Runs the production `FloorLimit` on what velocity_gate would receive, and closes during a stop.
 
     :ivar commands: the number of commands that asked for motion.
     :ivar reduced: how many of them the limit has reduced.
@@ -40,7 +40,7 @@ class FloorGate:
         limit.set_velocity((speed_mps, 0.0, turn_radps), now_ms)
         speed_mps, turn_radps = command
         speed_mps, _, turn_radps = limit.apply((speed_mps, 0.0, turn_radps), now_ms)
-        passed = speed_mps, turn_radps
+        passed = REST if held.stopped else (speed_mps, turn_radps)
         if command != REST:
             self.commands += 1
         if passed != command:

@@ -296,3 +296,14 @@ def test_robot_that_follows_the_goal_of_a_user_is_not_free_and_a_mission_keeps_i
     assert depot.doing('robot_1').activity == activity
     nav2.cancel('user')
     assert depot.run(10, lambda: depot.doing('robot_1').activity != 'unavailable')
+
+
+@pytest.mark.slow
+def test_gate_holds_a_robot_with_the_goal_of_a_user_during_a_stop():
+    depot = Depot(1, starts='2.35,0.55,0', more='velocity_gate: {enabled: true}')
+    depot.stop()
+    depot.run(2)
+    before = depot.body('robot_1').at
+    assert depot.fleet.robots['robot_1'].nav2.send('user', (2.5, 6.0, 0.0), depot.swarm.now_s)
+    depot.run(5)
+    assert depot.body('robot_1').at == before
