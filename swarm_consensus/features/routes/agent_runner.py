@@ -77,7 +77,7 @@ class AgentRunner:
         self._progress = progress
         self._parking = core.shared(ParkingState)
         self.freshness = LogFreshness(core.boot.time_ns)
-        self._obstacles = ObstacleWatch(core.config.robot)
+        self._obstacles = ObstacleWatch(core.config.robot, core.behaviour)
         self._next_leg = core.shared(NextLeg)
         self.new_disk = NewDiskMark(core)
 

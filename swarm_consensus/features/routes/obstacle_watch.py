@@ -7,6 +7,7 @@ from dataclasses import replace
 import math
 from typing import TYPE_CHECKING
 
+from swarm_consensus.core.base.behaviour import CURRENT, Behaviour
 from swarm_consensus.core.base.units import SECOND, to_mm
 from swarm_consensus.core.geometry.segments import near_box, rows_of
 from swarm_consensus.core.geometry.types import Point, PointMm, point_to_metres, point_to_mm
@@ -15,6 +16,7 @@ from swarm_consensus.features.routes.protocol import operations as ops
 from swarm_consensus.features.routes.protocol.agent_tracker import nearest
 from swarm_consensus.features.routes.protocol.barriers import barriers
 from swarm_consensus.features.routes.protocol.obstacles import (
+    SEEN_MS,
     ObstacleMemory,
     axis_gaps_mm,
     centre_of,
@@ -44,9 +46,9 @@ PASSING_GAP_MM = 100
 class ObstacleWatch:
     """The obstacles as one robot sees them."""
 
-    def __init__(self, robot: str) -> None:
+    def __init__(self, robot: str, behaviour: Behaviour = CURRENT) -> None:
         self._robot = robot
-        self._memory = ObstacleMemory(robot)
+        self._memory = ObstacleMemory(robot, behaviour)
         self._observed: RouteView | None = None
         self._query_due_ns = 0
         self._proposal_due_ns = 0
@@ -87,7 +89,7 @@ class ObstacleWatch:
             return None
         leeway_mm = planner.graph.site_clearance // 2 - to_mm(planner.roadmap.radius)
         spare_mm = max(0, leeway_mm - PASSING_GAP_MM)
-        close = self._memory.close(view, *_shrunk(*_box_of(report), spare_mm))
+        close = self._memory.close(view, *_shrunk(*_box_of(report), spare_mm), SEEN_MS)
         if close is None or _is_robot(view, self._robot, centre_of(close.closure)):
             return None
         closure = close.closure

@@ -5,14 +5,15 @@ The closure is an area with an end, and the robot that found it is in `by`. It l
 as the obstacle has already stayed, so each further try doubles its time. The table forgets a
 closure that has ended, so each robot remembers them for itself.
 
-A robot that sees the obstacle prolongs the closure, but only up to CLOSED_MAX_MS in all: what it
-sees may be a part that never was in the way, such as a shelf that the map lacks.
+A robot that sees the obstacle keeps the closure from ending, but only up to CLOSED_MAX_MS in all:
+what it sees may be a part that never was in the way, such as a shelf that the map lacks.
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 
+from swarm_consensus.core.base.behaviour import Behaviour
 from swarm_consensus.core.base.units import MINUTE_S, MS_PER_S
 from swarm_consensus.core.geometry.types import PointMm
 from swarm_consensus.features.routes.protocol import operations as ops
@@ -21,6 +22,8 @@ from swarm_consensus.features.routes.protocol.view import RouteView
 # The limits of the time for which floor stays closed after an obstacle has stopped a robot.
 CLOSED_MIN_MS = 30_000
 CLOSED_MAX_MS = 10 * MINUTE_S * MS_PER_S
+# Floor stays closed this long after a robot has seen the obstacle, ahead or as it passed.
+SEEN_MS = 16_000
 # An obstacle that no robot finds again within this time after its closure is forgotten.
 REMEMBERED_MS = CLOSED_MAX_MS
 # Obstacles leave half of the table's areas to the operators.
@@ -64,8 +67,9 @@ def axis_gaps_mm(closure: ops.FloorClosure, point: PointMm) -> list[int]:
 class ObstacleMemory:
     """How long each obstacle has stayed, as one robot has seen it in the table."""
 
-    def __init__(self, robot: str) -> None:
+    def __init__(self, robot: str, behaviour: Behaviour) -> None:
         self._robot = robot
+        self._behaviour = behaviour
         # By the name of the closure.
         self._stays: dict[str, _Stay] = {}
 
@@ -84,26 +88,31 @@ class ObstacleMemory:
                 since_ms = self._since_ms(closure, view)
                 self._stays[closure.name] = _Stay(closure, since_ms, closed_ms=view.time_ms)
 
-    def close(self, view: RouteView, low: PointMm, high: PointMm) -> ops.CloseFloor | None:
+    def close(
+        self, view: RouteView, low: PointMm, high: PointMm, least_ms: int = CLOSED_MIN_MS
+    ) -> ops.CloseFloor | None:
         """Return the operation for an obstacle between two corners; None if there are too many."""
         if len(obstacles_in(view)) >= OBSTACLES_MAX:
             return None
         name = 'obstacle_{}_{}_{}_{}'.format(*low, *high)
         closure = ops.FloorClosure(name, low, high, area=True, by=self._robot, reason=REASON)
-        return ops.CloseFloor(closure, self._duration_ms(closure, view))
+        return ops.CloseFloor(closure, self._duration_ms(closure, view, least_ms))
 
     def prolong(self, view: RouteView, closure: ops.FloorClosure) -> ops.CloseFloor | None:
         """Return the operation for an obstacle that is seen again; None if it is not due yet."""
         self.observe(view)
         allowed_ms = self._stays[closure.name].closed_ms + CLOSED_MAX_MS - view.time_ms
-        duration_ms = min(self._duration_ms(closure, view), allowed_ms)
+        wanted_ms = SEEN_MS
+        if not self._behaviour.attends_to_closures:
+            wanted_ms = self._duration_ms(closure, view, CLOSED_MIN_MS)
+        duration_ms = min(wanted_ms, allowed_ms)
         if closure.until_ms - view.time_ms >= duration_ms / 2:
             return None
         return ops.CloseFloor(closure, duration_ms)
 
-    def _duration_ms(self, closure: ops.FloorClosure, view: RouteView) -> int:
+    def _duration_ms(self, closure: ops.FloorClosure, view: RouteView, least_ms: int) -> int:
         stayed_ms = view.time_ms - self._since_ms(closure, view)
-        return min(CLOSED_MAX_MS, CLOSED_MIN_MS + stayed_ms)
+        return min(CLOSED_MAX_MS, least_ms + stayed_ms)
 
     def _since_ms(self, closure: ops.FloorClosure, view: RouteView) -> int:
         """Return when an obstacle was first seen on the floor of a closure."""

@@ -136,8 +136,8 @@ def test_a_sighting_prolongs_the_closure_and_free_floor_starts_anew():
     assert not site.passer.queries(site.table.view, (9.0, 2.0), 0)
     (query,) = site.passer.queries(site.table.view, (5.0, 2.0), SECOND)
     assert query.corners == BOX and site.answer(query.name, True) is None
-    site.wait(20)
-    assert site.commit(site.answer(query.name, True)) == 50
+    site.wait(25)
+    assert site.commit(site.answer(query.name, True)) == 16
     site.wait(5)
     assert site.commit(site.answer(query.name, False)) == 0
     assert site.find(site.finder) == 30
