@@ -86,11 +86,9 @@ class Lookout:
 
     def look_ahead(self, now_ns: int, line: Sequence[Point]) -> None:
         """Report what stands on a held path or beyond it; the runtime knows if it is in the way."""
-        things = self._things
-        if things.is_due(now_ns):
-            seen = self._finder.ahead(self._moved(line), self._position, self._deviation_m)
-            things.observe(now_ns, seen)
-            for corners in things.standing:
+        if self._things.is_due(now_ns):
+            standing = self._things.observe(now_ns, self._finder.things(self._deviation_m))
+            for corners in self._finder.ahead(standing, self._moved(line), self._position):
                 self._put(ObstacleReport(SIGHTING, corners))
 
     def report(self, corners: Corners) -> None:

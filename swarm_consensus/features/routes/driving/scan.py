@@ -27,6 +27,7 @@ PADDING_M = 0.08
 # A scan point counts as a mapped wall if it is within the localization error of one.
 # This is the minimum of that tolerance.
 WALL_MIN_M = 0.12
+# A look ahead searches for a wall around a point in steps of this length.
 WALL_STEP_M = 0.08
 # Points that are this near to each other belong to one obstacle.
 LINK_M = 0.25
@@ -38,8 +39,8 @@ DEPTH_MAX_M = 0.5
 BEYOND_M = 1.8
 # It returns at most this many things.
 THINGS_MAX = 4
-# It allows for this error of the heading, in rad, when it compares a point with the walls.
-HEADING_ERROR = 0.03
+# It allows for this error of the heading when it compares a point with the walls.
+HEADING_ERROR_RAD = 0.03
 # A path is moved away from a wall in these steps and directions, until it has this gap.
 SIDESTEP_M = 0.05
 WALL_GAP_M = 0.2
@@ -121,25 +122,36 @@ class ObstacleFinder:
         obstacle = _near(unmapped, path, reach_m)
         if not obstacle.any():
             return PathView(is_blocked=True)
-        front = unmapped[_linked(unmapped, obstacle)]
-        return PathView(is_blocked=True, obstacle=_corners(front, scan.origin))
+        while (grown := _near(unmapped, unmapped[obstacle], LINK_M)).sum() > obstacle.sum():
+            obstacle = grown
+        return PathView(is_blocked=True, obstacle=_corners(unmapped[obstacle], scan.origin))
 
-    def ahead(self, line: Sequence[Point], here: Point, deviation_m: float) -> list[Corners]:
-        """Return the unmapped things on a held path or near its end, the nearest first."""
+    def things(self, deviation_m: float) -> list[Corners]:
+        """Return the floor of each thing in the scan that the map lacks."""
         scan = self._scan()
         if scan is None:
             return []
         points = self._off_walls(scan, deviation_m)
+        if not len(points):
+            return []
+        # The points are in the order of the rays, and the last one precedes the first.
+        gaps_m = np.linalg.norm(points - np.roll(points, 1, axis=0), axis=1)
+        starts = np.flatnonzero(gaps_m >= LINK_M)
+        first = starts[0] if len(starts) else 0
+        fronts = np.split(np.roll(points, -first, axis=0), starts[1:] - first)
+        return [_corners(front, scan.origin) for front in fronts]
+
+    def ahead(self, things: Sequence[Corners], line: Sequence[Point], here: Point) -> list[Corners]:
+        """Return the nearest of the things that are on a held path, or near its end."""
+        if not things:
+            return []
         path = _samples([here, *legs.ahead(line, here)], RANGE_M)
-        is_left = _near(points, path, self._radius_m) | _near(points, path[-1:], BEYOND_M)
-        away_m = np.linalg.norm(points - scan.origin, axis=1)
-        things: list[Corners] = []
-        while is_left.any() and len(things) < THINGS_MAX:
-            nearest = np.where(is_left, away_m, np.inf).argmin()
-            thing = _linked(points, np.arange(len(points)) == nearest)
-            things.append(_corners(points[thing], scan.origin))
-            is_left &= ~thing
-        return things
+        found = []
+        for corners in things:
+            gaps_m = _gaps_m(path, corners)
+            if gaps_m.min() < self._radius_m or gaps_m[-1] < BEYOND_M:
+                found.append((gaps_m[0], corners))
+        return [corners for _, corners in sorted(found)[:THINGS_MAX]]
 
     def sidestep(self, line: Sequence[Point], here: Point, limit_m: float) -> Point | None:
         """Return the move, up to a length, that gives the next part of a path more room, if any."""
@@ -162,14 +174,12 @@ class ObstacleFinder:
         scan = self._scan()
         if scan is None:
             return None
-        low, high = np.sort(np.reshape(corners, (2, 2)), axis=0)
-        # The distance of each point from the rectangle, along the axis on which it is larger.
-        gaps_m = np.maximum(low - scan.points, scan.points - high).max(axis=1)
+        gaps_m = _gaps_m(scan.points, corners)
         if len(self._unmapped(scan.points[gaps_m < PADDING_M], deviation_m)):
             return True
         # Something beside the rectangle may be the obstacle, since two localizations disagree.
         beside = scan.points[gaps_m < max(2 * WALL_MIN_M, error_m(deviation_m))]
-        x_m, y_m = (low + high) / 2
+        x_m, y_m = np.reshape(corners, (2, 2)).mean(axis=0)
         has_neighbour = bool(len(self._unmapped(beside, deviation_m)))
         if scan.sees_past((x_m, y_m)):
             return None if has_neighbour else False
@@ -180,12 +190,15 @@ class ObstacleFinder:
         """Like `_unmapped` for a whole scan: less exact, but fast enough for each look ahead."""
         points = scan.points
         away_m = np.linalg.norm(points - scan.origin, axis=1)
-        walls_m = max(WALL_MIN_M, error_m(deviation_m)) + HEADING_ERROR * away_m
-        # The samples of each direction are near enough to find a thin wall.
-        shares = np.linspace(0.0, 1.0, math.ceil(walls_m.max(initial=0.0) / WALL_STEP_M) + 1)
-        offsets = (shares[:, None, None] * _DIRECTIONS).reshape(-1, 2)
-        around = points[:, None] + walls_m[:, None, None] * offsets
-        return points[~self._walls.walls_at(around).any(axis=1)]
+        walls_m = max(WALL_MIN_M, error_m(deviation_m)) + HEADING_ERROR_RAD * away_m
+        # The rings around a point are near enough to each other to find a thin wall.
+        rings = math.ceil(walls_m.max(initial=0.0) / WALL_STEP_M)
+        left = np.flatnonzero(~self._walls.walls_at(points))
+        for ring in range(1, rings + 1):
+            radii_m = walls_m[left, None, None] * ring / rings
+            around = points[left, None] + radii_m * _DIRECTIONS
+            left = left[~self._walls.walls_at(around).any(axis=1)]
+        return points[left]
 
     def _unmapped(self, points: _Points, deviation_m: float) -> _Points:
         """Return the points that no wall of the map explains."""
@@ -198,11 +211,10 @@ def _samples(line: Sequence[Point], length_m: float = AHEAD_M) -> _Points:
     return np.array([legs.point_at(line, way_m) for way_m in np.arange(0, length_m, STEP_M)])
 
 
-def _linked(points: _Points, seeds: NDArray[np.bool_]) -> NDArray[np.bool_]:
-    """Return which points belong to the same obstacle as some of them."""
-    while (grown := _near(points, points[seeds], LINK_M)).sum() > seeds.sum():
-        seeds = grown
-    return seeds
+def _gaps_m(points: _Points, corners: Corners) -> _Points:
+    """Return the distance of each point from a rectangle, along the axis on which it is larger."""
+    low, high = np.sort(np.reshape(corners, (2, 2)), axis=0)
+    return np.asarray(np.maximum(low - points, points - high).max(axis=1))
 
 
 def _distances_m(points: _Points, others: _Points) -> _Points:

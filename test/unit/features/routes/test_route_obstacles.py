@@ -12,6 +12,7 @@ from swarm_consensus.core.geometry.rigid import IDENTITY, Transform
 from swarm_consensus.features.routes.driver_node.lidar import floor_scan
 from swarm_consensus.features.routes.driving.lookout import Lookout
 from swarm_consensus.features.routes.driving.scan import ObstacleFinder, PathView
+from swarm_consensus.features.routes.driving.sightings import LOOK_NS, StandingThings
 from swarm_consensus.features.routes.messages import ObstacleReport
 from swarm_consensus.features.routes.obstacle_watch import ObstacleWatch
 from swarm_consensus.features.routes.protocol import obstacles
@@ -71,6 +72,24 @@ def test_a_sidestep_stays_within_the_error_is_reported_and_fades(deviation_m, mo
     assert corrected.uncertainty_m == pytest.approx(deviation_m + moved_m, abs=0.01)
     lookout.observe((8.0, 0.95), deviation_m)
     assert lookout.corrected((8.0, 0.95), deviation_m) == ((8.0, 0.95), deviation_m)
+
+
+def test_a_look_parts_the_things_and_keeps_those_at_the_path():
+    looking = finder(MIDDLE[0], [(3.5, 2.0), (0.8, 2.8)])
+    things = looking.things(0.0)
+    (ahead,) = looking.ahead(things, MIDDLE, MIDDLE[0])
+    assert len(things) == 2 and ahead == pytest.approx((3.3, 1.8, 3.6, 2.2), abs=0.08)
+
+
+@pytest.mark.parametrize(
+    ('places_m', 'first_look'),
+    [([3.0] * 3, 1), ([3.0, 3.6, 4.2, 4.8], None), ([3.0] + [3.6] * 11, 10)],
+    ids=['stands', 'walks', 'walks and then stays'],
+)
+def test_a_thing_stands_at_once_unless_it_was_seen_to_walk(places_m, first_look):
+    things = StandingThings()
+    looks = [things.observe(n * LOOK_NS, [(x, 0, x + 0.4, 0.4)]) for n, x in enumerate(places_m)]
+    assert next((n for n, standing in enumerate(looks) if standing), None) == first_look
 
 
 def test_invalid_rays_say_nothing_and_a_lidar_may_hang_upside_down():
