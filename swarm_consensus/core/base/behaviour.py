@@ -126,6 +126,8 @@ class Behaviour:
     """A step cannot be confirmed while its robot is away, and the robot's activity says so."""
     shows_waits_for_chargers: bool = True
     """A robot that queues by order, or stands on its way to a charger, is not `charging`."""
+    claims_clear_of_neighbours: bool = True
+    """A robot claims a waypoint near it only if that is clear of the other robots."""
 
     def limited_to(self, format_max: int) -> Behaviour:
         """Return the behaviour of a robot that uses no format above `format_max`."""
@@ -172,6 +174,7 @@ RELEASE_0_5 = replace(
     avoids_taken_places=False,
     confirms_at_place=False,
     shows_waits_for_chargers=False,
+    claims_clear_of_neighbours=False,
 )
 RELEASE_0_4 = replace(
     RELEASE_0_5,

@@ -375,7 +375,7 @@ class RouteAgent:
             self.leave_route()
 
         def claim_points() -> tuple[PointMm, ...]:
-            return free_line.points if free_line else (self._claims.choose_point(row, at),)
+            return free_line.points if free_line else (self._claims.choose_point(view, at),)
 
         def fitting_mm() -> int:
             return self._width.fitting_mm(view, claim_points())
@@ -426,7 +426,7 @@ class RouteAgent:
         claim = row if row and row.clearance == wide_mm and not row.unconfirmed else None
         is_current = claim is not None and self._position.is_near(claim.points[0])
         if not is_current and self.planning.may_request(view):
-            point = self._claims.choose_point(row, at)
+            point = self._claims.choose_point(view, at)
             self._claims.propose_claim(
                 view, (point,), wide_mm, RouteKind.CLAIM_BY_HAND, self._goal.speed_mps
             )

@@ -26,7 +26,7 @@ from swarm_consensus.features.routes.protocol.agent_state import (
 )
 from swarm_consensus.features.routes.protocol.agent_tracker import nearest
 from swarm_consensus.features.routes.protocol.agent_width import FloorWidth
-from swarm_consensus.features.routes.protocol.parking import can_claim
+from swarm_consensus.features.routes.protocol.parking import can_claim, gaps_mm
 
 if TYPE_CHECKING:
     from swarm_consensus.features.routes.protocol.planner import RoutePlanner
@@ -94,7 +94,7 @@ class FloorClaims:
         )
         self._pending.propose(claim, PendingProposal(start=None, kind=kind))
 
-    def choose_point(self, row: RobotRoute | None, at: PointMm) -> PointMm:
+    def choose_point(self, view: RouteView, at: PointMm) -> PointMm:
         """
         Return the point to claim for a position: a waypoint or a held point if one is near.
 
@@ -108,14 +108,23 @@ class FloorClaims:
         slack_mm = min(self._position.tolerance_mm, leeway_mm - error_mm)
         waypoints = roadmap.entries(point_to_metres(at))
         candidates = [self._planner.graph.points[waypoint] for waypoint in waypoints[:1]]
-        if row:
+        if row := view.routes.get(self._robot):
             held = nearest(at, row.held_points)
             held_slack_mm = min(slack_mm, to_mm(clearance.rule.leeway_m(row.clearance)))
             # A wider margin moves the waypoints, perhaps towards a neighbour.
             if row.clearance < clearance.least_mm and math.dist(held, at) <= held_slack_mm:
                 return held
             candidates.append(held)
-        return next((point for point in candidates if math.dist(point, at) <= slack_mm), at)
+        near = [*(point for point in candidates if math.dist(point, at) <= slack_mm), at]
+        if not self._behaviour.claims_clear_of_neighbours:
+            return near[0]
+        return next((point for point in near if self._is_clear(view, point)), near[0])
+
+    def _is_clear(self, view: RouteView, point: PointMm) -> bool:
+        """Return whether the narrowest claim of a point would conflict with no other robot."""
+        least_mm = self._width.clearance.least_mm
+        gaps = gaps_mm(view, self._robot, (point,))
+        return all(gap >= max(least_mm, view.routes[x].clearance) for x, gap in gaps.items())
 
     def update_docking(
         self, view: RouteView, route: ActiveRoute | None, goal: AgentGoal, at: PointMm

@@ -149,6 +149,14 @@ def test_neighbours_part_each_time_the_margin_is_raised(localization, pause_s):
     assert depot.finishes('visit') and not depot.fleet.floor.robot_contacts
 
 
+def test_robot_does_not_claim_a_waypoint_that_is_nearer_to_its_neighbour_than_it_stands():
+    depot = Depot(2, starts=f'{WEST}, 13.45,1.275,0', simulation='localization_error: 0')
+    depot.add('long', 'west_2', work=60.0)
+    depot.run(20)
+    depot.body('robot_2').at = (3.43, 4.2, 0.0)
+    assert not depot.run(15, lambda: any(x.conflicts for x in depot.routes.routes.values()))
+
+
 def test_robots_that_are_put_too_near_to_part_safely_stay():
     depot = Depot(2, starts='7.5,0.55,0, 8.0,0.55,0')
     depot.run(30)
