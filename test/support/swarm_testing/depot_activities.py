@@ -83,9 +83,7 @@ class ActivityRules:
     def _parking(self, row):
         if self._depot.state.controls.parked is None:
             return 'the robots are released'
-        if self._truth.moves(row.robot) or self._names_root(row):
-            return ''
-        return not self._is_hindered(row.robot) and 'it stands'
+        return self._under_way(row)
 
     def _parked(self, row):
         if self._depot.state.controls.parked is None:
@@ -97,7 +95,10 @@ class ActivityRules:
         if held is None:
             return 'it has no such order'
         if row.progress != 'arrived':
-            return ''
+            # The robot first ends its work, and reports an order that it cannot follow.
+            truth = self._truth
+            is_busy = truth.is_loaded(row.robot) or truth.has_mission(row.robot)
+            return not is_busy and row.progress != 'failed' and self._under_way(row)
         place = held.order.place
         if place is not None and not self._truth.is_at(row.robot, place.position):
             return f'it is not at {place.title}'
@@ -120,8 +121,12 @@ class ActivityRules:
         return len(in_contact) == len(self._depot.swarm.robots) and 'all robots are in contact'
 
     def drives_to_charger(self, robot):
-        chargers = [each.point for each in self._depot.site.locations if each.charger]
-        return self._truth.moves(robot) and self._truth.goal(robot) in chargers
+        return self._truth.moves(robot) and self._truth.goal(robot) in self._truth.chargers
+
+    def _under_way(self, row):
+        if self._truth.moves(row.robot) or self._names_root(row):
+            return ''
+        return not self._is_hindered(row.robot) and 'it stands'
 
     def _arrived(self, row):
         if self._truth.moves(row.robot):
@@ -154,8 +159,8 @@ class ActivityRules:
         if truth.cannot_drive(robot) or depot.state.controls.parked is not None:
             return True
         others = [each for each in depot.swarm.robots if each != robot]
-        for charger in (each.point for each in depot.site.locations if each.charger):
+        for charger in truth.chargers:
             is_taken = any(truth.goal(other) == charger for other in others)
-            if is_taken or charger not in depot.fleet.chargers or not truth.reaches(robot, charger):
+            if is_taken or truth.has_failed(charger) or not truth.reaches(robot, charger):
                 return True
         return False

@@ -20,10 +20,11 @@ from swarm_testing.depot_checker import DepotChecker
 from swarm_testing.depot_controls import Controls
 from swarm_testing.depot_faults import Faults
 from swarm_testing.depot_operator import DepotOperator
+from swarm_testing.depot_truth import CHARGE_TIMEOUT_S
 
 ROBOTS = 3
 CHARGERS = ('dock_1: {at: [0.7, 7.0], charger: true}', 'dock_2: {at: [13.3, 0.7], charger: true}')
-WORKER = 'battery_range: 400 m, battery_charge_time: 100 s, charge_timeout: 40 s'
+WORKER = f'battery_range: 400 m, battery_charge_time: 100 s, charge_timeout: {CHARGE_TIMEOUT_S}'
 BATTERIES = 'battery_range: 500 m, battery_idle_time: 1500 s, battery_charge_time: 100 s'
 START_LEVELS = (0.25, 1.0)
 EPISODES = (*Controls.names(), *Faults.names())

@@ -26,6 +26,9 @@ AT_PLACE_M = 0.6
 RESERVE = 0.2
 # Below this level, a robot may have to charge before it takes a task.
 LOW_LEVEL = 0.4
+CHARGE_TIMEOUT_S = 40.0
+# No robot can see that the power is back, so a charger that has failed is avoided for this long.
+AVOIDED_S = 2 * CHARGE_TIMEOUT_S
 # The name of a goal that a user sends straight to Nav2.
 USER_GOAL = 'user'
 
@@ -51,11 +54,14 @@ class DepotTruth:
     def __init__(self, depot):
         self.loads = {}
         self.cut_off = set()
+        self.chargers = [each.point for each in depot.site.locations if each.charger]
         self._depot = depot
         self._floor = FreeFloor(depot)
         self._observed_s = depot.swarm.now_s
         # For each body, its pose after its last motion, and when that was seen.
         self._rests = {}
+        # When each charger was last without power.
+        self._unpowered_s = {}
         # The newest step of each robot, and the name of every step by robot, task and award.
         self._steps = {}
         self._step_names = {}
@@ -64,6 +70,8 @@ class DepotTruth:
 
     def observe(self):
         now_s = self._observed_s = self._depot.swarm.now_s
+        for charger in set(self.chargers).difference(self._depot.fleet.chargers):
+            self._unpowered_s[charger] = now_s
         robots = map(self._depot.body, self._depot.swarm.robots)
         for body in (*robots, *self._bystanders()):
             pose, _ = self._rests.setdefault(body, (body.at, now_s))
@@ -124,6 +132,10 @@ class DepotTruth:
     def goal(self, robot):
         """Return the place to which a robot's worker wants to drive, or None."""
         return self._depot.fleet.robots[robot].goal
+
+    def has_failed(self, charger):
+        """Return whether a charger is without power, or has been lately."""
+        return self._observed_s - self._unpowered_s.get(charger, -math.inf) <= AVOIDED_S
 
     def closed_areas(self):
         """Return the areas that only a person reopens; the others stand for obstacles."""
