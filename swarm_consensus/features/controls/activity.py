@@ -64,6 +64,8 @@ class FleetActivities:
             words = self._wait(robot, words) or words
         elif words.drives_to_charger and self._core.behaviour.shows_waits_for_chargers:
             words = self._wait_on_way_to_charger(robot, words) or words
+        elif words.code is ActivityCode.FREE and self._core.behaviour.avoids_taken_places:
+            words = self._wait_of_all_robots(robot) or words
         text = words.text
         load = state.tasks.loads.get(robot, '')
         if load and load not in text:
@@ -131,6 +133,11 @@ class FleetActivities:
             return _Words(ActivityCode.WAITS_FOR_ROBOT, words.text, self._chain_text(chain))
         if blockage := self._waits.errand_blockage(robot):
             return _Words(ActivityCode.BLOCKED, 'cannot continue to a charger', blockage)
+        return None
+
+    def _wait_of_all_robots(self, robot: str) -> _Words | None:
+        if self._waits.halts_all and (chain := self._waits.chain(robot)):
+            return _Words(ActivityCode.WAITS_FOR_ROBOT, 'may not drive', self._chain_text(chain))
         return None
 
     def _chain_text(self, chain: WaitChain) -> str:

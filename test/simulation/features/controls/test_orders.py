@@ -307,3 +307,13 @@ def test_gate_holds_a_robot_with_the_goal_of_a_user_during_a_stop():
     assert depot.fleet.robots['robot_1'].nav2.send('user', (2.5, 6.0, 0.0), depot.swarm.now_s)
     depot.run(5)
     assert depot.body('robot_1').at == before
+
+
+@pytest.mark.slow
+def test_idle_robot_is_not_free_while_all_wait_for_a_lost_robot_in_manual_mode():
+    depot = Depot(3)
+    assert depot.set_manual('robot_3', True)
+    depot.fleet.power_off('robot_3')
+    assert depot.run(30, lambda: depot.doing('robot_1').activity == 'waits_for_robot')
+    assert 'robot_3' in depot.doing('robot_1').reason
+    assert depot.clear('robot_3') and depot.doing('robot_1').activity == 'free'
