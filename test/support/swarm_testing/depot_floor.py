@@ -15,6 +15,7 @@ CELL_M = 0.1
 SIZE_M = (14.0, 8.0)
 RADIUS_M = 0.2
 CLEARANCE_M = 0.9
+MANUAL_CLEARANCE_M = 1.9
 # Waypoints are not everywhere, so a path counts only with this much more room beside a blockage.
 SLACK_M = 0.6
 REGIONS_KEPT = 16
@@ -33,7 +34,10 @@ class FreeFloor:
     def connects(self, start, places, *, in_contact, areas, robots, bystanders):
         """Return whether all places can be reached. A lost robot blocks the floor that it holds."""
         boxes = [(point_to_metres(x.a), point_to_metres(x.b), CLEARANCE_M / 2) for x in areas]
-        boxes += [(body.position, body.position, CLEARANCE_M) for body in robots]
+        for robot in robots:
+            here = self._depot.body(robot).position
+            is_manual = robot in self._depot.routes.manual
+            boxes.append((here, here, MANUAL_CLEARANCE_M if is_manual else CLEARANCE_M))
         boxes += [(body.at[:2], body.at[:2], body.radius_m + RADIUS_M) for body in bystanders]
         for name, route in self._depot.routes.routes.items():
             if name not in in_contact:

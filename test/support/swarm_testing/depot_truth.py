@@ -176,6 +176,9 @@ class DepotTruth:
             return True
         if robot in view.manual or depot.fleet.robots[robot].nav2.goal == USER_GOAL:
             return True
+        if any(robot in view.routes[x].conflicts for x in view.manual if x in view.routes):
+            # A robot stands while it is within the wide area of one that is driven by hand.
+            return True
         # A robot that is off since a restore, or in manual mode, may be anywhere.
         unlocated = {*view.manual, *(x.robot for x in view.routes.values() if x.unconfirmed)}
         return depot.body(robot).battery.empty or not unlocated.issubset(self.in_contact)
@@ -232,7 +235,7 @@ class DepotTruth:
             places,
             in_contact=self.in_contact,
             areas=self.closed_areas(),
-            robots=[depot.body(each) for each in others if self.is_occupied(each)],
+            robots=filter(self.is_occupied, others),
             bystanders=[each for each in self._bystanders() if self._stood_s(each)],
         )
 
