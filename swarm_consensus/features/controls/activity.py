@@ -65,7 +65,7 @@ class FleetActivities:
         elif words.drives_to_charger and self._core.behaviour.shows_waits_for_chargers:
             words = self._wait_on_way_to_charger(robot, words) or words
         elif words.code is ActivityCode.FREE and self._core.behaviour.avoids_taken_places:
-            words = self._wait_of_all_robots(robot) or words
+            words = self._idle_wait(robot) or words
         text = words.text
         load = state.tasks.loads.get(robot, '')
         if load and load not in text:
@@ -135,8 +135,8 @@ class FleetActivities:
             return _Words(ActivityCode.BLOCKED, 'cannot continue to a charger', blockage)
         return None
 
-    def _wait_of_all_robots(self, robot: str) -> _Words | None:
-        if self._waits.halts_all and (chain := self._waits.chain(robot)):
+    def _idle_wait(self, robot: str) -> _Words | None:
+        if self._waits.is_halted(robot) and (chain := self._waits.chain(robot)):
             return _Words(ActivityCode.WAITS_FOR_ROBOT, 'may not drive', self._chain_text(chain))
         return None
 

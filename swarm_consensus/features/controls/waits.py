@@ -46,10 +46,11 @@ class RobotWaits:
         self._standstills = core.shared(Standstills)
         self._awaited_by_robot: dict[str, tuple[str, ...]] = {}
 
-    @property
-    def halts_all(self) -> bool:
-        """Whether a robot may be anywhere, so that no other robot may drive."""
-        return bool(self._view.unlocated() or self._view.unconfirmed())
+    def is_halted(self, robot: str) -> bool:
+        """Return whether a robot may not drive at all: another is too near, or may be anywhere."""
+        view = self._view
+        route = view.routes.get(robot)
+        return bool(view.unlocated() or view.unconfirmed() or (route and route.conflicts))
 
     def chain(self, robot: str) -> WaitChain | None:
         """Return for whom a robot waits. Of several roots, that which has stood longest counts."""

@@ -317,3 +317,10 @@ def test_idle_robot_is_not_free_while_all_wait_for_a_lost_robot_in_manual_mode()
     assert depot.run(30, lambda: depot.doing('robot_1').activity == 'waits_for_robot')
     assert 'robot_3' in depot.doing('robot_1').reason
     assert depot.clear('robot_3') and depot.doing('robot_1').activity == 'free'
+
+
+@pytest.mark.slow
+def test_idle_robot_is_not_free_beside_a_robot_in_manual_mode():
+    depot = Depot(2, starts='2.35,0.55,0, 3.7,0.55,0')
+    assert depot.set_manual('robot_2', True)
+    assert depot.run(10, lambda: depot.doing('robot_1').activity == 'waits_for_robot')
