@@ -111,7 +111,7 @@ def test_robot_stops_in_a_crash_and_finishes_after_a_reboot(power):
 
 @pytest.mark.slow
 def test_worker_stops_at_its_reserve_and_works_again_after_charging():
-    settings = SimulationSettings(battery_range=5.0, battery_charge_time=20.0)
+    settings = SimulationSettings(battery_range=50.0, battery_start=0.28, battery_charge_time=20.0)
     chargers = []
     swarm, _, robot = fleet_of(WEST, settings=settings, chargers=chargers)
     add_far_task(swarm)
