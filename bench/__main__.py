@@ -70,6 +70,7 @@ MODULES = {
     'routes': 'bench.features.routes.routes',
     'throughput': 'bench.features.routes.throughput',
     'door': 'bench.features.routes.door',
+    'small_room': 'bench.features.tasks.small_room',
     'localization': 'bench.features.routes.localization',
     'people': 'bench.features.routes.people',
     'charging': 'bench.features.charging.charging',

@@ -8,6 +8,7 @@ the way on to a place where the robot can stay. `planner_floor` says where the r
 
 from __future__ import annotations
 
+import cmath
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from itertools import pairwise
@@ -25,7 +26,7 @@ from swarm_consensus.features.routes.protocol.barriers import lookouts
 from swarm_consensus.features.routes.protocol.operations import POINTS_MAX, RouteStatus
 from swarm_consensus.features.routes.protocol.ordering import propose_route
 from swarm_consensus.features.routes.protocol.planner_floor import QueryFloor
-from swarm_consensus.features.routes.protocol.planner_graph import Part, PlannerGraph, link_between
+from swarm_consensus.features.routes.protocol.planner_graph import GraphLink, Part, PlannerGraph
 from swarm_consensus.features.routes.protocol.planner_search import IntervalSearch, Visit
 from swarm_consensus.features.routes.protocol.planner_shape import LegShaper, TimedPoint
 from swarm_consensus.features.routes.protocol.planner_times import (
@@ -46,6 +47,8 @@ from swarm_consensus.features.routes.protocol.plans import (
 )
 from swarm_consensus.features.routes.protocol.rules import execute
 from swarm_consensus.features.routes.protocol.view import RobotRoute, RouteView
+from swarm_consensus.features.site.graph.infill import with_infill
+from swarm_consensus.features.site.graph.lanes import PLAIN_LANE
 from swarm_consensus.features.site.graph.parking import ParkingPlan, SpotKind
 from swarm_consensus.features.site.graph.waypoints import CORRIDOR
 
@@ -95,6 +98,8 @@ class RoutePlanner:
         in_aisles = points[self.roadmap.graph.kinds >= CORRIDOR]
         needed = np.concatenate((in_aisles, np.reshape(self.locations_mm, (-1, 2))))
         self._rooms_mm, _ = KDTree(needed).query(points)
+        filled = with_infill(parking)
+        self._with_infill = None if filled is None else RoutePlanner(filled, pause)
 
     def spot_groups(self, clearance_mm: int) -> list[NDArray[np.int64]]:
         """Return the parking spots in groups, from the best to the worst."""
@@ -121,12 +126,17 @@ class RoutePlanner:
         """
         Return a route that by the estimates delays only `query.passes`, or why there is none.
 
-        :param yaw: the robot's heading; it matters only where a footprint cannot turn round.
+        :param yaw: the robot's heading, which counts if the robot keeps no step.
         """
         if query.goal and not (np.isfinite(query.goal).all() and self.roadmap.reaches(query.goal)):
             return NoRoute(NoRouteReason.UNREACHABLE)
         if query.goal and not self.roadmap.can_turn_round(query.goal):
             return NoRoute(NoRouteReason.NO_ROOM)
+        # With infill, a robot would try the edges just beside one on which it has got stuck.
+        if query.goal and self._with_infill and all(x.area for x in view.closures.values()):
+            found = self._with_infill.plan(view, query, yaw)
+            if isinstance(found, FoundRoute) or query.gain_s:
+                return found
         plain = self._plan_or_follow(view, replace(query, passes=()), yaw)
         has_robots_to_pass = any(robot in view.routes for robot in query.passes)
         if query.goal and has_robots_to_pass and not query.last:
@@ -274,6 +284,7 @@ class _Plan:
         self._timetable = Timetable(
             floor.base, self._estimates, query.robot, planner.pause, passed=query.passes
         )
+        self._at_locations = floor.nodes_at(planner.locations_mm)
         self._start = self._start_visit()
         self._search = self._new_search(floor.closed)
         if self._gain_ms:
@@ -303,7 +314,7 @@ class _Plan:
             # If the robot cannot leave the goal in one gap, it tries the later ones.
             for arrival in self._arrivals(goal, to_goal_mm):
                 reaches_goal = True
-                after_work = Visit(goal, arrival.time_ms + self._work_ms, arrival.until_ms)
+                after_work = self._after_work(arrival)
                 for search in onward_searches:
                     end = search.park(after_work, ends, to_end_mm)
                     if end is not None:
@@ -313,14 +324,21 @@ class _Plan:
                 break
         return self._failure(self._floor.graph.entries[goal])
 
+    def _after_work(self, arrival: Visit) -> Visit:
+        """Return the departure. Its heading leads the route on, away from the robots behind."""
+        part = self._floor.graph.parts[arrival.node]
+        heading = None if arrival.link is None else replace(arrival.link, part=part)
+        return Visit(arrival.node, arrival.time_ms + self._work_ms, arrival.until_ms, link=heading)
+
     def _start_visit(self) -> Visit:
         """Return the arrival at the end of the kept leg."""
         node = self._floor.start
         part = self._floor.graph.parts[node]
+        yaw = self._floor.yaw
         heading = None
-        if len(self._kept.points) > 1:
-            before, last = self._kept.points[-2:]
-            heading = link_between(before, last, node=node, part=part)
+        # A robot at rest parks on the nearest spot, whichever way it faces.
+        if self._query.goal or len(self._kept.points) > 1:
+            heading = GraphLink(node, part, 0.0, math.cos(yaw), math.sin(yaw), PLAIN_LANE)
         # On held floor the robot is first, whatever the estimates say.
         from_ms = 0 if self._kept.is_held else self._kept_arrivals_ms[-1]
         until_ms = next(
@@ -333,6 +351,7 @@ class _Plan:
             graph=self._floor.graph,
             timetable=self._timetable,
             closed=closed,
+            at_locations=self._at_locations,
             speed_mm_per_s=self._speed_mm_per_s,
             pause=self._planner.pause,
         )
@@ -409,8 +428,7 @@ class _Plan:
             is_large_fleet=len(view.routes) > LARGE_FLEET,
         )
         start = self._timed(self._start)
-        link = self._start.link
-        heading = 0j if link is None else complex(link.dx, link.dy)
+        heading = cmath.rect(1.0, self._floor.yaw) if len(self._kept.points) > 1 else 0j
         if to_goal:
             onward = shaper.shaped(to_goal[-1], onward)
             to_goal = shaper.shaped(start, to_goal, heading)

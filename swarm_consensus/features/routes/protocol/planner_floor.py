@@ -6,7 +6,7 @@ It gives the search its distances and the places to end, and explains why there 
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Sequence
 import math
 
 import numpy as np
@@ -46,7 +46,7 @@ from swarm_consensus.features.routes.protocol.view import RobotRoute, RouteView
 from swarm_consensus.features.site.graph.exits import departures, way_out
 from swarm_consensus.features.site.graph.parking import ParkingPlan
 from swarm_consensus.features.site.graph.roadmap import Roadmap
-from swarm_consensus.features.site.graph.waypoints import CORRIDOR, PASSAGE, TIGHT
+from swarm_consensus.features.site.graph.waypoints import CORRIDOR, INFILL, PASSAGE, TIGHT
 
 # A detour of this length is preferred to asking a robot to make way.
 _IDLE_DETOUR_MM = 1e5
@@ -183,6 +183,7 @@ class QueryFloor:
         yaw: float,
     ) -> None:
         self.base = base
+        self.yaw = yaw
         self._kinds = parking.roadmap.graph.kinds
         self._may_park = parking.may_park
         self.graph = QueryGraph(base, parking.roadmap)
@@ -219,6 +220,19 @@ class QueryFloor:
         """Return each node's distance to the nearest target, around closures and idle robots."""
         return self.graph.remaining_mm(targets, self._passable_weights)
 
+    def nodes_at(self, locations: Sequence[PointMm]) -> set[int]:
+        """Return the nodes on which the robot excludes a location, or another robot's goal."""
+        underway = [each for each in self._others if each.paused and each.reached < each.goal]
+        places = [*locations, *(route.points[route.goal] for route in underway)]
+        count = len(self.base.points)
+        parts = self.base.parts_under([Segment.at(place) for place in places])
+        added = [
+            node
+            for node, point in enumerate(self.graph.points[count:], count)
+            if any(math.dist(point, place) < self.base.clearance for place in places)
+        ]
+        return {*(part for part in parts if part < count), *added}
+
     def is_goal_closed(self) -> bool:
         """Return whether the query has a goal on closed floor."""
         return self.goal is not None and self.graph.parts[self.goal] in self.closed
@@ -234,7 +248,7 @@ class QueryFloor:
         is_unwanted = is_free.copy()
         is_unwanted[self._wanted_parts()] = False
         # The waypoints are the first parts.
-        is_free = is_free[: len(kinds)] & (kinds != TIGHT)
+        is_free = is_free[: len(kinds)] & (kinds != TIGHT) & (kinds != INFILL)
         is_unwanted = is_unwanted[: len(kinds)] & self._may_park
 
         if self._room_mm:

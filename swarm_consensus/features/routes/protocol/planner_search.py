@@ -9,7 +9,7 @@ the exact phase expands states again for earlier arrivals, in the order of time.
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Container, Mapping, Sequence
 import heapq
 import math
 
@@ -25,12 +25,14 @@ from swarm_consensus.features.routes.protocol.planner_times import (
 )
 
 # The cost of a right angle.
-_TURN_COST_MS = 500
+_TURN_COST_MS = 1000
 # The further cost of turning back, which is a turn of more than 120 degrees.
 _REVERSAL_COST_MS = 1500
 _REVERSAL_COSINE = -0.5
 # The cost of each ms of driving. It costs more than waiting, since it takes floor from others.
 _DRIVING_COST = 0.1
+# The further cost of each ms beside a location, where a robot keeps the next one from its work.
+_AT_LOCATION_COST = 1.0
 
 # The greed is the extra weight of the remaining way. It doubles after each round of states until
 # it passes its limit, so a search in dense traffic gives up the best route for a quick answer.
@@ -48,7 +50,7 @@ class Visit:
     """
     An arrival at a node, in a gap that lasts until `until_ms`.
 
-    :param cost_ms: the cost of the driving and the turns so far. It does not include the time.
+    :param cost_ms: the cost of the driving, the turns and the time beside locations so far.
     :param link: the link by which the robot arrived, which gives its heading.
     :param parent: the visit before; None for the start of a search.
     """
@@ -169,6 +171,7 @@ class IntervalSearch:
 
     :param closed: the parts that are closed, and for each whether a robot on closed floor may
         leave over it.
+    :param at_locations: the nodes on which a robot excludes a location.
     :ivar states_left: how many more states the searches may expand.
     """
 
@@ -178,12 +181,14 @@ class IntervalSearch:
         graph: QueryGraph,
         timetable: Timetable,
         closed: Mapping[Part, bool],
+        at_locations: Container[int],
         speed_mm_per_s: int,
         pause: Callable[[], None],
     ) -> None:
         self._graph = graph
         self._timetable = timetable
         self._closed = closed
+        self._at_locations = at_locations
         self._speed_mm_per_s = speed_mm_per_s
         self._pause = pause
         self.states_left = _STATES_MAX
@@ -249,7 +254,7 @@ class IntervalSearch:
                 if arrival_ms is None:
                     continue
                 if arrival_ms > visit.time_ms:
-                    frontier.push(replace(visit, time_ms=arrival_ms))
+                    frontier.push(self._delayed(visit, arrival_ms))
                     continue
             if is_goal(visit):
                 return visit
@@ -261,9 +266,20 @@ class IntervalSearch:
                 frontier.push(successor)
         return None
 
+    def _delayed(self, visit: Visit, arrival_ms: int) -> Visit:
+        """Return a later visit, for which the robot waits on the node before."""
+        assert visit.parent is not None
+        wait_cost_ms = self._cost_per_ms(visit.parent.node) * (arrival_ms - visit.time_ms)
+        return replace(visit, time_ms=arrival_ms, cost_ms=visit.cost_ms + wait_cost_ms)
+
+    def _cost_per_ms(self, node: int) -> float:
+        """Return the cost of the time from the arrival at a node to that at the next."""
+        return _AT_LOCATION_COST if node in self._at_locations else 0.0
+
     def _successors(self, visit: Visit, frontier: _Frontier) -> list[Visit]:
         """Return the earliest arrival in each gap of each neighbour, as if the edges were free."""
         successors = []
+        cost_per_ms = self._cost_per_ms(visit.node)
         for link in self._open_links(visit):
             node = link.node
             if frontier.remaining_mm[node] == math.inf:
@@ -278,6 +294,7 @@ class IntervalSearch:
                     continue
                 if arrival_ms < frontier.expanded_ms.get((node, closes_ms), math.inf):
                     cost_ms = _add_edge_cost(visit, link, drive_ms)
+                    cost_ms += cost_per_ms * (arrival_ms - visit.time_ms)
                     # Keywords would slow down the planner's most frequent call.
                     successors.append(Visit(node, arrival_ms, closes_ms, cost_ms, link, visit))
         return successors

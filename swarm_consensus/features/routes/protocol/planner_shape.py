@@ -21,6 +21,7 @@ from swarm_consensus.features.routes.protocol.operations import FloorClosure
 from swarm_consensus.features.routes.protocol.planner_times import Timetable
 from swarm_consensus.features.site.graph.curves import LinePoint, smoothed
 from swarm_consensus.features.site.graph.roadmap import Roadmap
+from swarm_consensus.features.site.graph.waypoints import INFILL
 
 # The longest step, in spacings of the graph. In a large fleet an edge stays one step, because the
 # time to apply a route grows with the square of the steps per metre.
@@ -28,6 +29,8 @@ STEP_SPACINGS = 0.55
 LARGE_FLEET_STEP_SPACINGS = 1.5
 # For the same reason, no shorter step is divided.
 STEP_FINEST_M = 0.49
+# The longest step on a site with infill, whose routes are short.
+INFILL_STEP_SPACINGS = 0.25
 
 
 class TimedPoint(NamedTuple):
@@ -57,6 +60,8 @@ class LegShaper:
         self._speed_mm_per_s = speed_mm_per_s
         spacings = LARGE_FLEET_STEP_SPACINGS if is_large_fleet else STEP_SPACINGS
         self._step_max_m = max(STEP_FINEST_M, spacings * roadmap.graph.spacing)
+        if INFILL in roadmap.graph.kinds:
+            self._step_max_m = INFILL_STEP_SPACINGS * roadmap.graph.spacing
 
     def shaped(
         self, start: TimedPoint, leg: Sequence[TimedPoint], heading: complex = 0j

@@ -28,6 +28,8 @@ CORRIDOR = 2
 PASSAGE = 3
 # A robot with a footprint cannot turn round here, and arrives with one heading; see turns.py.
 TIGHT = 4
+# Between the others, and only in the graph of the planner; see infill.py. No route ends here.
+INFILL = -1
 
 # The origin of a graph whose offsets are in the frame of the map.
 MAP_ORIGIN: Pose = (0.0, 0.0, 0.0)
@@ -52,7 +54,7 @@ class WaypointGraph:
 
     :param offsets: x and y of each waypoint in um, in the frame of `origin`.
     :param edges: start and end of each edge, sorted. A two-way edge is listed twice.
-    :param kinds: OPEN, BY_WALL, CORRIDOR, PASSAGE or TIGHT for each waypoint.
+    :param kinds: OPEN, BY_WALL, CORRIDOR, PASSAGE, TIGHT or INFILL for each waypoint.
     :param spacing: waypoints that are less than this many metres apart exclude each other.
     :param is_route_graph: the user supplied the graph, so robots take no shortcuts beside it.
     """

@@ -181,7 +181,8 @@ def test_a_wait_names_the_robot_and_the_place():
     floor.go('r2', DOOR)
     floor.reach('r2', Phase.ARRIVED)
     floor.go('r1', EAST)
-    floor.work(20)
+    # After 20 s, r2 gives up the rest of its route, and r1 plans for a moment.
+    floor.work(18)
     assert floor.held['r1'].waiting == 'waits for r2 at door_1'
     route = floor.listing().routes[0]
     assert route_row(route).endswith('waits for r2 at door_1') and route.waited >= 4

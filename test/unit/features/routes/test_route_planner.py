@@ -327,3 +327,46 @@ def test_closed_part_of_an_edge_closes_the_edge():
     assert part not in floor.planner.graph.numbers
     floor.do(ops.CloseFloor(ops.FloorClosure('blocked', *part, area=False)))
     assert floor.plan('a', (11, 3)).reason == NoRouteReason.CLOSED
+
+
+def small_room(*locations, **cells):
+    floor = Floor(roadmap_of(['.' * 9] * 5), **cells)
+    rules = ParkingRules(tuple(map(metres, locations)))
+    floor.planner = RoutePlanner(plan_parking(floor.planner.roadmap, rules))
+    return floor
+
+
+@pytest.mark.parametrize(('start', 'direction'), [((0, 2), 1), ((8, 2), -1)])
+def test_route_leads_on_from_its_goal_and_not_back_towards_the_next_robot(start, direction):
+    plan = small_room((4, 2), a=start).go('a', (4, 2))
+    (goal_x, _), *_, (end_x, _) = plan.points[plan.operation.goal :]
+    assert direction * (end_x - goal_x) > 0
+
+
+@pytest.mark.parametrize('direction', [1, -1])
+def test_robot_passes_another_on_the_side_that_it_faces(direction):
+    floor = small_room((2, 2), (6, 2), a=(2, 2), b=(4, 2))
+    query = RouteQuery('a', metres((6, 2)))
+    plan = floor.planner.plan(floor.view, query, yaw=direction * math.pi / 2)
+    (_, start_y), (_, next_y) = plan.points[:2]
+    assert direction * (next_y - start_y) > 0
+
+
+def test_robot_leaves_its_location_before_it_waits_for_the_next():
+    floor = small_room((3, 2), (4.5, 2), a=(3, 2), b=(4.5, 2))
+    floor.go('b', (4.5, 2), work_s=30)
+    floor.go('a', (4.5, 2))
+    for _ in range(50):
+        floor.advance('a')
+    route = floor.view.routes['a']
+    assert floor.view.waiting_for('a') == ('b',)
+    assert math.dist(route.points[route.reached], mm((3, 2))) >= route.clearance
+
+
+def test_small_room_has_shorter_ways_around_a_robot_unless_an_edge_is_closed():
+    floor = small_room((2, 1.5), (6, 1.5), a=(2, 1.5), b=(4, 1.5))
+    direct = floor.plan('a', (6, 1.5))
+    floor.do(ops.CloseFloor(ops.FloorClosure('stuck', mm((8, 4)), mm((8, 3)), area=False)))
+    on_site_graph = floor.plan('a', (6, 1.5))
+    assert abs(steps_of(direct)).sum() < abs(steps_of(on_site_graph)).sum()
+    assert floor.planner.is_parking_spot(direct.points[-1])
