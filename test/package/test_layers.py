@@ -78,7 +78,8 @@ PURE = re.compile(
     r'core\.(base|decisions|state\.replicated_type|runtime_types\.feature_values)\b'
     r'|core\.(geometry\.(segments|types|uncertainty)|settings\.size_limits)\b|features\.\w+\.settings'
     r'|features\.site\.(blockages|locations|site)\b'
-    r'|features\.site\.graph\.(curves|exits|lanes|open_floor|parking|paths|roadmap|waypoints)\b'
+    r'|features\.site\.graph\.(curves|exits|infill|lanes|open_floor|parking|paths|roadmap)\b'
+    r'|features\.site\.graph\.waypoints\b'
     r'|core\.transport\.(budget|chunks|errors|frame|pieces)\b|features\.stations\.messages'
 )
 # Modules that may import ROS or each other.
