@@ -301,6 +301,8 @@ class MissionFeature(Feature):
             return
         if not (missions.running or touched or self._locals or self._activities.any):
             return
+        if self._has_code:
+            self._last_resort.withdraw(now_ns)
         if self._needs_lease:
             self._lease.hold(now_ns)
         looked_at = dict.fromkeys(touched)

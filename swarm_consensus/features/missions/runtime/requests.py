@@ -205,7 +205,7 @@ class MissionRequests:
                 duties = ', '.join(self._state.tasks.duties) or 'none'
                 reason = f'the mission looks for a robot; those that take tasks: {duties}'
                 if self._names_lacking_code and self._state.tasks.duties:
-                    reason += '; one without `activities` is only a last resort'
+                    reason += '; one without `activities` is taken only if none has any'
                 return replace(seen, reason=reason)
             if activity.scheduled.name == SEARCH_ACTIVITY and not activity.beat:
                 return replace(seen, reason=SEARCH_NEEDS_UPDATE)

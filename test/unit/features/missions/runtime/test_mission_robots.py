@@ -251,7 +251,7 @@ def test_robot_search_reports_waiting_and_times_out() -> None:
     (answer,) = crew.swarm.outputs('r2', MissionsResponse)
     assert answer.missions[0].reason == (
         'the mission looks for a robot; those that take tasks: r1, r2, r3; '
-        'one without `activities` is only a last resort'
+        'one without `activities` is taken only if none has any'
     )
     assert crew.missions.finish('m') is MissionStatus.COMPLETED
     assert crew.result('m') == 'no robot was found in time'
@@ -338,4 +338,15 @@ def test_mission_waits_for_a_robot_with_code_although_one_without_is_free() -> N
     crew.missions.begin('r1', 'long', 'borrow', {'at': [20, 0]})
     crew.swarm.run(2)
     crew.missions.begin('r1', 'm', 'carry', {'at': [20, 0]})
+    assert crew.missions.finish('m') is MissionStatus.COMPLETED and crew.result('m') == ['r1']
+
+
+@pytest.mark.slow
+def test_mission_waits_for_a_busy_robot_that_has_never_run_its_activities() -> None:
+    only_activities = Registry({}, {'step': code('r1').activity('step')})
+    registries = {'r1': only_activities, 'r2': Registry(), 'r3': code('r3')}
+    crew = Crew(missions=registries.__getitem__, workers=2)
+    crew.missions.begin('r3', 'long', 'borrow', {'at': [0, 0]})
+    crew.swarm.run(2)
+    crew.missions.begin('r3', 'm', 'carry', {'at': [10, 0]})
     assert crew.missions.finish('m') is MissionStatus.COMPLETED and crew.result('m') == ['r1']
