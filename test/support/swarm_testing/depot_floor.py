@@ -54,7 +54,7 @@ class FreeFloor:
             (left_m, low_m), (right_m, high_m) = np.sort([a, b], axis=0)
             across_m = np.maximum(left_m - self._xs_m, self._xs_m - right_m)
             along_m = np.maximum(low_m - self._ys_m, self._ys_m - high_m)
-            room_m = np.minimum(room_m, np.maximum(across_m, along_m) - keep_m)
+            room_m = np.minimum(room_m, np.hypot(across_m.clip(0), along_m.clip(0)) - keep_m)
         regions, _ = ndimage.label(self._floor & (room_m > SLACK_M))
         near = regions
         for _ in range(round(SLACK_M / CELL_M)):
