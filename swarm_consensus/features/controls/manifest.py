@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from swarm_consensus.core.graph.access import LOCAL, Right, Use, offer
+from swarm_consensus.core.graph.access import LOCAL, NameSpace, Right, Use, offer
 from swarm_consensus.core.graph.name import IN, service, topic
+from swarm_consensus.core.graph.reserved import ReservedName
 from swarm_consensus.core.manifest import (
     ClientAttribute,
     LogCommandKind,
@@ -37,6 +38,10 @@ MANIFEST = Manifest(
     name='controls',
     requires=('charging', 'keyvalue', 'missions', 'routes', 'schedules', 'site', 'tasks'),
     findings='finding_kinds',
+    reserved=(
+        ReservedName(NameSpace.KEY, 'swarm_consensus/alarms/active/...', None),
+        ReservedName(NameSpace.KEY, 'swarm_consensus/alarms/missed/...', None),
+    ),
     commands=(LogCommandKind(22, 'protocol.table:ControlTable', format=FORMAT),),
     runtime=(
         RuntimePart(

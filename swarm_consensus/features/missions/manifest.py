@@ -60,7 +60,10 @@ MANIFEST = Manifest(
     part=Part('node.interface:MissionInterface', replay='node.recording:replay_arguments'),
     schema='checks:SCHEMA',
     # The searches for a robot. A task of the same name would interfere with the mission.
-    reserved=(ReservedName(NameSpace.TASK, 'swarm_consensus/...', _CANCEL),),
+    reserved=(
+        ReservedName(NameSpace.KEY, 'swarm_consensus/missions/without_code/...', None),
+        ReservedName(NameSpace.TASK, 'swarm_consensus/...', _CANCEL),
+    ),
     names=(
         topic(
             'mission_events',
