@@ -8,7 +8,7 @@ import math
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.behaviour import CURRENT, Behaviour
-from swarm_consensus.core.base.units import SECOND, to_mm
+from swarm_consensus.core.base.units import SECOND, to_metres, to_mm
 from swarm_consensus.core.geometry.segments import near_box, rows_of
 from swarm_consensus.core.geometry.types import Point, PointMm, point_to_metres, point_to_mm
 from swarm_consensus.features.routes.messages import ObstacleQuery, ObstacleReport
@@ -19,12 +19,14 @@ from swarm_consensus.features.routes.protocol.obstacles import (
     SEEN_MS,
     ObstacleMemory,
     axis_gaps_mm,
+    box_gaps_mm,
     centre_of,
     obstacles_in,
     overlap,
 )
 from swarm_consensus.features.routes.protocol.parking import wanted_steps
 from swarm_consensus.features.routes.protocol.view import RouteView
+from swarm_consensus.features.site.graph.waypoints import PASSAGE
 
 if TYPE_CHECKING:
     from swarm_consensus.features.routes.protocol.planner import RoutePlanner
@@ -87,9 +89,7 @@ class ObstacleWatch:
         ahead = row.points[row.reached : row.goal + 1 if has_goal else None]
         if not is_on_path(report, _beginning(ahead, AHEAD_MM), planner):
             return None
-        leeway_mm = planner.graph.site_clearance // 2 - to_mm(planner.roadmap.radius)
-        spare_mm = max(0, leeway_mm - PASSING_GAP_MM)
-        close = self._memory.close(view, *_shrunk(*_box_of(report), spare_mm), SEEN_MS)
+        close = self._memory.close(view, *_area_to_close(report, planner), SEEN_MS)
         if close is None or _is_robot(view, self._robot, centre_of(close.closure)):
             return None
         closure = close.closure
@@ -145,6 +145,23 @@ def _is_robot(view: RouteView, observer: str, point: PointMm) -> bool:
         for name, route in view.routes.items()
         if name != observer
     )
+
+
+def _area_to_close(report: ObstacleReport, planner: RoutePlanner) -> tuple[PointMm, PointMm]:
+    """Return the area for a sighting, such that routes pass the thing with PASSING_GAP_MM."""
+    roadmap = planner.roadmap
+    seen = _box_of(report)
+    kept_mm = planner.graph.site_clearance // 2
+    passing_mm = to_mm(roadmap.radius) + PASSING_GAP_MM
+    spare_mm = max(0, kept_mm - passing_mm)
+    # Routes keep their distance along each axis, which is more than needed at a corner. A door has
+    # only one row of waypoints, so that excess could close it.
+    reach_m = to_metres(math.dist(*seen) + 2 * kept_mm)
+    for waypoint in roadmap.waypoints_within(point_to_metres(seen[0]), reach_m):
+        gaps_mm = box_gaps_mm(*seen, planner.graph.points[waypoint])
+        if roadmap.graph.kinds[waypoint] == PASSAGE and math.hypot(*gaps_mm) >= passing_mm:
+            spare_mm = max(spare_mm, kept_mm + 1 - max(gaps_mm))
+    return _shrunk(*seen, spare_mm)
 
 
 def _shrunk(a: PointMm, b: PointMm, by_mm: int) -> tuple[PointMm, PointMm]:

@@ -60,7 +60,12 @@ def centre_of(closure: ops.FloorClosure) -> PointMm:
 
 def axis_gaps_mm(closure: ops.FloorClosure, point: PointMm) -> list[int]:
     """Return the distances of a point from a closed area along x and along y."""
-    spans = zip(closure.a, closure.b, point, strict=True)
+    return box_gaps_mm(closure.a, closure.b, point)
+
+
+def box_gaps_mm(corner: PointMm, opposite: PointMm, point: PointMm) -> list[int]:
+    """Return the same for a box between two corners."""
+    spans = zip(corner, opposite, point, strict=True)
     return [max(0, min(a, b) - at, at - max(a, b)) for a, b, at in spans]
 
 

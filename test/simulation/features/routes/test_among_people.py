@@ -1,11 +1,17 @@
 """A fleet among people, carts and closed areas: it passes them, watches them, and leaves them."""
 
+import dataclasses
 import math
 
 import pytest
 from swarm_testing.depot import Depot
 from swarm_testing.finding_codes import produces
 
+from swarm_consensus.core.base.values import replace
+from swarm_consensus.features.routes.messages import SIGHTING, ObstacleReport
+from swarm_consensus.features.routes.obstacle_watch import ObstacleWatch
+from swarm_consensus.features.routes.protocol.barriers import barriers
+from swarm_consensus.features.routes.searches import planner_of
 from swarm_consensus.features.site.blockages import PASSING_S
 from swarm_consensus.simulation.fleet.floor import Bystander
 
@@ -98,3 +104,17 @@ def test_robot_that_cannot_leave_a_closed_area_names_it():
     assert "'everything'" in depot.findings()['robot-in-closed-area']
     depot.reopen('everything')
     assert depot.run(10, lambda: not depot.findings())
+
+
+def test_cart_that_is_seen_beside_the_way_into_a_door_does_not_close_the_door():
+    depot = depot_of(2, starts='6.05, 4.0, 3.14, 13.45, 1.275, 0', simulation='')
+    planner = planner_of(depot.site)
+    view = depot.routes
+    leaving = replace(
+        view.routes['robot_1'], points=((6050, 4000), (5050, 4150)), reached=0, held=0, goal=0
+    )
+    view = dataclasses.replace(view, routes={**view.routes, 'robot_1': leaving})
+    cart = ObstacleReport(SIGHTING, (5.126, 4.185, 5.792, 4.901))
+    closure = ObstacleWatch('robot_1').on_sighting(view, cart, planner, 0).closure
+    closed = dataclasses.replace(view, closures={closure.name: closure})
+    assert not barriers(planner, closed, 'robot_2', (2500, 4000))
