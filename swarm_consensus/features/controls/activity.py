@@ -16,6 +16,7 @@ from swarm_consensus.features.controls.listing import ActivityCode, RobotSummary
 from swarm_consensus.features.controls.waits import RobotWaits, WaitChain
 from swarm_consensus.features.routes.protocol.table import RouteTable
 from swarm_consensus.features.tasks.protocol.control_values import OrderState, RobotAction
+from swarm_consensus.features.tasks.protocol.directive import FINISHES_WORK
 from swarm_consensus.features.tasks.protocol.explainer import MISSION_CODE
 from swarm_consensus.features.tasks.protocol.itinerary import DISOWNED, DROPOFF, PICKUP
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
@@ -146,18 +147,21 @@ class FleetActivities:
         text = f'it waits for {", ".join(chain.ahead)}'
         if root not in chain.ahead:
             text += f', behind {root}'
+        cause = self._root_cause(root)
+        return f'{text} ({root}: {cause})' if cause else text
+
+    def _root_cause(self, root: str) -> str:
+        """Return why a robot is in the way; '' if it is about to make way."""
         words = self._words(root)
-        if words.code in _MAY_WAIT and (wait := self._root_blockage(root)):
-            return f'{text} ({root}: {wait})'
+        task = _task_of(self._state, root)
+        if task and words.code in _MAY_WAIT:
+            return self._waits.blockage(root, self._state.tasks.live[task]) or words.text
         if words.code in (ActivityCode.FREE, ActivityCode.NO_WORKER):
             stay = 'it stays at its goal' if self._waits.stays(root) else ''
-            cause = self._waits.hindrance(root) or stay
-            return f'{text} ({root}: {cause})' if cause else text
-        return f'{text} ({root}: {words.text})'
-
-    def _root_blockage(self, root: str) -> str:
-        task = _task_of(self._state, root)
-        return self._waits.blockage(root, self._state.tasks.live[task]) if task else ''
+            return self._waits.hindrance(root) or stay
+        if words.code is ActivityCode.UNAVAILABLE:
+            return words.reason or words.text
+        return words.text
 
 
 def _task_of(state: StateWithTasks, robot: str) -> str:
@@ -242,6 +246,8 @@ def _order(core: Core, robot: str) -> _Words | None:
             return _Words(ActivityCode.NEEDS_PERSON, 'cannot charge', reason)
         if not core.behaviour.shows_waits_for_chargers:
             return _Words(ActivityCode.CHARGING, 'sent to charge', reason)
+        if reason == FINISHES_WORK:
+            return _Words(ActivityCode.UNAVAILABLE, 'will charge', reason)
         return CHARGING_WORDS[code_of(reason)]._replace(text='sent to charge', reason=reason)
     if has_failed:
         text = 'out of service, not parked'

@@ -14,6 +14,8 @@ from swarm_consensus.features.tasks.protocol.itinerary import TaskPlace
 PARK_ALL_CODE = 'park_all'
 OUT_OF_SERVICE_CODE = 'out_of_service'
 SENT_TO_CHARGE_CODE = 'sent_to_charge'
+# The progress of an order that the robot does not follow yet.
+FINISHES_WORK = 'it finishes its work first'
 
 
 class DirectiveKind(IntEnum):

@@ -22,6 +22,7 @@ from swarm_consensus.features.tasks.protocol.control_values import (
     RobotAction,
 )
 from swarm_consensus.features.tasks.protocol.directive import (
+    FINISHES_WORK,
     Directive,
     DirectiveKind,
     DirectiveProgress,
@@ -143,7 +144,7 @@ class WorkerDirectives:
 
     def _progress(self, worker_alive: bool, is_overdue: bool) -> DirectiveProgress:
         if not self.directive.order:
-            return DirectiveProgress(OrderState.UNDER_WAY, 'it finishes its work first')
+            return DirectiveProgress(OrderState.UNDER_WAY, FINISHES_WORK)
         condition = self._descriptions.condition
         states = {self.directive.code(state): state for state in OrderState}
         reported = states.get(condition.code) if worker_alive else None

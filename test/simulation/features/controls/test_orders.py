@@ -324,3 +324,19 @@ def test_idle_robot_is_not_free_beside_a_robot_in_manual_mode():
     depot = Depot(2, starts='2.35,0.55,0, 3.7,0.55,0')
     assert depot.set_manual('robot_2', True)
     assert depot.run(10, lambda: depot.doing('robot_1').activity == 'waits_for_robot')
+
+
+@pytest.mark.slow
+def test_robot_that_must_first_finish_its_work_is_not_shown_as_charging():
+    depot = Depot(
+        1,
+        locations='dock: {at: [0.7, 7.0], charger: true}',
+        consensus='missions: [swarm_testing.depot:occupy]',
+    )
+    order = b'{"at": "west_1", "seconds": 100}'
+    assert depot.change(MissionRequest, BeginMission('held', 'occupy', order))
+    assert depot.run(20, lambda: depot.doing('robot_1').activity == 'mission')
+    assert depot.order('robot_1', 'CHARGE')
+    depot.run(5)
+    doing = depot.doing('robot_1')
+    assert (doing.activity, doing.reason) == ('unavailable', 'it finishes its work first')
