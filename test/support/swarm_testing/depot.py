@@ -5,10 +5,12 @@ from __future__ import annotations
 from contextlib import closing
 from dataclasses import replace
 from itertools import count
+import math
 from pathlib import Path
 from random import Random
 
 from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.geometry.types import point_to_metres
 from swarm_consensus.core.loop.voter_changes import first_membership
 from swarm_consensus.core.membership.messages import DepartureRequest, DepartureResponse
 from swarm_consensus.core.recovery.founding import found_generation
@@ -274,6 +276,13 @@ class Depot:
         self.world.configure(robot, lambda _: configs[robot])
         self.run(5)
         self.fleet.power_on(robot)
+
+    def free_spot(self):
+        """Return the parking spot that is furthest from all routes and bodies."""
+        taken = [point_to_metres(x) for each in self.routes.routes.values() for x in each.points]
+        taken += [body.at[:2] for body in self.fleet.floor.bodies]
+        spots = map(self.site.roadmap.point, self.site.parking.spots)
+        return max(spots, key=lambda spot: min(math.dist(spot, each) for each in taken))
 
     def start_spare(self, robot, at=None):
         """Start a machine with an empty disk under the name of a robot that is off."""

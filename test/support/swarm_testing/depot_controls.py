@@ -105,6 +105,7 @@ class Controls(Episodes):
         nav2 = self._depot.fleet.robots[robot].nav2
         place = self._depot.locations[self._random.choice(LOCATIONS)]
         self._note('robot with a goal', robot)
+        self._operator.displaced.add(robot)
         nav2.send(USER_GOAL, (*place, 0.0), self._depot.swarm.now_s)
         yield from self._until(lambda: nav2.goal != USER_GOAL, lasts_s)
         nav2.cancel(USER_GOAL)
@@ -164,7 +165,9 @@ class Controls(Episodes):
         is_cancelled = depot.cancel(task)
         yield min(lasts_s, 10.0)
         book = depot.state.tasks
-        if is_cancelled and task in book.loads.values() and not book.live[task].holders:
+        is_left = task in book.loads.values() and not book.live[task].holders
+        # The operator may have resumed the transport, by saying where its load is.
+        if is_cancelled and is_left and book.itineraries[task].cancelled:
             self._note('give up', task)
             if depot.resolve(task, 'GIVE_UP') and self._truth.loads.get(task, WAITING) != WAITING:
                 self._truth.loads[task] = TOWED

@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-import math
 
-from swarm_consensus.core.geometry.types import point_to_metres
 from swarm_testing.depot_episode import Episodes
 from swarm_testing.depot_truth import TOWED
 
@@ -49,7 +47,7 @@ class Faults(Episodes):
         depot.fleet.floor.bodies.remove(body)
         self._note('cleared' if depot.clear(robot) else 'not cleared', robot)
         yield max(1.0, lasts_s - max(REACTS_S))
-        body.at = (*self._free_spot(), 0.0)
+        body.at = (*depot.free_spot(), 0.0)
         depot.fleet.floor.bodies.append(body)
         self._switch_on(robot)
 
@@ -68,7 +66,7 @@ class Faults(Episodes):
             return
         self._note('replaced', robot)
         self._truth.unload(robot, TOWED)
-        depot.start_spare(robot, self._free_spot())
+        depot.start_spare(robot, depot.free_spot())
         # The floor of the predecessor stays closed until the storm has ended.
         yield lasts_s
 
@@ -109,11 +107,3 @@ class Faults(Episodes):
         if self._switch_off(robot, switch):
             yield lasts_s
             self._switch_on(robot)
-
-    def _free_spot(self):
-        """Return the parking spot that is furthest from all routes and bodies."""
-        depot = self._depot
-        taken = [point_to_metres(x) for each in depot.routes.routes.values() for x in each.points]
-        taken += [body.at[:2] for body in depot.fleet.floor.bodies]
-        spots = map(depot.site.roadmap.point, depot.site.parking.spots)
-        return max(spots, key=lambda spot: min(math.dist(spot, each) for each in taken))

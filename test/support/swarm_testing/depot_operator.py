@@ -23,11 +23,14 @@ class DepotOperator:
     Call `step` every second or so.
 
     :ivar ignored: the transports that nobody confirms while their robot waits at the place.
+    :ivar displaced: the robots that a user has sent off their routes. Only their conflicts are
+        ended by hand, since any other one is a fault of right of way.
     :ivar is_hurried: whether no more orders come in, and all waits are ended at once.
     """
 
     def __init__(self, depot, checker, random, note):
         self.ignored = set()
+        self.displaced = set()
         self.is_hurried = False
         self._depot = depot
         self._checker = checker
@@ -47,6 +50,7 @@ class DepotOperator:
         if now_s >= self._findings_s:
             self._findings_s = now_s + (5.0 if self.is_hurried else FINDINGS_PERIOD_S)
             self._follow_findings()
+            self._end_conflicts()
 
     # -- orders ------------------------------------------------------------------------------------
 
@@ -165,3 +169,12 @@ class DepotOperator:
             if battery.empty:
                 self._note('swap the battery', robot)
                 battery.level = 0.8
+
+    def _end_conflicts(self):
+        depot = self._depot
+        routes = depot.routes.routes
+        for robot in sorted(self.displaced & routes.keys()):
+            if routes[robot].conflicts and 'floor-conflict' in depot.findings():
+                self._note('push away', robot)
+                self.displaced.remove(robot)
+                depot.body(robot).at = (*depot.free_spot(), 0.0)
