@@ -93,7 +93,12 @@ _REASONS = {
     ProblemCode.OUTCOME_UNKNOWN: (EXPIRED,),
     ProblemCode.FORBIDDEN: ('lacks the right', 'was revoked', 'is not admitted'),
     ProblemCode.UPDATE_NEEDED: ('older release',),
-    ProblemCode.WRONG_STATE: (OTHER_REVISION, 'duplicate location', '" is used by'),
+    ProblemCode.WRONG_STATE: (
+        OTHER_REVISION,
+        'duplicate location',
+        '" is used by',
+        'confirm when it has returned',
+    ),
     ProblemCode.UNAVAILABLE: (
         INACTIVE,
         'try again',
