@@ -10,6 +10,7 @@ import numpy as np
 from scipy import ndimage
 
 from swarm_consensus.core.geometry.types import point_to_metres
+from swarm_testing.depot import DOOR
 
 CELL_M = 0.1
 SIZE_M = (14.0, 8.0)
@@ -19,6 +20,10 @@ MANUAL_CLEARANCE_M = 1.9
 # Waypoints are not everywhere, so a path counts only with this much more room beside a blockage.
 SLACK_M = 0.6
 REGIONS_KEPT = 16
+# Robots pass the door on this straight line, and need a gap to whatever stands beside it.
+DOOR_LANE_X_M = (6.05, 7.85)
+DOOR_LANE_Y_M = 4.0
+PASSING_GAP_M = 0.1
 
 
 class FreeFloor:
@@ -39,6 +44,8 @@ class FreeFloor:
             is_manual = robot in self._depot.routes.manual
             boxes.append((here, here, MANUAL_CLEARANCE_M if is_manual else CLEARANCE_M))
         boxes += [(body.at[:2], body.at[:2], body.radius_m + RADIUS_M) for body in bystanders]
+        if any(map(_is_in_door_lane, bystanders)):
+            boxes.append((DOOR[:2], DOOR[2:], 0.0))
         for name, route in self._depot.routes.routes.items():
             if name not in in_contact:
                 held = [point_to_metres(x) for x in route.points[route.reached : route.held + 1]]
@@ -61,6 +68,12 @@ class FreeFloor:
             is_new = (near == 0) & self._floor & (room_m > 0.0)
             near = np.where(is_new, ndimage.maximum_filter(near, 3), near)
         return regions, near
+
+
+def _is_in_door_lane(body):
+    x_m, y_m, _ = body.at
+    nearest = np.clip(x_m, *DOOR_LANE_X_M), DOOR_LANE_Y_M
+    return math.dist((x_m, y_m), nearest) < body.radius_m + RADIUS_M + PASSING_GAP_M
 
 
 def _cell(point):
