@@ -49,21 +49,26 @@ async def request_fields(request: web.Request, **kinds: type) -> dict[str, Any]:
     """
     Return the fields of the JSON object in a request.
 
-    :param kinds: allowed fields and their types; `float` also accepts an integer.
+    :param kinds: allowed fields and their types; `float` also accepts an integer, and `int` a
+        whole number. A field that is null is left out.
     """
     if request.content_type != 'application/json':
         raise refusal(web.HTTPUnsupportedMediaType, 'the content type must be application/json')
     try:
-        fields = await request.json()
+        fields = json.loads((await request.text()).removeprefix('\ufeff'))
     except ValueError as error:
         raise refusal(web.HTTPBadRequest, f'invalid JSON: {error}') from None
     if not isinstance(fields, dict):
         raise refusal(web.HTTPBadRequest, 'send a JSON object')
-    for name, given in fields.items():
+    for name, given in list(fields.items()):
         if name not in kinds:
             known = ', '.join(kinds)
             raise refusal(web.HTTPBadRequest, f"there is no field '{name}'; use {known}")
+        if given is None:
+            del fields[name]
+        elif kinds[name] is int and isinstance(given, float) and given.is_integer():
+            fields[name] = int(given)
         # JavaScript writes 1.0 as 1.
-        if type(given) is not kinds[name] and (type(given), kinds[name]) != (int, float):
+        elif type(given) is not kinds[name] and (type(given), kinds[name]) != (int, float):
             raise refusal(web.HTTPBadRequest, f"'{name}' must be of type {kinds[name].__name__}")
     return fields

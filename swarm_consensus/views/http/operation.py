@@ -12,6 +12,7 @@ from typing import Any, get_type_hints
 from aiohttp import web
 import msgspec
 
+from swarm_consensus.views.http.lenient_json import decode_body
 from swarm_consensus.views.http.limits import BODY_BYTES_MAX, TRANSFER_S
 from swarm_consensus.views.http.problems import ProblemCode, ProblemError
 
@@ -87,7 +88,7 @@ async def _body(request: web.Request, kind: Any) -> Any:
     try:
         async with asyncio.timeout(TRANSFER_S):
             content = await request.read()
-        return msgspec.json.decode(content or b'{}', type=kind)
+        return decode_body(content, kind)
     except web.HTTPRequestEntityTooLarge:
         raise ProblemError(ProblemCode.TOO_LARGE, too_large) from None
     except (TimeoutError, ConnectionError):
