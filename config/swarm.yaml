@@ -1479,6 +1479,8 @@ http:
   #certificate: ""
   # PEM file with the private key of the certificate.
   #key: ""
+  # The URL at which a proxy offers the server, such as `https://example.org/fleet`.
+  #public_url: ""
   # Requests of one token; also the largest burst. Between 1 and 100000 1/s.
   #rate_max: 500
   # Open event streams and requests with `wait` of one token. Between 1 and 400.

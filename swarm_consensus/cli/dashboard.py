@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 from swarm_consensus.core.cli.asking import add_file_arguments, add_swarm_argument
 from swarm_consensus.core.cli.silence import warn_of_silence
 from swarm_consensus.core.settings.value_check import check_value
+from swarm_consensus.views.http.public_address import public_address
 from swarm_consensus.views.http.settings import (
     HTTP_PARAMETERS,
     HttpSettings,
@@ -63,6 +64,15 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument(
         '--no-page', action='store_true', help='serve only /v1/, where reads then need a token too'
+    )
+    parser.add_argument(
+        '--private', action='store_true', help='require a token for all reads, also of the page'
+    )
+    parser.add_argument(
+        '--public-url',
+        default='',
+        metavar='URL',
+        help='the address at which a proxy offers this server, such as https://example.org/fleet',
     )
     parser.add_argument(
         '--rate-max',
@@ -131,20 +141,22 @@ def run(arguments: argparse.Namespace) -> int:
         access = Access(token, read_role_tokens(http))
         if arguments.no_page and not access.tokens:
             raise AccessError('--no-page needs a token: give --role-token or --token-file')
+        if arguments.private and not arguments.no_page and access.read_only:
+            raise AccessError("--private needs an operator's token: give --token-file")
         tls = tls_context(http)
         map_options = _map_options(arguments)
     except (AccessError, OSError, ValueError) as error:
         print(error, file=sys.stderr)
         return 2
-    if not is_loopback(arguments.host):
-        if not arguments.no_page:
-            print('everybody on the network can read this page', file=sys.stderr)
-        if tls is None and access.tokens:
-            print(
-                'everybody on the network can intercept the token: give --certificate and --key, '
-                'or serve at loopback behind `ssh -L` or a proxy',
-                file=sys.stderr,
-            )
+    is_exposed = not is_loopback(arguments.host)
+    if (is_exposed or http.public_url) and not (arguments.no_page or arguments.private):
+        print('everybody on the network can read this page; see --private', file=sys.stderr)
+    if is_exposed and tls is None and access.tokens:
+        print(
+            'everybody on the network can intercept the token: give --certificate and --key, '
+            'or serve at loopback behind `ssh -L` or a proxy',
+            file=sys.stderr,
+        )
     try:
         return asyncio.run(_serve(arguments, access, tls, map_options, http))
     except OSError as error:
@@ -156,7 +168,9 @@ def _http_settings(arguments: argparse.Namespace) -> HttpSettings:
     for parameter in HTTP_PARAMETERS:
         if parameter.name in ('rate_max', 'streams_max'):
             check_value(parameter, getattr(arguments, parameter.name))
+    public_address(arguments.public_url)
     return HttpSettings(
+        public_url=arguments.public_url,
         tokens=tuple(arguments.role_token),
         certificate=str(arguments.certificate or ''),
         key=str(arguments.key or ''),
@@ -200,7 +214,13 @@ async def _serve(
     loop = asyncio.get_running_loop()
     for number in (signal.SIGINT, signal.SIGTERM):
         loop.add_signal_handler(number, stop.set)
-    settings = Settings(hosts=hosts, map_options=map_options, page=not arguments.no_page, http=http)
+    settings = Settings(
+        hosts=hosts,
+        map_options=map_options,
+        page=not arguments.no_page,
+        private=arguments.private,
+        http=http,
+    )
     with Listener(arguments.swarm, follows_work=settings.page) as listener:
         app = Dashboard(listener, access, settings).app()
         silence = warn_of_silence(

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import asyncio
 from collections import defaultdict
-from collections.abc import Awaitable, Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Mapping
 from functools import cached_property, partial
 import hashlib
 from typing import Any
 from urllib.parse import quote
 
 from aiohttp import web
+from aiohttp.typedefs import Handler, Middleware
 import msgspec
 
 from swarm_consensus.core.transport.rights import (
@@ -30,6 +31,7 @@ from swarm_consensus.views.http.openapi import openapi_document
 from swarm_consensus.views.http.operation import JSON_TYPE, PREFIX, ApiOperation, parsed
 from swarm_consensus.views.http.polling import EventPolls
 from swarm_consensus.views.http.problems import ProblemCode, ProblemError
+from swarm_consensus.views.http.public_address import public_address
 from swarm_consensus.views.http.resources import decisions, events, fleet, locations, robots, work
 from swarm_consensus.views.http.settings import HttpSettings
 from swarm_consensus.views.live.access import RoleToken
@@ -62,6 +64,7 @@ class HttpApi:
         self._access = context.access
         self._public = public
         self._log = log
+        self._address = public_address(settings.public_url)
         self._swarm = SwarmBackend(context, settings.robot)
         self._events = EventPolls(self._swarm)
         self._closing = asyncio.Event()
@@ -89,12 +92,25 @@ class HttpApi:
 
     @cached_property
     def _document(self) -> bytes:
-        return msgspec.json.encode(openapi_document(OPERATIONS, public=self._public))
+        document = openapi_document(OPERATIONS, public=self._public)
+        if self._address is not None:
+            document['servers'] = [{'url': self._address.url}]
+        return msgspec.json.encode(document)
 
     async def _serve_document(self, request: web.Request) -> web.StreamResponse:
         return web.Response(body=self._document, content_type=JSON_TYPE)
 
     async def _serve(self, operation: ApiOperation, request: web.Request) -> web.StreamResponse:
+        try:
+            return await self._serve_within_limits(operation, request)
+        except ProblemError as error:
+            if operation is events.stream_events and events.must_retry_in_stream(request, error):
+                return events.retry_response(error)
+            raise
+
+    async def _serve_within_limits(
+        self, operation: ApiOperation, request: web.Request
+    ) -> web.StreamResponse:
         token = self._access.token_in(request.headers.get('Authorization', ''))
         limits = self._limits[token, token is not None and operation is fleet.stop_robots]
         limits.count_request()
@@ -139,13 +155,21 @@ class HttpApi:
             self._log(f'{token.role} at {request.remote}: {request.method} {path}: {status:d}')
 
 
-@web.middleware
-async def problem_responses(
-    request: web.Request, handler: Callable[[web.Request], Awaitable[web.StreamResponse]]
-) -> web.StreamResponse:
-    """Give every error below /v1/ the form of RFC 9457, also those of the router."""
-    if not f'{request.path}/'.startswith(f'{PREFIX}/'):
+def problem_responses(prefixes: Collection[str]) -> Middleware:
+    """Return a middleware for the errors of /v1/, which is served below each of some paths."""
+    api_paths = tuple(f'{each}{PREFIX}/' for each in prefixes)
+
+    @web.middleware
+    async def convert(request: web.Request, handler: Handler) -> web.StreamResponse:
+        if f'{request.path}/'.startswith(api_paths):
+            return await _with_problems(request, handler)
         return await handler(request)
+
+    return convert
+
+
+async def _with_problems(request: web.Request, handler: Handler) -> web.StreamResponse:
+    """Give every error the form of RFC 9457, also those of the router."""
     try:
         return await handler(request)
     except ProblemError as error:

@@ -13,6 +13,7 @@ import msgspec
 
 from swarm_consensus.core.base.parameter import Option, SettingsGroup
 from swarm_consensus.core.transport.rights import BUILT_IN_ROLES, OBSERVER, ROBOT
+from swarm_consensus.views.http.public_address import public_address
 
 # The role for an order system, unless swarm.yaml defines one of this name.
 ORDERS = 'orders'
@@ -44,6 +45,8 @@ class HttpSettings(SettingsGroup):
     """PEM file with the certificate for TLS. Empty: plain HTTP."""
     key: str = ''
     """PEM file with the private key of the certificate."""
+    public_url: str = ''
+    """The URL at which a proxy offers the server, such as `https://example.org/fleet`."""
     rate_max: Annotated[int, Option(1, 100_000, '1/s')] = 500
     """Requests of one token; also the largest burst."""
     streams_max: Annotated[int, Option(1, 400)] = 50
@@ -102,6 +105,7 @@ def validate_server(values: Mapping[str, Any]) -> None:
         raise ValueError(f'the API needs a token, such as `tokens: ["{ORDERS}:orders.token"]`')
     if bool(settings.certificate) != bool(settings.key):
         raise ValueError('give certificate and key together')
+    public_address(settings.public_url)
     if settings.address != 'localhost':
         ipaddress.ip_address(settings.address)
 

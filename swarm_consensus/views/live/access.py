@@ -20,7 +20,7 @@ from swarm_consensus.views.http.settings import HttpSettings
 # For scale: 100 guesses per second for a year cover only 2**32 tokens.
 TOKEN_CHARACTERS_MIN = 16
 _TOKEN_FILE = SizeLimit(1_000_000, 'characters')
-_SCHEME = 'Bearer '
+_SCHEME = 'bearer'
 
 
 class AccessError(ValueError):
@@ -66,15 +66,33 @@ class Access:
 
         The comparison takes constant time for tokens of the correct length.
         """
-        if not authorization.startswith(_SCHEME):
+        scheme, _, secret = authorization.partition(' ')
+        if scheme.lower() != _SCHEME:
             return None
-        given = authorization[len(_SCHEME) :].encode(errors='surrogateescape')
+        given = secret.lstrip(' ').encode(errors='surrogateescape')
         return next((x for x in self.tokens if hmac.compare_digest(given, x.secret.encode())), None)
 
     def allows(self, authorization: str) -> bool:
         """Return whether an Authorization header has the token of an operator."""
         token = self.token_in(authorization)
         return token is not None and token.role == OPERATOR
+
+    def read_key(self, authorization: str) -> str:
+        """Return the key for reads that belongs to a valid Authorization header."""
+        token = self.token_in(authorization)
+        assert token is not None
+        return _read_key(token)
+
+    def allows_reading(self, key: str) -> bool:
+        """Return whether a key is the `read_key` of an operator."""
+        given = key.encode(errors='surrogateescape')
+        keys = [_read_key(each) for each in self.tokens if each.role == OPERATOR]
+        return any(hmac.compare_digest(given, each.encode()) for each in keys)
+
+
+def _read_key(token: RoleToken) -> str:
+    # It outlasts a restart of the server, and ends with its token, which it does not reveal.
+    return hmac.new(token.secret.encode(), b'swarm_consensus/read/1', 'sha256').hexdigest()
 
 
 def read_role_tokens(settings: HttpSettings) -> list[RoleToken]:

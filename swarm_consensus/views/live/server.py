@@ -2,7 +2,7 @@
 Dashboard server: a web page with its panels (views/console/), and the API (views/http/).
 
 This server provides all assets, so no internet access is needed. Requests that change state need a
-token (access.py). Cross-origin requests and DNS rebinding are rejected.
+token (access.py). Cross-origin requests and DNS rebinding are rejected (gatekeeper.py).
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from collections.abc import Awaitable, Callable, Collection
 from importlib.util import find_spec
 import logging
 from pathlib import Path
-from urllib.parse import urlsplit
+from typing import Any
 
 from aiohttp import web
 import msgspec
@@ -42,8 +42,10 @@ from swarm_consensus.views.console.web_requests import (
 from swarm_consensus.views.fleet_map.state import FleetMapOptions
 from swarm_consensus.views.http.api import HttpApi, problem_responses
 from swarm_consensus.views.http.limits import BODY_BYTES_MAX
+from swarm_consensus.views.http.public_address import public_address
 from swarm_consensus.views.http.settings import HttpSettings
 from swarm_consensus.views.live.access import Access
+from swarm_consensus.views.live.gatekeeper import Gatekeeper
 from swarm_consensus.views.live.listener import Listener
 from swarm_consensus.views.values import SwarmView
 
@@ -86,7 +88,8 @@ class Settings:
     :param hosts: allowed host names; empty allows any.
     :param map_options: sources and frame of the map.
     :param page: whether to serve the page and /api/ besides /v1/.
-    :param http: the settings of /v1/.
+    :param private: whether reads of the page need a token too.
+    :param http: the settings of /v1/, and the public URL.
     :param remappings: the renamed services and topics of the robots; see `ClientPool`.
     """
 
@@ -94,6 +97,7 @@ class Settings:
     hosts: Collection[str] = LOOPBACK_HOSTS
     map_options: FleetMapOptions = FleetMapOptions()
     page: bool = True
+    private: bool = False
     http: HttpSettings = HttpSettings()
     remappings: tuple[tuple[str, str], ...] = ()
 
@@ -133,7 +137,14 @@ class Dashboard:
         self._context = PanelContext(listener, access, in_process, settings.remappings)
         self._context.map_options = settings.map_options
         self.panels = tuple(kind(self._context) for kind in PANELS if settings.page)
-        self._api = HttpApi(self._context, settings.http, public=settings.page, log=log)
+        is_public = settings.page and not settings.private
+        self._api = HttpApi(self._context, settings.http, public=is_public, log=log)
+        address = public_address(settings.http.public_url)
+        self._gatekeeper = Gatekeeper(
+            self._context, settings.hosts, address, is_private=settings.private
+        )
+        # A proxy may pass on the public path, or remove it.
+        self._prefixes = ('', address.path) if address and address.path else ('',)
         self._feed = ViewerFeed(self._context, self.panels, settings.period_s, self._prepare_stop)
         if isinstance(listener, Listener):
             for panel in self.panels:
@@ -142,33 +153,58 @@ class Dashboard:
     def app(self) -> web.Application:
         """Return the application; the caller runs it and shuts it down."""
         app = web.Application(
-            middlewares=[problem_responses, self._check], client_max_size=BODY_BYTES_MAX
+            middlewares=[problem_responses(self._prefixes), self._check],
+            client_max_size=BODY_BYTES_MAX,
         )
-        app.router.add_routes(self._api.routes())
+        routes = self._api.routes()
         if self._settings.page:
-            self._add_page(app)
+            routes += self._page_routes()
+        for prefix in self._prefixes:
+            app.router.add_routes(
+                web.route(x.method, prefix + x.path, x.handler, **x.kwargs) for x in routes
+            )
+            if self._settings.page:
+                app.router.add_static(f'{prefix}/page/', PAGE)
+            if self._settings.page and prefix:
+                app.router.add_get(prefix, _add_slash)
         app.on_response_prepare.append(_add_headers)
         app.on_shutdown.append(self._shut_down)
         app.on_cleanup.append(self._clean_up)
         return app
 
-    def _add_page(self, app: web.Application) -> None:
-        app.router.add_get('/', self._index)
-        app.router.add_get('/api/picture', self._picture)
-        app.router.add_get('/api/live', self._feed.snapshots)
-        app.router.add_get('/api/changes', self._feed.changes)
-        app.router.add_get('/api/changes/consensus', self._feed.consensus)
-        app.router.add_get('/api/access', self._may)
-        app.router.add_post('/api/propose', self._propose)
-        app.router.add_post('/api/transfer', self._transfer)
-        app.router.add_post('/api/stop', self._stop)
-        app.router.add_post('/api/release', self._release)
-        app.router.add_post('/api/questions', self._questions)
-        app.router.add_post('/api/answer', self._answer_question)
-        app.router.add_get('/plotly.js', self._plotly)
-        for panel in self.panels:
-            app.router.add_routes(panel.routes())
-        app.router.add_static('/page/', PAGE)
+    def _page_routes(self) -> list[web.RouteDef]:
+        """Return the routes of the page. If it is private, those of the swarm need a token."""
+        of_swarm = [
+            web.get('/api/picture', self._picture),
+            web.get('/api/live', self._feed.snapshots),
+            web.get('/api/changes', self._feed.changes),
+            web.get('/api/changes/consensus', self._feed.consensus),
+            web.post('/api/propose', self._propose),
+            web.post('/api/transfer', self._transfer),
+            web.post('/api/stop', self._stop),
+            web.post('/api/release', self._release),
+            web.post('/api/questions', self._questions),
+            web.post('/api/answer', self._answer_question),
+            *(route for panel in self.panels for route in panel.routes()),
+        ]
+        return [
+            web.get('/', self._index),
+            web.get('/plotly.js', self._plotly),
+            web.get('/api/access', self._may),
+            web.post('/api/token', self._gatekeeper.accept_token),
+            web.post('/api/forget', self._gatekeeper.forget_token),
+            *map(self._guarded, of_swarm),
+        ]
+
+    def _guarded(self, route: web.RouteDef) -> web.RouteDef:
+        handler: Any = route.handler
+
+        async def guarded(request: web.Request) -> web.StreamResponse:
+            await self._gatekeeper.check_read(request)
+            response: web.StreamResponse = await handler(request)
+            return response
+
+        return web.route(route.method, route.path, guarded, **route.kwargs)
 
     async def _shut_down(self, _app: web.Application) -> None:
         self._api.close()
@@ -184,13 +220,7 @@ class Dashboard:
     async def _check(
         self, request: web.Request, handler: Callable[[web.Request], Awaitable[web.StreamResponse]]
     ) -> web.StreamResponse:
-        host = request.host
-        name = host.rpartition(':')[0] if ':' in host.rpartition(']')[2] else host
-        if self._settings.hosts and name not in self._settings.hosts:
-            raise refusal(web.HTTPForbidden, f'unknown host name {name}')
-        origin = request.headers.get('Origin')
-        if origin is not None and urlsplit(origin).netloc != host:
-            raise refusal(web.HTTPForbidden, 'cross-origin requests are not allowed')
+        self._gatekeeper.check_site(request)
         return await handler(request)
 
     # -- read-only requests ------------------------------------------------------------------------
@@ -204,9 +234,10 @@ class Dashboard:
         )
 
     async def _may(self, _request: web.Request) -> web.StreamResponse:
-        return json_response(
-            {'read_only': self._context.access.read_only, 'plots': plotly_file() is not None}
-        )
+        fields = {'read_only': self._context.access.read_only, 'plots': plotly_file() is not None}
+        if self._settings.private:
+            fields['private'] = True
+        return json_response(fields)
 
     async def _plotly(self, _request: web.Request) -> web.StreamResponse:
         path = plotly_file()
@@ -321,6 +352,11 @@ class Dashboard:
         problem = await self._context.ask_any(answering)
         failure = 'UNKNOWN' if problem.startswith('UNKNOWN') else 'REFUSED'
         return json_response({'status': failure if problem else 'DECIDED', 'reason': problem})
+
+
+async def _add_slash(request: web.Request) -> web.StreamResponse:
+    # The addresses in the page are relative.
+    raise web.HTTPFound(f'{request.path}/')
 
 
 async def _add_headers(_request: web.Request, response: web.StreamResponse) -> None:

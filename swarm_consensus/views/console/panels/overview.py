@@ -39,21 +39,14 @@ class OverviewPanel(Panel):
         }
 
     def routes(self) -> list[web.RouteDef]:
-        """Return the routes that check a token and acknowledge a finding."""
-        return [
-            web.post('/api/token', self._check_token),
-            web.post('/api/finding/acknowledge', self._acknowledge),
-        ]
+        """Return the route that acknowledges a finding."""
+        return [web.post('/api/finding/acknowledge', self._acknowledge)]
 
     async def _acknowledge(self, request: web.Request) -> web.StreamResponse:
         await self.context.authorize(request)
         fields = await request_fields(request, code=str, event=int, robot=str)
         call = DashboardCall(self.context, uuid.uuid4().hex, CHANGE_S, fields.pop('robot', ''))
         return await call.run(acknowledge_finding, {'code': '', **fields})
-
-    async def _check_token(self, request: web.Request) -> web.StreamResponse:
-        await self.context.authorize(request)
-        return web.json_response({})
 
     def _swarm(self, view: SwarmView) -> Mapping[str, object]:
         findings = alarm_lines(view.findings)

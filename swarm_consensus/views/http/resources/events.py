@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from http import HTTPStatus
 import math
 import time
 from typing import Annotated, Literal
@@ -11,6 +12,7 @@ from aiohttp import web
 import msgspec
 from msgspec import Meta
 
+from swarm_consensus.core.transport.rights import covers
 from swarm_consensus.features.dispatch.documents import EventPage, about
 from swarm_consensus.features.dispatch.messages import PAGE_ITEMS_MAX
 from swarm_consensus.features.dispatch.protocol.journal import EVENT_ID_PATTERN
@@ -22,6 +24,8 @@ from swarm_consensus.views.http.problems import ProblemError
 STREAM_TYPE = 'text/event-stream'
 LAST_EVENT_HEADER = 'Last-Event-ID'
 KEEP_ALIVE_S = 5.0
+RETRY_MS = 1000
+_TEMPORARY = (HTTPStatus.TOO_MANY_REQUESTS, HTTPStatus.SERVICE_UNAVAILABLE)
 
 EventId = Annotated[
     str,
@@ -30,17 +34,21 @@ EventId = Annotated[
 ]
 
 
-@operation('GET', '/changes', 'read_tasks', 'read_missions')
+@operation('GET', '/changes', 'read_tasks')
 async def list_events(call: ApiCall, after: EventId = '', wait: WaitSeconds = 0) -> EventPage:
-    """Read events as JSON, for a client that cannot stream. With `wait`, wait for the first."""
+    """
+    Read events as JSON, for a client that cannot stream. With `wait`, wait for the first.
+
+    The events of missions are left out without the right `read_missions`.
+    """
     deadline_s = time.monotonic() + wait
     page = await call.swarm.page(EventPage, after=after, count_max=PAGE_ITEMS_MAX)
-    while not page.items and call.may_wait(deadline_s):
+    while not _permitted(call, page).items and call.may_wait(deadline_s):
         page = await call.events.after(page.last_event_id)
-    return page
+    return _permitted(call, page)
 
 
-@operation('GET', '/events', 'read_tasks', 'read_missions')
+@operation('GET', '/events', 'read_tasks')
 async def stream_events(
     call: ApiCall,
     after: EventId = '',
@@ -51,6 +59,7 @@ async def stream_events(
 
     The data of the events `task`, `mission` and `gap` is a WorkEvent. `current` says that you have
     all events so far. `stale` has a ProblemDocument, and says that events are delayed.
+    The events of missions are left out without the right `read_missions`.
     """
     after = parsed(LAST_EVENT_HEADER, call.request.headers.get(LAST_EVENT_HEADER) or after, EventId)
     deadline_s = time.monotonic() + (duration or math.inf)
@@ -60,7 +69,7 @@ async def stream_events(
     stream = _Stream(response)
     try:
         await response.prepare(call.request)
-        await stream.send_page(page)
+        await stream.send_page(_permitted(call, page))
         while call.may_wait(deadline_s):
             after = page.last_event_id
             try:
@@ -71,12 +80,31 @@ async def stream_events(
             except ProblemError as error:
                 await stream.send_problem(error)
             else:
-                await stream.send_page(page)
+                await stream.send_page(_permitted(call, page))
     except (ConnectionError, TimeoutError):
         # The caller is gone or does not read. It loses nothing, since it can resume.
         if call.request.transport is not None:
             call.request.transport.abort()
     return response
+
+
+def must_retry_in_stream(request: web.Request, error: ProblemError) -> bool:
+    """Return whether an error is temporary, and the caller would give up on its status."""
+    # An EventSource reconnects after the end of a stream, but after no status other than 200.
+    return STREAM_TYPE in request.headers.get('Accept', '') and error.code.status in _TEMPORARY
+
+
+def retry_response(error: ProblemError) -> web.Response:
+    """Return a stream that reports an error, and ends so that the caller reconnects."""
+    body = f'retry: {RETRY_MS}\n'.encode() + _message('stale', error.document())
+    return web.Response(body=body, content_type=STREAM_TYPE)
+
+
+def _permitted(call: ApiCall, page: EventPage) -> EventPage:
+    if covers(call.rights, 'read_missions', ''):
+        return page
+    items = [each for each in page.items if each.kind != 'mission']
+    return msgspec.structs.replace(page, items=items)
 
 
 class _Stream:

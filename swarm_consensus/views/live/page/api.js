@@ -2,6 +2,7 @@
 // The page uses /api, not /v1: only /api tries the other robots when the leader is unreachable, has no
 // rate limit that scripts share, and takes names such as `..`, which a browser removes from a path.
 
+import { address } from './address.js';
 import { collection } from './store.js';
 
 const TIMEOUT_MS = 30_000;
@@ -14,8 +15,8 @@ export class ApiError extends Error {
   }
 }
 
-/** What `/api/access` reported, and the token. */
-export const access = { read_only: false, plots: false, token: '' };
+/** What `/api/access` reported, whether it has answered the last request, and the token. */
+export const access = { read_only: false, plots: false, private: false, answers: false, token: '' };
 const watchers = new Set();
 
 export function setAccess(fields) {
@@ -47,7 +48,7 @@ export async function request(path, { headers = {}, ...settings } = {}) {
   const token = String.fromCharCode(...new TextEncoder().encode(access.token));
   let response;
   try {
-    response = await fetch(path, {
+    response = await fetch(address(path), {
       signal: AbortSignal.timeout(TIMEOUT_MS),
       headers: token ? { Authorization: `Bearer ${token}`, ...headers } : headers,
       ...settings,

@@ -1,5 +1,6 @@
 // The buttons and dialogs that add, move and remove a location.
 
+import { address } from './address.js';
 import { make } from './elements.js';
 import { collection } from './store.js';
 import { changeButton, checkbox, choice, field, formDialog } from './work_forms.js';
@@ -7,7 +8,7 @@ import { changeButton, checkbox, choice, field, formDialog } from './work_forms.
 const DEGREE = Math.PI / 180;
 const NUMBER = { type: 'number', step: 'any' };
 
-const yamlLink = () => make('a', 'All locations as YAML', '', { href: '/api/locations.yaml', target: '_blank' });
+const yamlLink = () => make('a', 'All locations as YAML', '', { href: address('/api/locations.yaml'), target: '_blank' });
 const movable = () => [...collection('locations')].filter(([, { charger }]) => !charger).map(([name]) => name);
 
 function poseFields({ x, y, yaw }) {

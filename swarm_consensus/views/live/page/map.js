@@ -1,5 +1,6 @@
 // The map: the floor plan with robots, routes, tasks, objects and radio links.
 
+import { address } from './address.js';
 import { mayChange, watchAccess, whyReadOnly } from './api.js';
 import { button, make, update } from './elements.js';
 import { counted } from './format.js';
@@ -173,7 +174,7 @@ class MapView {
     };
     image.onload = () => show(floor !== null);
     image.onerror = () => show(false);
-    if (floor) image.src = `/api/floor.png?id=${floor.id}`;
+    if (floor) image.src = address(`/api/floor.png?id=${floor.id}`);
     else show(false);
   }
 

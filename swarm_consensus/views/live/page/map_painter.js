@@ -1,6 +1,8 @@
 // Requests frames from map_worker.js. It starts with the page, so a map also opens while offline.
 
-const worker = new Worker('/page/map_worker.js', { type: 'module' });
+import { address } from './address.js';
+
+const worker = new Worker(address('/page/map_worker.js'), { type: 'module' });
 // The worker responds in the order of the requests.
 const waiting = [];
 let failed = false;

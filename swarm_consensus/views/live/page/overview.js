@@ -1,6 +1,6 @@
 // The state of the connection, and the column beside the map: headline, findings, robots, decisions.
 
-import { ApiError, mayChange, post, watchAccess } from './api.js';
+import { ApiError, access, mayChange, post, watchAccess } from './api.js';
 import { button, byId, chip, folding, make, update } from './elements.js';
 import { findingButtons } from './finding_actions.js';
 import { byName, clock, confidenceText, counted, duration, percent } from './format.js';
@@ -71,9 +71,12 @@ function showConnection(swarm, robots) {
   let [tone, word, outage] = ['good', swarm.in_process || swarm.simulated_time ? 'Simulation' : 'Live', ''];
   if (!connected && !failed) {
     [tone, word] = ['unknown', 'Connecting'];
+  } else if (!connected && access.private && !access.token) {
+    [tone, word, outage] = ['bad', 'Locked', 'This dashboard is private. Enter the token to see the swarm.'];
   } else if (!connected) {
     const age = updatedAt === null ? '' : ` What you see is from ${clock(updatedAt)}.`;
-    [tone, word, outage] = ['bad', 'Offline', `No connection to the dashboard.${age} Reconnecting…`];
+    const hint = access.answers && updatedAt === null ? ' A proxy must forward WebSockets.' : '';
+    [tone, word, outage] = ['bad', 'Offline', `No connection to the dashboard.${age}${hint} Reconnecting…`];
   } else if (deaf) {
     [tone, word] = ['bad', 'No robots'];
     outage = swarm.swarm ? 'The dashboard runs, but hears no robot. What you see is old; robots may still be moving.'

@@ -1,6 +1,7 @@
 // Plots of the traffic and the beliefs since the consensus page was opened.
 // The dashboard serves plotly.js from the Python package plotly, if that is installed.
 
+import { address } from './address.js';
 import { access } from './api.js';
 import { button, byId, make, options } from './elements.js';
 import { confidenceText } from './format.js';
@@ -183,7 +184,7 @@ export function createPlots() {
   // Loading plotly blocks the page, including the stop button, so the user has to ask for it.
   const load = button('Draw plots', () => {
     load.disabled = true;
-    const script = make('script', '', '', { src: '/plotly.js' });
+    const script = make('script', '', '', { src: address('/plotly.js') });
     script.onerror = () => {
       load.disabled = false;
       load.textContent = 'plotly did not load: try again';

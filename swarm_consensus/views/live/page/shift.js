@@ -1,5 +1,6 @@
 // The summary of the shift: tasks per hour, waits, the robots' time, and where they wait.
 
+import { address } from './address.js';
 import { get, poll } from './api.js';
 import { facts, make, options, row, table, update } from './elements.js';
 import { duration, percent } from './format.js';
@@ -29,7 +30,7 @@ function waitMap(places) {
     bottom: `${(100 * ((y - floor.y) * cos - (x - floor.x) * sin)) / floor.height}%`,
     width: `${Math.max(rank < 5 ? 18 : 5, 32 * Math.sqrt(seconds / places[0][2]))}px`,
   })).reverse();
-  const plan = make('img', '', '', { src: `/api/floor.png?${floor.id}`, alt: 'Floor plan' });
+  const plan = make('img', '', '', { src: address(`/api/floor.png?${floor.id}`), alt: 'Floor plan' });
   return styled(make('div', [plan, discs], 'shift-map'), { maxWidth: `${(340 * floor.width) / floor.height}px` });
 }
 

@@ -1,5 +1,7 @@
 // Follows collections over a WebSocket that reconnects, also if the network drops it silently.
 
+import { address } from './address.js';
+
 const RETRY_MS = 1000;
 // The dashboard sends at least one message per second.
 const SILENCE_MS = 3000;
@@ -29,7 +31,7 @@ function follow(path, onMessage, onLost) {
   }
 
   function open() {
-    socket = new WebSocket(`${location.protocol === 'https:' ? 'wss' : 'ws'}://${location.host}${path}`);
+    socket = new WebSocket(address(path).replace(/^http/, 'ws'));
     schedule(lose, FIRST_MESSAGE_MS);
     socket.onclose = lose;
     socket.onmessage = ({ data }) => {

@@ -1,11 +1,12 @@
 // The token field. The token is kept for this browser tab, so that the stop works after a reload.
 
-import { ApiError, access, get, post, setAccess } from './api.js';
+import { ApiError, access, get, poll, post, setAccess } from './api.js';
 import { byId } from './elements.js';
-import { connected, watch } from './store.js';
+import { connected, failed, updatedAt, watch } from './store.js';
 
 const STORAGE_KEY = 'token';
 const IN_ADDRESS = '#token=';
+const RETRY_MS = 2000;
 
 function show({ accepted = false, text = '', tone = '' } = {}) {
   const focused = byId('access').contains(document.activeElement);
@@ -21,17 +22,19 @@ function keep(token) {
   setAccess({ token });
 }
 
-// Runs after each reconnection too: the dashboard may have restarted with another token.
+// Runs after each reconnection and failure too: the dashboard may have restarted with another token,
+// and a private one accepts the connection only after this.
 async function verify() {
   const { token } = access;
   try {
-    setAccess(await get('/api/access'));
+    setAccess({ private: false, ...await get('/api/access'), answers: true });
     if (token && !access.read_only) await post('/api/token');
     if (token !== access.token) return;
     show(access.read_only ? { text: 'Read only' } : { accepted: token !== '' });
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
     if (token !== access.token) return;
+    setAccess({ answers: error.status === 401 });
     if (error.status === 401) {
       keep('');
       show({ text: 'Wrong token', tone: 'bad' });
@@ -54,6 +57,21 @@ function takeFromAddress() {
   history.replaceState(null, '', '#/map');
 }
 
+async function forget() {
+  byId('token').value = '';
+  keep('');
+  show();
+  if (!access.private) return;
+  try {
+    await post('/api/forget');
+    // The open connection would still show the swarm.
+    location.reload();
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    show({ text: 'This browser can still read', tone: 'bad' });
+  }
+}
+
 export function startToken() {
   const submit = (event) => {
     event.preventDefault();
@@ -61,13 +79,11 @@ export function startToken() {
   };
   byId('access').onsubmit = submit;
   byId('token').onchange = submit;
-  byId('forget').onclick = () => {
-    byId('token').value = '';
-    keep('');
-    show();
-  };
+  byId('forget').onclick = forget;
   setAccess({ token: sessionStorage.getItem(STORAGE_KEY) ?? '' });
   takeFromAddress();
   window.addEventListener('hashchange', takeFromAddress);
   watch('connection', () => connected && verify());
+  const isDue = () => (updatedAt === null || access.private) && (access.token || !access.answers);
+  poll(() => !connected && failed && isDue() && verify(), RETRY_MS, () => {});
 }

@@ -16,11 +16,13 @@ from swarm_consensus.core.runtime.proposals import NOT_ALL_KNOW, TOO_MANY_WAIT
 from swarm_consensus.core.transport.keyring import Keyring
 from swarm_consensus.core.transport.rights import RIGHTS
 from swarm_consensus.features.controls.client import ControlOutcome
-from swarm_consensus.features.dispatch.documents import EventPage
+from swarm_consensus.features.dispatch.documents import Coordinates, EventPage, NewTask, WorkEvent
 from swarm_consensus.views.http import limits, operation
 from swarm_consensus.views.http.api import OPERATIONS
 from swarm_consensus.views.http.backend import SwarmBackend
+from swarm_consensus.views.http.lenient_json import decode_body
 from swarm_consensus.views.http.problems import ProblemCode, problem_of
+from swarm_consensus.views.http.resources.work import SignalInput
 from swarm_consensus.views.http.settings import HttpSettings
 from swarm_consensus.views.live import serving
 from swarm_consensus.views.live.access import Access, RoleToken
@@ -29,6 +31,8 @@ from swarm_consensus.views.picture import Picture
 
 TOKEN = 'the token of an operator'
 NO_RIGHTS = RoleToken('a token without rights', 'none', ())
+KITCHEN = RoleToken('the token of the kitchen', 'kitchen', ('read_tasks', 'add_task:kitchen'))
+STREAM = {'Accept': 'text/event-stream'}
 JSON = {'Content-Type': 'application/json'}
 
 
@@ -42,7 +46,7 @@ class NoSwarm:
 
 @contextmanager
 def server(**settings):
-    access = Access(TOKEN, [NO_RIGHTS])
+    access = Access(TOKEN, [NO_RIGHTS, KITCHEN])
     dashboard = Dashboard(NoSwarm(), access, Settings(page=False, http=HttpSettings(**settings)))
     with serving.served_in_thread(dashboard.app(), '127.0.0.1', 0) as url:
         with Api(url.rstrip('/'), TOKEN) as client:
@@ -92,6 +96,10 @@ def test_every_operation_needs_a_token_and_a_right_that_exists(api):
         b'{',
         b'[]',
         b'{"att": "a"}',
+        b'{"att": null}',
+        b'{"at": {"x": null, "y": 1}}',
+        b'{"priority": 2.5}',
+        b'{"priority": 1e300}',
         b'{"work": -1}',
         b'{"work": NaN}',
         b'{"at": "\xff"}',
@@ -183,3 +191,42 @@ def test_status_of_an_answer(status, reason, of_change, of_read):
     answer = ControlOutcome(status, reason)
     assert problem_of(answer, changes=True, has_quorum=True).code.status == of_change
     assert problem_of(answer, changes=False, has_quorum=True).code.status == of_read
+
+
+def test_body_may_have_unset_fields_whole_floats_and_a_byte_order_mark():
+    text = '{"at": {"x": 1, "y": 2, "z": null}, "robot": null, "data": null, "priority": 3.0}'
+    task = decode_body(text.encode('utf-8-sig'), NewTask)
+    assert task == NewTask(at=Coordinates(1.0, 2.0), priority=3) and type(task.priority) is int
+    payload = decode_body(b'{"payload": {"a": null, "b": 1.0}}', SignalInput).payload
+    assert repr(payload) == "{'a': None, 'b': 1.0}"
+
+
+def test_scheme_of_a_token_is_case_insensitive(api):
+    response = api.get('tasks', headers={'Authorization': f'bEARER {TOKEN}'})
+    assert problem(response) == '503 unavailable'
+
+
+def test_event_source_gets_temporary_errors_inside_the_stream():
+    with server(rate_max=1) as api, Api(api.url, NO_RIGHTS.secret) as other:
+        for code in ('unavailable', 'too-many-requests'):
+            response = wait_until(
+                lambda code=code: code in (x := api.get('events', headers=STREAM)).text and x
+            )
+            assert response.status_code == 200 and 'event: stale' in response.text
+        assert api.get('events').status_code in (429, 503)
+        assert problem(other.get('events', headers=STREAM)) == '403 forbidden'
+
+
+def test_role_that_reads_only_tasks_gets_only_their_events(api, monkeypatch):
+    async def both_kinds(*_, **__):
+        items = [
+            WorkEvent(f'{n}-00000000', kind, n, 'a', 'DONE', True, '', (), None, ())
+            for n, kind in enumerate(('mission', 'task'), 1)
+        ]
+        return EventPage(items, False, items[-1].id)
+
+    monkeypatch.setattr(SwarmBackend, 'page', both_kinds)
+    assert len(api.read('changes')['items']) == 2
+    with Api(api.url, KITCHEN.secret) as kitchen, closing(kitchen.events()) as events:
+        assert [each['kind'] for each in kitchen.read('changes')['items']] == ['task']
+        assert [next(events)['event'] for _ in range(2)] == ['task', 'current']
