@@ -68,11 +68,28 @@ class _Schemas:
         (schema,), components = msgspec.json.schema_components(
             [kind], ref_template='#/components/schemas/{name}'
         )
+        for component in components.values():
+            # Only the bodies of requests forbid unknown fields.
+            if component.get('additionalProperties') is False:
+                _allow_null(component)
         self.components |= components
         return schema
 
     def content(self, media_type: str, kind: Any) -> dict[str, Any]:
         return {media_type: {'schema': self.of(kind)}}
+
+
+def _allow_null(body: dict[str, Any]) -> None:
+    """Let each optional field of a body be null, as lenient_json.py does."""
+    for name, field in body.get('properties', {}).items():
+        if name in body['required']:
+            continue
+        if 'anyOf' in field and {'type': 'null'} not in field['anyOf']:
+            field['anyOf'].append({'type': 'null'})
+        elif 'type' in field:
+            field['type'] = [field['type'], 'null']
+        if 'enum' in field:
+            field['enum'].append(None)
 
 
 def _operation(operation: ApiOperation, schemas: _Schemas) -> dict[str, Any]:
