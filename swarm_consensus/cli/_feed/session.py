@@ -8,6 +8,7 @@ from typing import Self
 
 from rclpy.node import Node
 
+from swarm_consensus.cli._support.termination import deferred_interrupt
 from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.core.ros.context import make_context, make_executor
 
@@ -45,7 +46,9 @@ class Session:
         left_s = 0.0
         while True:
             self._check()
-            self._executor.spin_once(timeout_sec=max(min(left_s, POLL_S), 1e-4))
+            # rclpy turns a KeyboardInterrupt during the conversion of a message into RuntimeError.
+            with deferred_interrupt():
+                self._executor.spin_once(timeout_sec=max(min(left_s, POLL_S), 1e-4))
             if until():
                 return True
             left_s = deadline_s - time.monotonic()
