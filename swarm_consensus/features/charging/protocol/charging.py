@@ -24,6 +24,7 @@ from swarm_consensus.features.charging.protocol.parking import NO_SPOT, WaitingS
 from swarm_consensus.features.charging.protocol.power import Power
 from swarm_consensus.features.charging.protocol.queue import ChargerQueue, QueueRequest, QueueStage
 from swarm_consensus.features.charging.protocol.status import (
+    ON_WAY_CODE,
     QUEUE_CODE,
     ChargingStatus,
     unconfirmed,
@@ -206,7 +207,7 @@ class Charging:
             return unconfirmed(name, 'it must dock again')
         if visit.power is None:
             doing = 'drives to' if visit.docked is None else 'docks at'
-            return ChargingStatus('to_charger', f'it {doing} {name}')
+            return ChargingStatus(ON_WAY_CODE, f'it {doing} {name}')
         if visit.power.is_unconfirmed:
             denies = self.gauge.denies_power
             why = 'its battery reports no power' if denies else 'its level is not rising'

@@ -11,6 +11,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.geometry.types import Point, Point3
 from swarm_consensus.features.charging.protocol.charging import Charging, RobotSituation
 from swarm_consensus.features.charging.protocol.errand import Errand, ErrandKind
+from swarm_consensus.features.charging.protocol.status import ON_WAY_CODE
 from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.driving.protocol.refusal import TaskRefusal
 from swarm_consensus.features.shift.protocol import figures as shift
@@ -199,7 +200,7 @@ class WorkerCore:
         if self._task is not None:
             return shift.WORKING
         if charging_code:
-            return shift.CHARGING if charging_code == 'to_charger' else shift.QUEUEING
+            return shift.CHARGING if charging_code == ON_WAY_CODE else shift.QUEUEING
         if self._is_lent or self._driver.taken_over or self._load:
             return shift.WORKING
         return shift.UNAVAILABLE if self.duty.refusal(now_ns) else shift.IDLE
