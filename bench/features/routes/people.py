@@ -106,7 +106,7 @@ def freed_door_s(seed: int) -> float:
 
 
 def rows() -> list[dict[str, Any]]:
-    """Run each seed both ways, and at the door."""
+    """Run each seed with and without right of way, and with a cart in the door."""
     seconds = os.environ.get('DURATION') or str(SECONDS)
     count = os.environ.get('SHIFTS') or str(SEEDS)
     if not (seconds.isdecimal() and int(seconds) >= 60 and count.isdecimal() and int(count)):

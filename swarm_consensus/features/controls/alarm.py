@@ -119,7 +119,7 @@ class BuildingAlarm:
         )
 
     def note_inquiries(self, events: Iterable[Event]) -> None:
-        """Keep the key changes that ask about a missed alarm, if this robot can answer them."""
+        """Queue the new keys under MISSED, if this robot has handled a release."""
         if self._released_ns is not None:
             self._asked += [x for x in events if x.key.startswith(MISSED) and x.value.isdigit()]
 

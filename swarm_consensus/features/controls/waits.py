@@ -21,7 +21,7 @@ from swarm_consensus.features.tasks.runtime.distances import fleet_distances
 BLOCKED_S = 10.0
 
 _DOES_NOT_MOVE = 'it has right of way, but does not move'
-# By the state of a route on which no robot drives by itself.
+# Why a robot cannot drive by itself, keyed by the state of its route.
 _HINDRANCES = {
     'lost': 'it no longer reports its position',
     'manual': 'it is driven by hand',
@@ -68,7 +68,7 @@ class RobotWaits:
         return '' if route is None else _HINDRANCES.get(observe_route(self._view, route).state, '')
 
     def stays(self, robot: str) -> bool:
-        """Return whether a robot takes its place for long."""
+        """Return whether a robot has stood long enough to count as a blockage."""
         route = self._view.routes.get(robot)
         return route is not None and self._standstills.takes_place(route)
 

@@ -15,7 +15,7 @@ from swarm_consensus.core.base.units import MS_PER_S, SECOND
 from swarm_consensus.core.geometry.types import PointMm
 from swarm_consensus.features.routes.protocol.view import RobotRoute, RouteView
 
-# A robot takes its place once it has stood this much longer than its route announces.
+# A place counts as taken once its robot has stood this much longer than its announced work.
 TAKEN_S = 20.0
 # Announced work takes the place too if it is longer than this. Robots queue for shorter work.
 LONG_WORK_S = 100.0

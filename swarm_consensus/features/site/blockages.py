@@ -39,7 +39,7 @@ class Blockage:
 
     @property
     def is_standing_robot(self) -> bool:
-        """Whether the blockage ends when its robot drives on."""
+        """Whether the blockage is a robot that can drive, but has stood for long."""
         return self.kind is BlockageKind.STANDING_ROBOT
 
     @property

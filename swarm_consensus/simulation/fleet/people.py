@@ -25,7 +25,7 @@ CART_STAYS_S = (120.0, 300.0)
 SHORTEST_STAY = 1 / 6
 # People and carts stand up to this far outside the rectangle around the locations.
 BORDER_M = 2.0
-# This share of a person's places is beside a location.
+# The probability that a person's next destination is beside a location, and its distance from it.
 BESIDE_SHARE = 1 / 3
 BESIDE_M = 0.8
 # Nobody stands nearer to a location.

@@ -1,4 +1,4 @@
-"""The faults of a depot's machines."""
+"""The faults that the depot's simulation injects into robots, chargers and disks."""
 
 from __future__ import annotations
 

@@ -13,7 +13,7 @@ CHARGING_CODES = (QUEUE_CODE, ON_WAY_CODE, 'charging', UNCONFIRMED_CODE)
 
 ASKS_TEXT = 'it asks for a charger'
 _UNCONFIRMED_TEXT = 'it is not seen to charge at '
-# The first beginning that fits a sentence gives its code.
+# Maps the prefix of a status text to its code. The first match counts.
 _CODES_BY_BEGINNING = {
     _UNCONFIRMED_TEXT: UNCONFIRMED_CODE,
     'it drives to ': ON_WAY_CODE,

@@ -24,7 +24,7 @@ def absence(roster: WorkerRoster, trip: Itinerary, on_route: Point | None) -> st
     if on_route is not None:
         is_there = math.dist(on_route, (place.x, place.y)) <= AT_PLACE_M
         return '' if is_there else f'{trip.carrier} is not at {place.title}'
-    # The roster's position proves nothing: a worker need not update it, and does not off duty.
+    # The roster's position may be stale: a worker need not update it, and cannot while off duty.
     row = roster.rows.get(trip.carrier)
     code = '' if row is None else row.description.code
     if code == PARK_ALL_CODE:

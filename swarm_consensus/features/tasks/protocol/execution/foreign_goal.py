@@ -7,7 +7,8 @@ from swarm_consensus.features.tasks.protocol.execution.survey import PERIOD_NS
 from swarm_consensus.features.tasks.protocol.roster_values import TAKEN_OVER_CODE
 
 TAKEN_OVER = 'another client has sent the robot a navigation goal'
-# A pause would cost a mission its robot. After this time, the survey would have shown a mission.
+# The goal may come from a mission, which would lose a paused robot. `WorkerSurvey` reports a
+# mission within this time.
 UNEXPLAINED_NS = 2 * PERIOD_NS
 
 
