@@ -1,0 +1,1 @@
+"""The record of work: orders, controls, stops and findings, with their times."""
