@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 from collections.abc import Callable
+from datetime import datetime
 import os
 from pathlib import Path
 import re
@@ -78,6 +79,17 @@ def _parse_with_unit(text: str, unit: str) -> float:
 
 seconds = quantity('s')
 metres = quantity('m')
+
+
+def date_time(text: str) -> datetime:
+    """Parse a time such as `2026-01-05T06:00`; without an offset, it is local time."""
+    try:
+        time = datetime.fromisoformat(text)
+        return time if time.tzinfo else time.astimezone()
+    except (ValueError, OverflowError):
+        raise argparse.ArgumentTypeError(
+            f'"{text}" is not a time; write it like 2026-01-05T06:00 or 2026-01-05T06:00+01:00'
+        ) from None
 
 
 def place_or_name(text: str) -> str | tuple[float, float]:

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from datetime import UTC, datetime
 from functools import partial
 
 from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
-from swarm_consensus.core.base.values import value
+from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.client.answers import Answer, Outcome
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.given import checked_text, json_of
@@ -24,6 +25,7 @@ from swarm_consensus.features.dispatch.messages import (
     PageKind,
 )
 from swarm_consensus.features.tasks.protocol.operations import TaskResultStatus
+from swarm_consensus.features.tasks.time_limits import ABSOLUTE_LIMITS
 from swarm_consensus.srv import DispatchWork, ReadWork
 
 
@@ -69,10 +71,11 @@ class DispatchMethods(ClientMethods):
         Add a task or begin a mission. The same call again succeeds; other content is REFUSED.
 
         :param content: the fields of a task, such as `{'at': 'dock'}`, or the input of a mission.
+            For times such as `opens_at`, this computer's time is added as the field `sent_at`.
         :param code: the name of the mission's code; '' for a task.
         :raises ValueError: a text is invalid.
         """
-        text = json_of(content)
+        text = json_of(content if code else _with_clock(content))
         request_id = self._connection.request_id()
         return self._connection.ask(
             DispatchWork,
@@ -80,7 +83,7 @@ class DispatchMethods(ClientMethods):
             lambda: DispatchWork.Request(name=name, code=code, content=text, request_id=request_id),
             value=lambda timeout_ns: DispatchRequest(0, name, code, text, request_id, timeout_ns),
             measure=_measure,
-            convert=partial(from_message, DispatchOutcome),
+            convert=_outcome,
             otherwise=lambda why: DispatchOutcome(Status.UNKNOWN, f'{why}; it may yet be done'),
             timeout=timeout,
             retry=Resend.ANY_ROBOT,
@@ -130,6 +133,23 @@ class AsyncioDispatchMethods(Twin):
 
     add = service_twin(DispatchMethods.add)
     read = service_twin(DispatchMethods.read)
+
+
+def _with_clock(task: object) -> object:
+    # Only a task with absolute times gets the field, since older robots refuse it.
+    if isinstance(task, dict) and any(task.get(name) for name in ABSOLUTE_LIMITS.values()):
+        return {**task, 'sent_at': datetime.now(UTC).isoformat()}
+    return task
+
+
+def _outcome(response: object) -> DispatchOutcome:
+    """Convert a response, and explain why an older robot refuses an absolute time."""
+    outcome = from_message(DispatchOutcome, response)
+    for relative, absolute in ABSOLUTE_LIMITS.items():
+        if outcome.reason == f'the task is invalid: Object contains unknown field `{absolute}`':
+            reason = f'`{absolute}` needs release 0.6 on the robot; update it, or give `{relative}`'
+            return replace(outcome, reason=reason)
+    return outcome
 
 
 def _measure(request: DispatchWork.Request) -> Iterator[Measure]:

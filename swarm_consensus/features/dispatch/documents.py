@@ -8,6 +8,7 @@ docstrings and descriptions are public.
 from __future__ import annotations
 
 from collections.abc import Iterable
+from datetime import datetime
 from typing import Annotated, Any
 
 from msgspec import Meta, Struct, field
@@ -32,6 +33,8 @@ OptionalName = Annotated[str, Meta(max_length=limits.ID_CHARACTERS_MAX), WITHOUT
 WorkName = Annotated[OptionalName, Meta(min_length=1)]
 Coordinate = Annotated[float, Meta(ge=-limits.NUMBER_MAX, le=limits.NUMBER_MAX)]
 _Amount = Annotated[float, Meta(ge=0, le=limits.NUMBER_MAX)]
+_Time = Annotated[datetime, Meta(tz=True)] | None
+_DELAYED = 'with an offset. Any time that the swarm then spends without a leader delays it.'
 MayBeStale = Annotated[bool, about('If false, every acknowledged change is included.')]
 _LastEventId = Annotated[str, about('The events after this id have all later changes.')]
 _Awaits = Annotated[
@@ -90,6 +93,9 @@ class NewTask(InputDocument):
     opens_in: Annotated[_Amount, about('Seconds until its earliest start.')] = 0.0
     closes_in: Annotated[_Amount, about('Seconds until its latest start; 0: no limit.')] = 0.0
     deadline_in: Annotated[_Amount, about('Seconds until its latest end; 0: no limit.')] = 0.0
+    opens_at: Annotated[_Time, about(f'Its earliest start, {_DELAYED}')] = None
+    closes_at: Annotated[_Time, about(f'Its latest start, {_DELAYED}')] = None
+    deadline_at: Annotated[_Time, about(f'Its latest end, {_DELAYED}')] = None
     group: Annotated[OptionalName, about('The tasks of a group run by their `order`.')] = ''
     order: Annotated[int, Meta(ge=0, le=limits.ORDER_MAX)] = 0
     confirm_pickup: Annotated[bool, about('The robot waits there for a confirmation.')] = False
@@ -97,6 +103,12 @@ class NewTask(InputDocument):
     confirm_timeout: Annotated[_Amount, about('Seconds after which a wait is a finding.')] = 0.0
     attempts_max: Annotated[int, Meta(ge=1, le=ATTEMPTS_MAX), about('Failures allowed.')] = 3
     data: Annotated[str, about('Any text for the robot, such as JSON.')] = ''
+
+
+class SentTask(NewTask):
+    """A new task as a robot gets it. A runtime has no wall clock, so the caller sends its own."""
+
+    sent_at: _Time = None
 
 
 class PlaceDocument(Struct):

@@ -8,7 +8,7 @@ import json
 import msgspec
 
 from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.features.dispatch.documents import NewTask, plain_place
+from swarm_consensus.features.dispatch.documents import NewTask, SentTask, plain_place
 from swarm_consensus.features.dispatch.protocol.table import HASH_BYTES, Dispatch
 from swarm_consensus.features.missions.protocol.operations import BeginMission
 from swarm_consensus.features.tasks.client.places import task_place
@@ -24,14 +24,15 @@ from swarm_consensus.features.tasks.protocol.operations import (
 from swarm_consensus.features.tasks.runtime.locations import locations_of
 from swarm_consensus.features.tasks.runtime.objects import KnownObjects
 from swarm_consensus.features.tasks.runtime.requests import robot_refusal, size_refusal
+from swarm_consensus.features.tasks.time_limits import ABSOLUTE_LIMITS, relative_limits
 
 DEPTH_MAX = 100
 
 
-def task_input(content: str) -> NewTask:
+def task_input(content: str) -> SentTask:
     """Parse and validate the content of a request for a task."""
     try:
-        return msgspec.json.decode(content, type=NewTask)
+        return msgspec.json.decode(content, type=SentTask)
     except msgspec.DecodeError as error:
         raise ValueError(f'the task is invalid: {error}') from None
 
@@ -39,7 +40,12 @@ def task_input(content: str) -> NewTask:
 def task_hash(given: NewTask) -> bytes:
     """Return the hash for a receipt. Defaults are left out, so that a new field changes no hash."""
     defaults = msgspec.to_builtins(NewTask())
-    return _hash({k: v for k, v in msgspec.to_builtins(given).items() if v != defaults[k]})
+    fields = msgspec.to_builtins(given)
+    for name in ABSOLUTE_LIMITS.values():
+        # The same instant may be written with any offset.
+        if time := getattr(given, name):
+            fields[name] = time.timestamp()
+    return _hash({k: fields[k] for k, default in defaults.items() if fields[k] != default})
 
 
 def mission_operation(name: str, code: str, content: str) -> Dispatch:
@@ -68,7 +74,7 @@ def _hash(content: object) -> bytes:
     return hashlib.blake2b(text.encode(), digest_size=HASH_BYTES).digest()
 
 
-def task_addition(core: Core, name: str, given: NewTask) -> AddTaskWithTerms | AddTaskAtObject:
+def task_addition(core: Core, name: str, given: SentTask) -> AddTaskWithTerms | AddTaskAtObject:
     """Return the operation that adds a task, at the places that this robot knows now."""
     if bool(given.object) == (given.at is not None):
         raise ValueError('give either `at` or `object`')
@@ -89,7 +95,7 @@ def task_addition(core: Core, name: str, given: NewTask) -> AddTaskWithTerms | A
     return AddTaskWithTerms(AddTaskWithPlaces(add, places, data, given.priority), terms)
 
 
-def _unplaced_task(name: str, given: NewTask) -> Task:
+def _unplaced_task(name: str, given: SentTask) -> Task:
     return new_task(
         task=name,
         x=0.0,
@@ -100,9 +106,7 @@ def _unplaced_task(name: str, given: NewTask) -> Task:
         payload=given.payload,
         capabilities=given.capabilities,
         robots=given.robots,
-        opens_in=given.opens_in,
-        closes_in=given.closes_in,
-        deadline_in=given.deadline_in,
         group=given.group,
         order=given.order,
+        **relative_limits(given, given.sent_at),
     )

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import argparse
 from collections.abc import Awaitable, Callable
+from datetime import datetime
 import math
 import sys
 from typing import TYPE_CHECKING
 
-from swarm_consensus.core.cli.arguments import metres, place_or_name, quantity, seconds
+from swarm_consensus.core.cli.arguments import date_time, metres, place_or_name, quantity, seconds
 from swarm_consensus.core.cli.asking import add_robot_actions, ask, exit_code
 from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.core.client.errors import RobotNotFoundError
@@ -20,6 +21,7 @@ from swarm_consensus.features.tasks.protocol.itinerary import (
     Itinerary,
     LoadResolution,
 )
+from swarm_consensus.features.tasks.time_limits import relative_limits
 
 if TYPE_CHECKING:
     from swarm_consensus.features.tasks.client.methods import AsyncioTasks
@@ -33,6 +35,7 @@ _EXIT_NOT_DONE = 3
 _EXIT_END_UNKNOWN = 4
 
 _STEPS = (PICKUP, DROPOFF)
+_LIMITS = {'--opens': 'earliest start', '--closes': 'latest start', '--deadline': 'latest end'}
 _DONE = {
     'add': 'Added the task {}.',
     'cancel': 'Cancelled {}. If a robot has its load, it ends with `swarm tasks resolve`.',
@@ -86,15 +89,17 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         '--capability', action='append', default=[], help='required capability; may be repeated'
     )
     add.add_argument('--robots', type=int, default=1, help='number of robots required (default: 1)')
-    add.add_argument(
-        '--opens-in', type=seconds, default=0.0, help='earliest start, in seconds from now'
-    )
-    add.add_argument(
-        '--closes-in', type=seconds, default=0.0, help='latest start, in seconds from now'
-    )
-    add.add_argument(
-        '--deadline-in', type=seconds, default=0.0, help='latest end, in seconds from now'
-    )
+    for flag, limit in _LIMITS.items():
+        forms = add.add_mutually_exclusive_group()
+        forms.add_argument(
+            f'{flag}-in', type=seconds, default=0.0, help=f'{limit}, in seconds from now'
+        )
+        forms.add_argument(
+            f'{flag}-at',
+            type=date_time,
+            metavar='TIME',
+            help=f'{limit}, such as 2026-01-05T06:00 (local time); time without a leader delays it',
+        )
     add.add_argument(
         '--group', default='', help='group whose tasks run in the order given by --order'
     )
@@ -178,6 +183,7 @@ def run(arguments: argparse.Namespace) -> int:
 
 async def _add(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
     try:
+        limits = relative_limits(arguments, datetime.now().astimezone())
         outcome = await client.add(
             arguments.task,
             arguments.x,
@@ -190,9 +196,9 @@ async def _add(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
             payload=arguments.payload,
             capabilities=arguments.capability,
             robots=arguments.robots,
-            opens_in=arguments.opens_in,
-            closes_in=arguments.closes_in,
-            deadline_in=arguments.deadline_in,
+            opens_in=limits['opens_in'],
+            closes_in=limits['closes_in'],
+            deadline_in=limits['deadline_in'],
             group=arguments.group,
             order=arguments.order,
             priority=arguments.priority,

@@ -1,5 +1,6 @@
 """The operations of /v1/ on one robot with a site, through `swarm dashboard`."""
 
+from datetime import UTC, datetime, timedelta, timezone
 from pathlib import Path
 import subprocess
 import sys
@@ -92,6 +93,27 @@ def test_task_is_read_back_at_once_with_all_its_fields(api, directory):
     assert not api.read(path, wait=0.3)['ended']
     api.change(f'{path}/cancel')
     assert problem(api.post(f'{path}/cancel')) == '409 wrong-state'
+
+
+def test_order_with_absolute_times_can_be_repeated_after_its_deadline(api):
+    def put(name, **times):
+        texts = {field: time.isoformat() for field, time in times.items()}
+        return api.put(f'tasks/{name}', json={'at': POINT, 'capabilities': ['crane'], **texts})
+
+    now = datetime.now(UTC)
+    assert put('later', opens_at=now + timedelta(hours=1)).status_code == 201
+    assert 3500 < api.read('tasks/later')['opens_in'] <= 3600
+    api.change('tasks/later/cancel')
+    deadline = datetime.now(UTC) + timedelta(seconds=3)
+    assert put('urgent', deadline_at=deadline).status_code == 201
+    assert api.read('tasks/urgent', wait=30)['status'] == 'EXPIRED'
+    wait_until(lambda: datetime.now(UTC) > deadline)
+    elsewhere = deadline.astimezone(timezone(timedelta(hours=-7)))
+    assert put('urgent', deadline_at=elsewhere).status_code == 200
+    assert problem(put('missed', deadline_at=deadline)) == '422 refused'
+    without_offset = put('missed', opens_at=now.replace(tzinfo=None)).json()
+    assert without_offset['code'] == 'invalid-request'
+    assert 'timezone' in without_offset['detail'] and 'opens_at' in without_offset['detail']
 
 
 def test_released_routes_find_work_that_was_just_added(api):

@@ -12,7 +12,7 @@ from swarm_testing.dashboard import Served
 from swarm_testing.http_api import POINT, Api, instant_workers, problem
 from swarm_testing.monitoring import free_ports
 from swarm_testing.polling import wait_until
-from swarm_testing.released import sources_of
+from swarm_testing.released import FIFTH_RELEASE, sources_of
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.smoke_swarms import run_command, wait_until_ready
 
@@ -140,3 +140,14 @@ def test_robot_of_release_0_4_is_named_as_the_cause(processes, tmp_path, reposit
     swarm.wait_for_quorum()
     wait_until(lambda: problem(api.put('tasks/a', json={'at': POINT})) == '503 update-needed')
     assert api.change('decisions/mode', choice='day')['level'] == 'committed'
+
+
+def test_robot_of_release_0_5_takes_orders_without_absolute_times(processes, tmp_path, repository):
+    swarm = RobotProcesses(processes, 1)
+    swarm.start('robot_1', environment=sources_of(FIFTH_RELEASE, repository, tmp_path / 'old'))
+    server = Served(processes, tmp_path / 'token', patient=True)
+    api = Api(server.url, server.token)
+    wait_until(lambda: api.put('tasks/a', json={'at': POINT, 'opens_at': None}).status_code < 300)
+    refused = api.put('tasks/b', json={'at': POINT, 'deadline_at': '2040-01-05T06:00:00Z'})
+    assert problem(refused) == '422 refused'
+    assert '`deadline_at` needs release 0.6' in refused.json()['detail']

@@ -2,6 +2,7 @@
 
 import json
 
+import pytest
 from swarm_testing.depot import TIMEOUT_NS, Depot
 
 from swarm_consensus.features.controls.messages import ControlRequest
@@ -71,6 +72,38 @@ def test_task_at_an_object_can_be_repeated_after_the_object_is_gone():
     depot.swarm.put('robot_1', ObjectPlacesUpdate(()))
     assert dispatch(depot, 'visit', {'object': 'object_1'}).repeated
     assert 'is empty' in dispatch(depot, 'next', {'object': 'object_1'}).reason
+
+
+def test_absolute_times_count_from_the_clock_of_the_first_request():
+    depot = Depot(1)
+    times = {'opens_at': '2026-01-05T07:01:00+01:00', 'deadline_at': '2026-01-05T06:10:00Z'}
+    order = {'at': 'west_1', **times, 'sent_at': '2026-01-05T06:00:00Z'}
+    first = dispatch(depot, 'a', order)
+
+    def listed():
+        return json.loads(depot.ask(WorkReadRequest, PageKind.TASKS, TIMEOUT_NS).page)['items'][0]
+
+    assert (listed()['opens_in'], listed()['deadline_in']) == pytest.approx((60, 600), abs=2)
+    # The documented limit: the time in which the swarm is off does not count.
+    depot.shut_down('robot_1')
+    depot.run(40)
+    depot.fleet.power_on('robot_1')
+    depot.run(10)
+    assert 45 < listed()['opens_in'] < 60
+    late = order | {'opens_at': '2026-01-05T06:01:00Z', 'sent_at': '2026-01-06T06:00:00Z'}
+    again = dispatch(depot, 'a', late)
+    assert (again.repeated, again.index) == (True, first.index)
+    assert dispatch(depot, 'a', order | {'opens_at': '2026-01-05T06:02:00Z'}).reason == NAME_IN_USE
+    for change, reason in (
+        (late, '`deadline_at` (2026-01-05T06:10:00+00:00) has passed'),
+        ({'opens_in': 5}, 'either `opens_in` or `opens_at`'),
+        ({'closes_at': '2026-01-05T06:00:30Z'}, 'before the earliest start'),
+        ({'opens_at': '9999-12-31T23:59:59-12:00'}, 'days ahead'),
+        ({'sent_at': None}, 'needs `sent_at`'),
+    ):
+        assert reason in dispatch(depot, 'b', order | change).reason
+    assert dispatch(depot, 'b', order | {'opens_at': '0001-01-01T00:00:00+12:00'}).index
+    assert depot.finishes('b')
 
 
 def test_dispatch_is_refused_until_the_last_robot_is_updated():

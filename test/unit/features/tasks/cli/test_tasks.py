@@ -4,6 +4,9 @@ from __future__ import annotations
 
 import argparse
 import asyncio
+from datetime import UTC, datetime, timedelta
+import time
+from unittest.mock import AsyncMock
 
 import pytest
 
@@ -30,7 +33,14 @@ def test_tasks_arguments_have_defaults() -> None:
 
 
 @pytest.mark.parametrize(
-    'words', [(), ('add', '--robot', 'r'), ('add', 't', 'x', '2', '--robot', 'r')]
+    'words',
+    [
+        (),
+        ('add', '--robot', 'r'),
+        ('add', 't', 'x', '2', '--robot', 'r'),
+        ('add', 't', '1', '2', '--opens-at', 'noon'),
+        ('add', 't', '1', '2', '--opens-at', '2040-01-05', '--opens-in', '5'),
+    ],
 )
 def test_wrong_usage_is_exit_code_2(
     words: tuple[str, ...], capsys: pytest.CaptureFixture[str]
@@ -48,6 +58,24 @@ def test_add_requires_exactly_one_position(
     """A missing or ambiguous position is reported before connecting to a robot."""
     assert tasks.run(parsed('add', 't', *place, '--robot', 'r')) == 2
     assert '--at' in capsys.readouterr().err
+
+
+def test_add_takes_dates_in_local_time(capsys: pytest.CaptureFixture[str]) -> None:
+    now = datetime.now(UTC)
+    opens = f'{now + timedelta(hours=10):%Y-%m-%d %H:%M:%S}'
+    deadline = (now + timedelta(hours=2)).isoformat()
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv('TZ', 'JST-9')
+        time.tzset()
+        arguments = parsed('add', 't', '1', '2', '--opens-at', opens, '--deadline-at', deadline)
+    time.tzset()
+    client = AsyncMock()
+    client.add.return_value.reason = ''
+    assert asyncio.run(tasks._add(arguments, client)) == 0
+    limits = [client.add.call_args.kwargs[f'{x}_in'] for x in ('opens', 'closes', 'deadline')]
+    assert limits == pytest.approx([3600, 0, 7200], abs=60)
+    late = parsed('add', 't', '1', '2', '--closes-at', '2020-01-05T06:00')
+    assert asyncio.run(tasks._add(late, client)) == 2 and 'has passed' in capsys.readouterr().err
 
 
 class PagedClient:
