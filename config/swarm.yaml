@@ -372,7 +372,7 @@ processes:
 # Parameters of consensus_node.
 consensus:
   # Record the robot's events in the streams `decisions`, `evidence`, `objects`, `tasks`,
-  # `missions`, `mission_steps`, `members`, `positions` and `stops`.
+  # `missions`, `mission_steps`, `members`, `positions`, `stops` and `work_record`.
   #event_streams: true
   # Configure and activate at start, without a lifecycle manager.
   #autostart: true

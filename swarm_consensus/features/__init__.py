@@ -30,6 +30,7 @@ FEATURES = (
     'tuning',
     'fleet_state',
     'measurements',
+    'work_record',
 )
 
 # Packages beside `features/` that have a manifest. They add nodes, ROS names and sections of

@@ -66,6 +66,7 @@ class LogApplier:
         self._state = core.state
         self._own_commands = core.proposals.commands
         self._observers = features.with_hook('on_applied')
+        self._command_observers = features.with_hook('on_command_applied')
         self._decoder = decoder
         self._results = results
         self._limits = limits
@@ -105,8 +106,10 @@ class LogApplier:
                 self._raft.on_proposal_applied(command.request_id, entry.index, entry.term)
                 self._forgetting.on_command_applied(command, now_ns)
                 self._forgetting.on_forgotten(applied.forgotten, now_ns)
-            elif applied is not None:
+            elif applied is not None and command is not None:
                 changed += applied.events
+                for feature in self._command_observers:
+                    feature.on_command_applied(command, applied, now_ns, outputs)
                 self._results.on_entry_applied(entry, applied, now_ns, outputs)
                 if type(command) is not KeyValueCommand or applied.records:
                     # A decision is no reason to load or wake a feature.

@@ -42,7 +42,8 @@ class StepInterlock:
     """
     Interlock between the feature that stops the robot and the features that move it.
 
-    :param stopped: names of the stops active on this robot; '' if there are none.
+    :param stopped: describes the stops active on this robot; '' if there are none.
+    :param stop_names: the names of these stops; each change replaces the tuple.
     :param parked: why all robots must park; '' if they need not.
     :param may_start: given the time, returns whether a step that is not harmless may start.
     :param on_change: called as soon as `paused` has changed.
@@ -50,6 +51,7 @@ class StepInterlock:
     """
 
     stopped: str = ''
+    stop_names: tuple[str, ...] = ()
     parked: str = ''
     may_start: Callable[[int], bool] = lambda now_ns: True
     on_change: Callable[[list[Output]], None] = lambda outputs: None

@@ -9,6 +9,7 @@ from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime_types.events import FrameArrived, Output
+from swarm_consensus.core.state.commands import AnyCommand
 from swarm_consensus.core.state.replicated import Applied, Event
 from swarm_consensus.core.transport.frame import FrameHeader
 from swarm_consensus.core.transport.guard import Receipt
@@ -96,6 +97,11 @@ class Feature:
 
     def on_applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
         """Handle an applied log entry; only `on_commits_applied` reports key-value changes."""
+
+    def on_command_applied(
+        self, command: AnyCommand, applied: Applied, now_ns: int, outputs: list[Output]
+    ) -> None:
+        """Inspect each command, before any `on_applied`; this loads no feature."""
 
     def on_commits_applied(self, changed: Sequence[Event], outputs: list[Output]) -> None:
         """Handle the key-value events once all known committed entries are applied."""

@@ -25,7 +25,7 @@ _APPEND = Right(
 _READ = Right('read_events', Use.PRIVATE, 'Read the event log.', 'stream')
 _BUILT_IN = (
     *('decisions', 'evidence', 'members', 'mission_steps', 'missions'),
-    *('objects', 'positions', 'stops', 'tasks'),
+    *('objects', 'positions', 'stops', 'tasks', 'work_record'),
 )
 # The position, the lock and the members of a consumer, whose name may contain slashes.
 _CONSUMER_KEYS = r'log/(?!@shared/).+?/(?P<stream>[^/]+)/(@members/[^/]+|[^/]+(/holder)?)'

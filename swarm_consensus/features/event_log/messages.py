@@ -64,6 +64,20 @@ class EvidenceNotification(FeatureOutput):
 
 
 @value
+class JsonRecords(FeatureOutput):
+    """
+    Records that another feature has encoded for a built-in stream.
+
+    :param producer: if given, records whose `number` it has reached before are dropped.
+    """
+
+    stream: str
+    records: tuple[bytes, ...]
+    producer: str = ''
+    number: int = 0
+
+
+@value
 class StepRecord:
     """
     A mission event as in msg/MissionEvent.msg, with its `StepBatch` position.

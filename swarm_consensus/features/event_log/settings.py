@@ -50,7 +50,7 @@ class EventLogSettings(FeatureSettings):
     """Names of the streams of the event log; `stream.<name>.<key>` sets the settings of each."""
     event_streams: bool = True
     """Record the robot's events in the streams `decisions`, `evidence`, `objects`, `tasks`,
-    `missions`, `mission_steps`, `members`, `positions` and `stops`."""
+    `missions`, `mission_steps`, `members`, `positions`, `stops` and `work_record`."""
     # Whether any stream is replicated to other robots.
     copies: Annotated[bool, DERIVED] = False
 
@@ -73,6 +73,7 @@ class EventLogSettings(FeatureSettings):
 
 STREAM_PARAMETERS = StreamSettings.parameters()
 
+WORK_RECORD = 'work_record'
 # Built-in streams of every robot, and the topic that each captures. The node writes those without a
 # topic directly.
 EVENT_STREAMS: Mapping[str, str] = {
@@ -81,8 +82,11 @@ EVENT_STREAMS: Mapping[str, str] = {
     'missions': 'mission_events',
     'members': 'member_events',
     **dict.fromkeys(('evidence', 'mission_steps', 'objects', 'positions', 'stops'), ''),
+    WORK_RECORD: '',
 }
 EVENT_STREAM_BYTES_MAX = 16 << 20
+# People ask about the work of last month; this holds about 100,000 transports.
+WORK_RECORD_BYTES_MAX = 256 << 20
 # The changes that stations make. Only the gateway writes it.
 AUDIT = 'audit'
 
@@ -100,7 +104,9 @@ def stream_parameter_name(stream: str, key: str) -> str:
 def stream_settings(values: Mapping[str, Any]) -> dict[str, StreamSettings]:
     """Return the settings of all streams of a robot, from the parameters of its node."""
     found = {
-        name: StreamSettings(topic, EVENT_STREAM_BYTES_MAX)
+        name: StreamSettings(
+            topic, WORK_RECORD_BYTES_MAX if name == WORK_RECORD else EVENT_STREAM_BYTES_MAX
+        )
         for name, topic in EVENT_STREAMS.items()
         if values['event_streams']
     }

@@ -71,6 +71,7 @@ from swarm_consensus.features.tasks.protocol.state import (
 )
 
 if TYPE_CHECKING:
+    from swarm_consensus.features.missions.protocol.rows import MissionRow
     from swarm_consensus.features.missions.protocol.table import Missions
 
 # First format in which `schedule_to_start` applies to every attempt of an activity.
@@ -98,6 +99,8 @@ class FleetState(ReplicatedState):
         super().__init__()
         self.tasks = TaskBook(self.of(ItineraryTable))
         self._missions: Missions | None = None
+        # The last log index at which missions have progressed, and these missions.
+        self._progressed: tuple[int, Sequence[MissionRow]] = 0, ()
 
     @property
     def roster(self) -> WorkerRoster:
@@ -122,6 +125,12 @@ class FleetState(ReplicatedState):
     def missions_used(self) -> bool:
         """Return whether any mission was ever started, without importing the mission table."""
         return self._missions is not None and self._missions.used
+
+    @property
+    def progressed_missions(self) -> Sequence[MissionRow]:
+        """Return the missions whose status or awaited signals the last entry has changed."""
+        index, rows = self._progressed
+        return rows if index == self.index else ()
 
     def tasks_of_oldest_missions(self, begun_max: int) -> Iterable[str]:
         """Return the tasks of the missions up to a place in the start order, and of descendants."""
@@ -213,6 +222,8 @@ class FleetState(ReplicatedState):
             for tasks, events in self._missions.tasks.finish_entry(self, applied.records):
                 applied = _with_changes(applied, tasks, events)
         missions = () if self._missions is None else self._missions.take_progressed()
+        if missions:
+            self._progressed = self.index, missions
         if applied.records or missions:
             self.of(DispatchTable).on_work_changed(self, applied.records, missions)
         return applied

@@ -9,9 +9,8 @@ from __future__ import annotations
 
 from msgspec import Struct
 
-STREAM = 'work_record'
-# A robot puts a JSON list of `Note` into this key, so that every robot records them.
-NOTES_KEY = 'swarm_consensus/work_record/notes'
+# The `action` of the release of a stop.
+RELEASE_STOP = 'RELEASE_STOP'
 
 
 class Entry(Struct, kw_only=True, omit_defaults=True, tag_field='kind'):

@@ -34,6 +34,7 @@ from swarm_consensus.features.event_log.channel import (
 )
 from swarm_consensus.features.event_log.messages import (
     EvidenceNotification,
+    JsonRecords,
     StepBatch,
     StreamLetters,
     StreamMessageReceived,
@@ -65,7 +66,7 @@ LOOK_S = 1.0
 # Maximum numbers of topic and peer messages buffered until the thread starts.
 EARLY_MAX, EARLY_NEWS_MAX = 10_000, 100
 
-News = StreamMessageReceived | SwarmSeen | EvidenceNotification | StepBatch
+News = StreamMessageReceived | SwarmSeen | EvidenceNotification | StepBatch | JsonRecords
 
 
 class StreamServices(NodePart):
@@ -278,7 +279,7 @@ class StreamServices(NodePart):
 
     def deliver(self, output: News) -> None:
         """Forward records to write, peer messages about copies, and membership updates."""
-        if isinstance(output, EvidenceNotification | StepBatch):
+        if isinstance(output, EvidenceNotification | StepBatch | JsonRecords):
             time_ns = time.time_ns()
             self._hand_over(lambda store: store.keep_trail(output, time_ns))
             return

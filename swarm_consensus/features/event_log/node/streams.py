@@ -29,6 +29,7 @@ from swarm_consensus.features.event_log.channel import (
 )
 from swarm_consensus.features.event_log.messages import (
     EvidenceNotification,
+    JsonRecords,
     StepBatch,
     StreamLetters,
     StreamMessageReceived,
@@ -268,9 +269,15 @@ class StreamStore:
             for some in [messages] if together else [[each] for each in messages]:
                 self._worker.keep(stream, partial(make, some))
 
-    def keep_trail(self, news: EvidenceNotification | StepBatch, time_ns: int) -> None:
-        """Queue evidence or mission steps for writing."""
-        if isinstance(news, StepBatch):
+    def keep_trail(
+        self, news: EvidenceNotification | StepBatch | JsonRecords, time_ns: int
+    ) -> None:
+        """Queue the records of a runtime output for writing."""
+        if isinstance(news, JsonRecords):
+            channel = Channel(f'/{news.stream}', 'json')
+            records = tuple(NewRecord(data, channel, '', time_ns) for data in news.records)
+            self._keep_any(news.stream, RecordAppend(records, news.producer, news.number))
+        elif isinstance(news, StepBatch):
             self._worker.keep('mission_steps', partial(steps_append, news, time_ns))
         else:
             self._worker.keep('evidence', partial(evidence_append, news, self._config, time_ns))

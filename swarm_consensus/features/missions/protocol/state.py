@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Protocol, cast
 
 from swarm_consensus.features.tasks.protocol.state import StateWithTasks
 
 if TYPE_CHECKING:
+    from swarm_consensus.features.missions.protocol.rows import MissionRow
     from swarm_consensus.features.missions.protocol.table import Missions
 
 
@@ -18,6 +20,9 @@ class StateWithMissions(StateWithTasks, Protocol):
 
     @property
     def missions_used(self) -> bool: ...
+
+    @property
+    def progressed_missions(self) -> Sequence[MissionRow]: ...
 
 
 def with_missions(state: object) -> StateWithMissions:

@@ -99,7 +99,7 @@ class ObstacleMemory:
         """Return the operation for an obstacle between two corners; None if there are too many."""
         if len(obstacles_in(view)) >= OBSTACLES_MAX:
             return None
-        name = 'obstacle_{}_{}_{}_{}'.format(*low, *high)
+        name = ops.OBSTACLE_PREFIX + '{}_{}_{}_{}'.format(*low, *high)
         closure = ops.FloorClosure(name, low, high, area=True, by=self._robot, reason=REASON)
         return ops.CloseFloor(closure, self._duration_ms(closure, view, least_ms))
 

@@ -49,6 +49,10 @@ def in_range_m(*coordinates_m: float) -> bool:
     return all(abs(each) * MM_PER_M <= COORDINATE_MAX_MM for each in coordinates_m)
 
 
+# The names of the areas that robots close and reopen by themselves begin with this.
+OBSTACLE_PREFIX = 'obstacle_'
+
+
 class RouteStatus(IntEnum):
     """Status of an operation. Only DONE changes a route."""
 

@@ -441,6 +441,7 @@ class StopFeature(Feature):
             # Recordings of earlier releases have no notification for other changes of the reason.
             if reason == notified.reason or not reason.startswith(HELD):
                 return
+        self._interlock.stop_names = tuple(stop.name for stop in fleet.stops)
         self._last_notification = StopNotification(order, fleet.stops, reason)
         outputs.append(self._last_notification)
 

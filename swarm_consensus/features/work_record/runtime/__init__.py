@@ -1,0 +1,1 @@
+"""Runtime behaviour of the record of work. Imports no ROS."""
