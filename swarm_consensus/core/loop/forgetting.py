@@ -98,7 +98,7 @@ class Forgetting(Feature):
                 fix=f'update and start all robots, with no `format_max` below {LIVE_FORMAT}',
             )
 
-    def on_command_applied(self, command: ForgetCommand, now_ns: int) -> None:
+    def on_forget_applied(self, command: ForgetCommand, now_ns: int) -> None:
         """React to a notice or an objection of the present term."""
         if self.dormant or command.term != self._core.raft.term:
             return

@@ -104,7 +104,7 @@ class LogApplier:
             applied = state.apply(entry.index, entry.term, data, command)
             if applied is not None and type(command) is ForgetCommand:
                 self._raft.on_proposal_applied(command.request_id, entry.index, entry.term)
-                self._forgetting.on_command_applied(command, now_ns)
+                self._forgetting.on_forget_applied(command, now_ns)
                 self._forgetting.on_forgotten(applied.forgotten, now_ns)
             elif applied is not None and command is not None:
                 changed += applied.events
