@@ -66,7 +66,7 @@ class LogApplier:
         self._state = core.state
         self._own_commands = core.proposals.commands
         self._observers = features.with_hook('on_applied')
-        self._command_observers = features.with_hook('on_command_applied')
+        self._command_observers = features.with_hook('inspect_command')
         self._decoder = decoder
         self._results = results
         self._limits = limits
@@ -109,7 +109,7 @@ class LogApplier:
             elif applied is not None and command is not None:
                 changed += applied.events
                 for feature in self._command_observers:
-                    feature.on_command_applied(command, applied, now_ns, outputs)
+                    feature.inspect_command(command, applied, now_ns, outputs)
                 self._results.on_entry_applied(entry, applied, now_ns, outputs)
                 if type(command) is not KeyValueCommand or applied.records:
                     # A decision is no reason to load or wake a feature.

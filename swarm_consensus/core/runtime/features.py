@@ -98,7 +98,7 @@ class Feature:
     def on_applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
         """Handle an applied log entry; only `on_commits_applied` reports key-value changes."""
 
-    def on_command_applied(
+    def inspect_command(
         self, command: AnyCommand, applied: Applied, now_ns: int, outputs: list[Output]
     ) -> None:
         """Inspect each command, before any `on_applied`; this loads no feature."""

@@ -64,7 +64,7 @@ class WorkRecorder(Feature):
         self._changes = WorkChanges(self._state)
         self._record_once([GapEntry()], self._state.index, now_ns, outputs)
 
-    def on_command_applied(
+    def inspect_command(
         self, command: AnyCommand, applied: Applied, now_ns: int, outputs: list[Output]
     ) -> None:
         """Record what a command has changed."""
