@@ -7,6 +7,7 @@ measured in virtual time; the times that the page shows are on the wall clock.
 
 from __future__ import annotations
 
+from collections import deque
 from dataclasses import replace
 import threading
 import time
@@ -53,9 +54,13 @@ from swarm_consensus.views.values import (
     WorkerDuty,
 )
 from swarm_consensus.views.work import MissionCopy, TaskCopy, work_view
+from swarm_consensus.views.work_record.documents import HistoryRow
+from swarm_consensus.views.work_record.table import utc
 
 # The simulated programs count their keys from 1.
 WATCH_KEY = -1
+# More than a hundred robots end in the longest shift that the dashboard shows.
+ENDED_ORDERS_MAX = 100_000
 
 
 class SimulationSource:
@@ -70,6 +75,7 @@ class SimulationSource:
         self._tasks = TaskCopy()
         self._missions = MissionCopy()
         self._task_indexes: dict[str, tuple[int, int]] = {}
+        self._ended_orders: deque[HistoryRow] = deque(maxlen=ENDED_ORDERS_MAX)
         self._reported_ns: dict[str, int] = {}
         swarm.listen(self._hear)
         for robot in swarm.robots:
@@ -121,7 +127,8 @@ class SimulationSource:
             scene = replace(scene, searches=search.listing(SearchListRequest(0)))
         items = runtime.state.keyvalue.range(HOURS, prefix_end(HOURS), 10**6, 10**9).items
         shift = tuple((each.key, each.value) for each in items)
-        return replace(scene, shift=shift, wall_s=START_S + swarm.now_s)
+        wall_s = START_S + swarm.now_s
+        return replace(scene, shift=shift, wall_s=wall_s, ended_orders=tuple(self._ended_orders))
 
     def _read_answers(self) -> None:
         """Read the runtimes directly, because a request would change the run."""
@@ -170,6 +177,8 @@ class SimulationSource:
             if version > self._task_indexes.get(record.name, (0, 0)):
                 self._task_indexes[record.name] = version
                 self._tasks.add_event(_task_line(record), time.time())
+                if record.status.ended:
+                    self._ended_orders.append(_order_row(record, START_S + self._swarm.now_s))
         elif isinstance(output, StatusReport):
             self._reported_ns[robot] = now_ns
             with self._lock:
@@ -223,6 +232,17 @@ def _task_line(record: TaskRecord) -> TaskLine:
         record.revision,
         record.changed_index,
         record.failures,
+    )
+
+
+def _order_row(record: TaskRecord, time_s: float) -> HistoryRow:
+    return HistoryRow(
+        time=utc(time_s),
+        kind='order',
+        name=record.name,
+        status=record.status.name,
+        robots=tuple(robot for robot, _ in record.robots),
+        ended_at=utc(time_s),
     )
 
 

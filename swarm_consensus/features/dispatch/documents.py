@@ -37,6 +37,9 @@ _Time = Annotated[datetime, Meta(tz=True)] | None
 _DELAYED = 'with an offset. Any time that the swarm then spends without a leader delays it.'
 MayBeStale = Annotated[bool, about('If false, every acknowledged change is included.')]
 _LastEventId = Annotated[str, about('The events after this id have all later changes.')]
+_RecordedTime = Annotated[
+    datetime | None, about('From the record of work; null if that does not have it for certain.')
+]
 _Awaits = Annotated[
     tuple[str, ...], about('The step that needs a confirmation, or the awaited signals.')
 ]
@@ -121,7 +124,7 @@ class PlaceDocument(Struct):
 
 
 class TaskDocument(Struct):
-    """A task, with the fields of NewTask. Times are seconds from now; negative ones are past."""
+    """A task, as in NewTask. Times with `_in` are seconds from now, or past if negative."""
 
     name: str
     status: _TaskStatus
@@ -156,6 +159,9 @@ class TaskDocument(Struct):
     data: Annotated[str | None, about('Null in lists, and without the right to read it.')]
     why: Annotated[str, about('Why it waits, or why its robots got it; empty in lists.')]
     may_be_stale: MayBeStale
+    ordered_at: _RecordedTime = None
+    started_at: _RecordedTime = None
+    ended_at: _RecordedTime = None
 
 
 class MissionDocument(Struct):
@@ -206,6 +212,7 @@ class WorkEvent(Struct):
     awarded_to: tuple[str, ...]
     load: _Load | None
     awaits: _Awaits
+    time: _RecordedTime = None
 
 
 class EventPage(Struct):

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import asyncio
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from swarm_consensus.client import SwarmClientError
-from swarm_consensus.views.console.panel import PanelContext
 from swarm_consensus.views.history.reader import EventLogError, EventLogReader
+
+if TYPE_CHECKING:
+    from swarm_consensus.views.console.panel import PanelContext
 
 # Includes the discovery of a robot's service.
 REACH_S = 8.0

@@ -21,6 +21,7 @@ from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.features.stop.client import FleetMotion
 from swarm_consensus.views.console.scene import SimulationScene
 from swarm_consensus.views.console.web_requests import json_response, refusal, request_fields
+from swarm_consensus.views.console.work_record import ServedWorkRecord
 from swarm_consensus.views.fleet_map.state import FleetMapOptions
 from swarm_consensus.views.live.access import Access
 from swarm_consensus.views.live.client_pool import ClientPool
@@ -79,6 +80,7 @@ class PanelContext:
         self.watched = False
         self.scene = SimulationScene() if in_process else None
         self.last_view: SwarmView | None = None
+        self.work_record = ServedWorkRecord(self)
 
     async def look(self) -> SwarmView:
         """Return the current snapshot."""

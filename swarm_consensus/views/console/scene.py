@@ -11,6 +11,7 @@ from swarm_consensus.features.schedules.listing import ScheduleState
 from swarm_consensus.features.search.messages import SearchListResponse
 from swarm_consensus.views.fleet_map.floor import FloorPlan
 from swarm_consensus.views.values import DutyRow, ObjectLine
+from swarm_consensus.views.work_record.documents import HistoryRow
 
 
 @value
@@ -38,4 +39,5 @@ class SimulationScene:
     shift: tuple[tuple[str, bytes], ...] = ()
     schedules: tuple[str, tuple[ScheduleState, ...]] = '', ()
     wall_s: float = 0.0
+    ended_orders: tuple[HistoryRow, ...] = ()
     searches: SearchListResponse = SearchListResponse(0, Status.DECIDED, '')

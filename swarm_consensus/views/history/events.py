@@ -12,6 +12,7 @@ from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.estimates import parse_estimates
 from swarm_consensus.core.decisions.types import Level, Status
+from swarm_consensus.features.work_record.entries import RELEASE_STOP, AnyEntry, ControlEntry
 from swarm_consensus.views.evidence.ids import DecisionId
 from swarm_consensus.views.history.reader import WRITE_DELAY_S, EventLogError, EventLogReader
 from swarm_consensus.views.history.records import (
@@ -128,13 +129,22 @@ def _stop(record: TimedRecord[LoggedStop], robot: str) -> EventSummary:
     return EventSummary(record.fields.stop, record.fields.event.upper(), f'as known to {robot}')
 
 
-LISTED_STREAMS: Mapping[str, tuple[type[Any], Callable[[Any, str], EventSummary]]] = {
+def _control(record: TimedRecord[AnyEntry], _robot: str) -> EventSummary | None:
+    each = record.fields
+    # The other streams have the orders and the stops.
+    if not isinstance(each, ControlEntry) or each.action == RELEASE_STOP:
+        return None
+    return EventSummary(each.name or 'all robots', each.action, _words(each.at, each.reason))
+
+
+LISTED_STREAMS: Mapping[str, tuple[Any, Callable[[Any, str], EventSummary | None]]] = {
     'decisions': (LoggedDecision, _decision),
     'tasks': (LoggedTask, _task),
     'missions': (LoggedMission, _mission),
     'objects': (LoggedObject, _object),
     'members': (LoggedMember, _member),
     'stops': (LoggedStop, _stop),
+    'work_record': (AnyEntry, _control),
 }
 
 
@@ -231,7 +241,7 @@ async def event_page(
             continue
         _, summarize = LISTED_STREAMS[origin.stream]
         summary = summarize(record, source.robot)
-        if _contains(summary, text):
+        if summary is not None and _contains(summary, text):
             events.append(PastEvent(origin.stream, record.offset, searched_s, summary))
             if len(events) == PAGE_EVENTS:
                 break

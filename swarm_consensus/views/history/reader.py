@@ -18,7 +18,7 @@ from swarm_consensus.features.event_log.protocol.records import Reason
 
 PUBLIC_STREAMS = frozenset(
     {'decisions', 'evidence', 'members', 'mission_steps', 'missions', 'objects', 'positions'}
-    | {'stops', 'tasks'}
+    | {'stops', 'tasks', 'work_record'}
 )
 BLOCK_RECORDS = 100
 # Limits the size of the cached records as they are stored; decoded, they take several times more.

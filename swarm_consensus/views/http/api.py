@@ -32,13 +32,21 @@ from swarm_consensus.views.http.operation import JSON_TYPE, PREFIX, ApiOperation
 from swarm_consensus.views.http.polling import EventPolls
 from swarm_consensus.views.http.problems import ProblemCode, ProblemError
 from swarm_consensus.views.http.public_address import public_address
-from swarm_consensus.views.http.resources import decisions, events, fleet, locations, robots, work
+from swarm_consensus.views.http.resources import (
+    decisions,
+    events,
+    fleet,
+    history,
+    locations,
+    robots,
+    work,
+)
 from swarm_consensus.views.http.settings import HttpSettings
 from swarm_consensus.views.live.access import RoleToken
 
 OPERATIONS = tuple(
     each
-    for module in (work, events, robots, fleet, locations, decisions)
+    for module in (work, events, history, robots, fleet, locations, decisions)
     for each in vars(module).values()
     if isinstance(each, ApiOperation)
 )

@@ -13,7 +13,13 @@ import msgspec
 from swarm_consensus.client import AsyncioSwarmClient
 from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
 from swarm_consensus.core.client.errors import RobotNotFoundError, SwarmClientError
-from swarm_consensus.features.dispatch.documents import EventPage, MissionPage, TaskPage
+from swarm_consensus.features.dispatch.documents import (
+    EventPage,
+    MissionPage,
+    TaskDocument,
+    TaskPage,
+    WorkEvent,
+)
 from swarm_consensus.features.dispatch.messages import PageKind
 from swarm_consensus.views.console.panel import IN_PROCESS, PanelContext
 from swarm_consensus.views.http.problems import ProblemCode, ProblemError, problem_of
@@ -88,7 +94,25 @@ class SwarmBackend:
                 _KINDS[kind], name, linearizable=not stale, timeout=SWARM_TIMEOUT_S, **filters
             )
         )
-        return msgspec.json.decode(reading.page, type=kind)
+        page = msgspec.json.decode(reading.page, type=kind)
+        if isinstance(page, TaskPage):
+            await self._add_task_times(page.items)
+        elif isinstance(page, EventPage):
+            await self._add_event_times([each for each in page.items if each.kind != 'gap'])
+        return page
+
+    async def _add_task_times(self, tasks: list[TaskDocument]) -> None:
+        rows = await self.context.work_record.orders([(each.name, each.index) for each in tasks])
+        for task, row in zip(tasks, rows, strict=True):
+            if row is not None and not row.late:
+                task.ordered_at = row.ordered_at
+                task.started_at = row.started_at
+                task.ended_at = row.ended_at
+
+    async def _add_event_times(self, events: list[WorkEvent]) -> None:
+        times = await self.context.work_record.times([each.index for each in events])
+        for event, time_of_change in zip(events, times, strict=True):
+            event.time = time_of_change
 
 
 @dataclass(frozen=True)

@@ -22,6 +22,8 @@ from swarm_consensus.views.http.resources.events import (
     EventId,
     stream_events,
 )
+from swarm_consensus.views.http.resources.history import export_history
+from swarm_consensus.views.work_record.csv_export import CSV_TYPE
 
 _DESCRIPTION = (
     'Tasks, missions and controls of a robot swarm. Any server of a swarm gives the same answers. '
@@ -127,6 +129,8 @@ def _parameters(operation: ApiOperation, schemas: _Schemas) -> Iterator[dict[str
 def _successes(operation: ApiOperation, schemas: _Schemas) -> dict[str, Any]:
     if operation is stream_events:
         return {'200': {'description': 'The events.', 'content': schemas.content(STREAM_TYPE, Any)}}
+    if operation is export_history:
+        return {'200': {'description': 'The rows.', 'content': schemas.content(CSV_TYPE, str)}}
     content = schemas.content(JSON_TYPE, operation.types['return'])
     if operation.method != 'PUT':
         return {'200': {'description': 'Success.', 'content': content}}

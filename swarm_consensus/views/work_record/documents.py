@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Iterable
 from datetime import datetime
 from typing import Annotated, Literal, get_args
+import zlib
 
 from msgspec import Struct
 
@@ -34,6 +35,13 @@ class HistoryRow(Struct, kw_only=True):
     ended_at: datetime | None = None
     late: Annotated[bool, about('No robot saw it in time, so its times may be too late.')] = False
     reason: str = ''
+    index: Annotated[int, about('The log index of the change.')] = 0
+
+    @property
+    def position(self) -> str:
+        """A text that orders the rows by time, and differs between any two."""
+        check = zlib.crc32(ascii((self.name, self.status, self.robots, self.reason)).encode())
+        return f'{self.time.timestamp():014.3f}-{self.index:015}-{check:08x}'
 
 
 class HistoryGap(Struct):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 import math
 import re
 import time
@@ -17,6 +17,7 @@ from rclpy.serialization import deserialize_message
 
 from swarm_consensus.core.health.machine import MACHINE, MachineReport
 from swarm_consensus.core.node.consensus_diagnostics import parse_diagnostic_extras
+from swarm_consensus.features.dispatch.messages import PAGE_ITEMS_MAX
 from swarm_consensus.views.console.event_log import NO_EVENT_LOG, event_log_reader
 from swarm_consensus.views.console.panel import Panel, PanelContext
 from swarm_consensus.views.console.web_requests import json_response, refusal
@@ -24,11 +25,16 @@ from swarm_consensus.views.history.events import LISTED_STREAMS, event_page
 from swarm_consensus.views.history.moment import poses_at, shared_layer_at
 from swarm_consensus.views.history.reader import EventLogError
 from swarm_consensus.views.history.sources import HistoryNote, HistorySource, RobotClocks
+from swarm_consensus.views.http.resources.history import csv_response
 from swarm_consensus.views.text import NO_ROBOT
+from swarm_consensus.views.work_record.documents import ROW_KINDS, WorkHistory
+from swarm_consensus.views.work_record.period import parse_period
+from swarm_consensus.views.work_record.selection import filtered, page_of
 
 if TYPE_CHECKING:
     from rclpy.node import Node
 
+ROWS_DEFAULT = 100
 _DIAGNOSTICS = QoSProfile(depth=200, reliability=ReliabilityPolicy.BEST_EFFORT)
 # Only a consensus_node's diagnostics contain this field of `MachineReport`.
 _CLOCK = b'"time_ns":'
@@ -64,11 +70,14 @@ class HistoryPanel(Panel):
                 self._clocks.tell(seen.swarm, seen.robot, report.time_ns / 1e9 - now_s)
 
     def routes(self) -> list[web.RouteDef]:
-        """Return the routes; all take `robot`, whose event log is preferred."""
+        """Return the routes; the first three take `robot`, whose event log is preferred."""
         return [
             web.get('/api/history', self._streams),
             web.get('/api/history/events', self._events),
             web.get('/api/history/map', self._map),
+            web.get('/api/history/work', self._work),
+            web.get('/api/history/work.csv', self._work_csv),
+            web.get('/api/history/totals', self._totals),
         ]
 
     async def _sources(self, request: web.Request) -> list[HistorySource]:
@@ -141,6 +150,43 @@ class HistoryPanel(Panel):
                 'notes': [*poses.notes, *objects.notes, *tasks.notes, *clocks],
             }
         )
+
+    async def _work(self, request: web.Request) -> web.StreamResponse:
+        limit = request.query.get('limit', '') or str(ROWS_DEFAULT)
+        if limit not in map(str, range(1, PAGE_ITEMS_MAX + 1)):
+            raise refusal(web.HTTPBadRequest, f"'limit' must be 1 to {PAGE_ITEMS_MAX}")
+        history = await self._selected_work(request)
+        return json_response(page_of(history, request.query.get('after', ''), int(limit)))
+
+    async def _work_csv(self, request: web.Request) -> web.StreamResponse:
+        return await csv_response(await self._selected_work(request))
+
+    async def _totals(self, request: web.Request) -> web.StreamResponse:
+        # An in-process simulation has a clock of its own, and counts from its start.
+        history = await self._read_work(
+            {'since': '0'} if self.context.in_process else request.query
+        )
+        notes = list(dict.fromkeys(gap.reason for gap in history.gaps))
+        totals = msgspec.structs.asdict(history.totals)
+        return json_response({**totals, 'complete': not notes, 'notes': notes})
+
+    async def _selected_work(self, request: web.Request) -> WorkHistory:
+        if self.context.in_process:
+            raise refusal(web.HTTPServiceUnavailable, NO_EVENT_LOG)
+        kind = request.query.get('kind', '')
+        if kind and kind not in ROW_KINDS:
+            raise refusal(web.HTTPBadRequest, f"'kind' must be one of {', '.join(ROW_KINDS)}")
+        history = await self._read_work(request.query)
+        return filtered(history, [kind] if kind else ROW_KINDS, request.query.get('text', ''))
+
+    async def _read_work(self, query: Mapping[str, str]) -> WorkHistory:
+        try:
+            period = parse_period(query.get('since', ''), query.get('until', ''), time.time())
+            return await self.context.work_record.history(*period)
+        except ValueError as error:
+            raise refusal(web.HTTPBadRequest, str(error)) from None
+        except EventLogError as error:
+            raise refusal(web.HTTPServiceUnavailable, str(error)) from None
 
 
 def _clock_notes(sources: Iterable[HistorySource]) -> list[HistoryNote]:

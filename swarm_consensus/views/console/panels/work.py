@@ -14,6 +14,7 @@ from itertools import islice, takewhile
 from typing import Any
 
 from aiohttp import web
+import msgspec
 
 from swarm_consensus.client import (
     AsyncioSwarmClient,
@@ -51,6 +52,16 @@ PAGE_SIZE = 50
 # Number of missions whose history is cached, so that only new events are read.
 HISTORIES_MAX = 8
 ANSWER_S = 10.0
+_RECORDED_FIELDS = (
+    'at',
+    'to',
+    'asked_by',
+    'through',
+    'ordered_at',
+    'started_at',
+    'ended_at',
+    'late',
+)
 _CANCELLED = {'reason': 'cancelled in the dashboard'}
 _ADAPTERS = (
     OperationAdapter('/api/task/cancel', cancel_task, ('task=name', 'reason'), _CANCELLED),
@@ -139,7 +150,10 @@ class WorkPanel(Panel):
     async def _task(self, request: web.Request) -> web.StreamResponse:
         name = request.query.get('name', '')
         work = await self._current()
-        return json_response(await self._find(work, 'task', work.tasks, name, _read_task))
+        line = await self._find(work, 'task', work.tasks, name, _read_task)
+        (row,) = await self.context.work_record.orders([(name, line.index)])
+        recorded = {key: getattr(row, key) for key in _RECORDED_FIELDS} if row else {}
+        return json_response(msgspec.to_builtins(line) | recorded)
 
     async def _mission(self, request: web.Request) -> web.StreamResponse:
         name = request.query.get('name', '')
