@@ -31,12 +31,14 @@ def csv_file(history: WorkHistory) -> bytes:
     return (_BYTE_ORDER_MARK + text.getvalue()).encode()
 
 
-def _cell(content: str | tuple[str, ...] | datetime | bool | None) -> str:
+def _cell(content: str | tuple[str, ...] | datetime | int | None) -> str:
     match content:
         case None | False:
             return ''
         case True:
             return 'yes'
+        case int():
+            return str(content)
         case datetime():
             return f'{content:%Y-%m-%dT%H:%M:%S}Z'
         case tuple():

@@ -7,6 +7,7 @@ Checks a depot by its true bodies, batteries and loads.
 4. No robot's activity contradicts the truth for over 30 s; `depot_activities.py` has the rules.
 5. A battery at half of its reserve is on its way to a charger, or has a finding within 30 s.
 6. A step that is confirmed far from its place is refused, or the response warns.
+7. The record of work has each ended task with its status and times, and no gap but for a restore.
 """
 
 from __future__ import annotations
@@ -15,6 +16,7 @@ import math
 
 from swarm_consensus.features.tasks.messages import TermsRequest
 from swarm_consensus.features.tasks.protocol.control_values import ConfirmStep
+from swarm_consensus.views.work_record.gaps import RESTORED
 from swarm_testing.depot import TIMEOUT_NS
 from swarm_testing.depot_activities import ActivityRules
 from swarm_testing.depot_truth import DELIVERED, RESERVE, WAITING, DepotTruth
@@ -66,6 +68,18 @@ class DepotChecker:
         response = self._depot.ask(TermsRequest, ConfirmStep(task), '', TIMEOUT_NS)
         is_silent = response.status.name == 'DECIDED' and not response.reason
         assert not (was_far and is_silent), f'{task} is confirmed from afar without a warning'
+
+    def check_record(self, record):
+        """Compare the `WorkRecords` with the task book, once all work has ended."""
+        self._depot.run(2)
+        history = record.history()
+        assert all(gap.reason == RESTORED for gap in history.gaps), history.gaps
+        for task in self._depot.state.tasks.newest_ended():
+            rows = [x for x in history.items if x.kind == 'order' and x.name == task.name]
+            (row,) = (each for each in rows if each.index == task.changed_index)
+            assert row.status == task.status.name and row.ordered_at <= row.ended_at, row
+            if row.status == 'DONE':
+                assert row.ordered_at <= row.started_at <= row.ended_at and row.robots, row
 
     def is_far_from_step(self, task):
         """Return whether the robot of a transport is far from the place of its step."""

@@ -21,6 +21,7 @@ from swarm_testing.depot_controls import Controls
 from swarm_testing.depot_faults import Faults
 from swarm_testing.depot_operator import DepotOperator
 from swarm_testing.depot_truth import CHARGE_TIMEOUT_S
+from swarm_testing.work_records import WorkRecords
 
 ROBOTS = 3
 CHARGERS = ('dock_1: {at: [0.7, 7.0], charger: true}', 'dock_2: {at: [13.3, 0.7], charger: true}')
@@ -51,6 +52,7 @@ class DepotStorm:
         self.depot = depot = _depot(seed, random)
         self.checker = DepotChecker(depot)
         self.history = []
+        self._record = WorkRecords(depot.world)
         self._seed = seed
         self._operator = DepotOperator(depot, self.checker, random, self._note)
         parts = depot, self.checker.truth, self._operator, random, self._note
@@ -71,10 +73,13 @@ class DepotStorm:
             while self._due_s:
                 self._step()
             self._drain()
+            self.checker.check_record(self._record)
         except Exception as error:
             error.add_note(f'seed {self._seed} at {self.depot.swarm.now_s:.0f} s:')
             error.add_note(self.history_text())
             raise
+        finally:
+            self._record.close()
 
     def history_text(self):
         return '\n'.join(f'{at_s:5.0f} s {kind} {details}' for at_s, kind, details in self.history)

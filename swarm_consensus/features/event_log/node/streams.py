@@ -44,7 +44,7 @@ from swarm_consensus.features.event_log.node.convert import (
 from swarm_consensus.features.event_log.node.decision_numbers import DecisionNumbers
 from swarm_consensus.features.event_log.node.player import Player
 from swarm_consensus.features.event_log.node.robot_records import PositionRecords, stops_append
-from swarm_consensus.features.event_log.node.trail import evidence_append, steps_append
+from swarm_consensus.features.event_log.node.trail import evidence_append, json_append, steps_append
 from swarm_consensus.features.event_log.protocol.evidence import PROBABILITY_STEP
 from swarm_consensus.features.event_log.protocol.messages import Letter, StreamHoldings
 from swarm_consensus.features.event_log.protocol.records import (
@@ -274,9 +274,7 @@ class StreamStore:
     ) -> None:
         """Queue the records of a runtime output for writing."""
         if isinstance(news, JsonRecords):
-            channel = Channel(f'/{news.stream}', 'json')
-            records = tuple(NewRecord(data, channel, '', time_ns) for data in news.records)
-            self._keep_any(news.stream, RecordAppend(records, news.producer, news.number))
+            self._worker.keep(news.stream, partial(json_append, news, time_ns))
         elif isinstance(news, StepBatch):
             self._worker.keep('mission_steps', partial(steps_append, news, time_ns))
         else:

@@ -1,4 +1,4 @@
-"""The records of the streams `evidence` and `mission_steps`, as JSON (docs/event-log.md)."""
+"""The JSON records for the runtime's outputs, such as evidence and steps (docs/event-log.md)."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from swarm_consensus.core.decisions.policy import Policies
 from swarm_consensus.core.decisions.summary import BEST_LABELS, WHOLE_LABELS_MAX
 from swarm_consensus.core.decisions.types import Decision, Level, Vote
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.features.event_log.messages import EvidenceNotification, StepBatch
+from swarm_consensus.features.event_log.messages import EvidenceNotification, JsonRecords, StepBatch
 from swarm_consensus.features.event_log.protocol.evidence import (
     EvidenceRecord,
     MeasuredNumber,
@@ -100,3 +100,10 @@ def steps_append(news: StepBatch, time_ns: int) -> RecordAppend:
     return RecordAppend(
         tuple(records), f'mission/{news.serial}', news.run * _RUN_NUMBERS + news.first
     )
+
+
+def json_append(news: JsonRecords, time_ns: int) -> RecordAppend:
+    """Return the records that another feature has encoded."""
+    channel = Channel(f'/{news.stream}', 'json')
+    records = tuple(NewRecord(data, channel, '', time_ns) for data in news.records)
+    return RecordAppend(records, news.producer, news.number)
