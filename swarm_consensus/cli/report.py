@@ -3,22 +3,24 @@
 from __future__ import annotations
 
 import argparse
+from collections.abc import Callable
 from datetime import UTC, datetime
 import io
 import os
 from pathlib import Path
 import sys
-import time
-from typing import Any
+from typing import TYPE_CHECKING, Any
 import zipfile
 
 from swarm_consensus.cli._support.examining import add_examining_arguments, examine
+from swarm_consensus.cli._support.observing import ask_observed
 from swarm_consensus.cli._support.version import version_lines
 from swarm_consensus.core.cli.arguments import file_name
-from swarm_consensus.core.cli.asking import ask
 from swarm_consensus.core.cli.printing import escaped
-from swarm_consensus.core.cli.silence import silence_hint
 from swarm_consensus.features.shift.protocol.figures import HOURS_DEFAULT, HOURS_KEPT
+
+if TYPE_CHECKING:
+    from swarm_consensus.views.values import SwarmView
 
 GROUP = 'operate'
 MANUAL = 'doctor.md#report-a-bug'
@@ -85,27 +87,17 @@ def run(arguments: argparse.Namespace) -> int:
 
 
 def _print_shift(arguments: argparse.Namespace) -> int:
-    os.environ.setdefault('ROS_AUTOMATIC_DISCOVERY_RANGE', 'LOCALHOST')
     # Imported late, as above.
-    from swarm_consensus.views.live.listener import Listener
-    from swarm_consensus.views.live.shift_reader import read_shift
+    from swarm_consensus.views.live.shift_reader import read_figures, shift_summary
+    from swarm_consensus.views.work_record.of_client import reader_for
 
-    with Listener(arguments.swarm) as listener:
-        # The first robot that is heard may be cut off.
-        deadline_s = time.monotonic() + arguments.timeout
-        while not (view := listener.look()).has_quorum and time.monotonic() < deadline_s:
-            time.sleep(0.1)
-        arguments.robot = view.to_ask
-        arguments.namespace = listener.namespace_of(view.to_ask)
-    if not view.to_ask:
-        print(f'no robot is heard; {silence_hint(arguments.described)}', file=sys.stderr)
-        return 1
-
-    async def request(client: Any) -> int:
-        found = await read_shift(client, view, arguments.hours or HOURS_DEFAULT, arguments.timeout)
+    async def request(client: Any, view: SwarmView, namespace_of: Callable[[str], str]) -> int:
+        stored = await read_figures(client, view, arguments.timeout)
+        hours = arguments.hours or HOURS_DEFAULT
+        found = await shift_summary(stored, hours, reader_for(client, view, namespace_of).history)
         print(
             *map(escaped, found.lines()), sep='\n', file=sys.stdout if found.total else sys.stderr
         )
         return int(found.total is None)
 
-    return ask(arguments, request)
+    return ask_observed(arguments, request)

@@ -21,16 +21,17 @@ TOLERANCE_S = 150
 # A stored value with a larger number is invalid.
 NUMBER_MAX = 10**11
 
-# What a robot does. It is WAITING in traffic, and QUEUEING for a charger.
+# What a robot does. It is WAITING in traffic, QUEUEING for a charger, or waits for a PERSON.
 WORKING = 'working'
 WAITING = 'waiting'
 QUEUEING = 'queueing'
 CHARGING = 'charging'
 IDLE = 'idle'
 UNAVAILABLE = 'unavailable'
-ACTIVITIES = WORKING, WAITING, QUEUEING, CHARGING, IDLE, UNAVAILABLE
+PERSON = 'person'
+ACTIVITIES = WORKING, WAITING, QUEUEING, CHARGING, IDLE, UNAVAILABLE, PERSON
 
-# How a task has ended.
+# How a worker's attempt at a task has ended. The order may still end otherwise.
 DONE = 'done'
 FAILED = 'failed'
 

@@ -5,10 +5,9 @@ from __future__ import annotations
 from aiohttp import web
 
 from swarm_consensus.features.shift.protocol.figures import HOURS_DEFAULT, HOURS_KEPT
-from swarm_consensus.features.shift.summary import summarize_shift
 from swarm_consensus.views.console.panel import Panel
 from swarm_consensus.views.console.web_requests import json_response, refusal
-from swarm_consensus.views.live.shift_reader import read_shift
+from swarm_consensus.views.live.shift_reader import StoredShift, read_figures, shift_summary
 
 
 class ShiftPanel(Panel):
@@ -26,7 +25,7 @@ class ShiftPanel(Panel):
         view = await context.look()
         if scene := context.scene:
             robots = [each.robot for each in view.robots]
-            summary = summarize_shift(scene.shift, scene.wall_s, robots, view.work.locations, hours)
-            return json_response(summary)
-        _, found = await context.ask('', lambda client: read_shift(client, view, hours))
-        return json_response(found)
+            stored = StoredShift(scene.shift, scene.wall_s, robots, view.work.locations)
+        else:
+            _, stored = await context.ask('', lambda client: read_figures(client, view))
+        return json_response(await shift_summary(stored, hours, context.work_record.history))

@@ -1,4 +1,4 @@
-// The summary of the shift: tasks per hour, waits, the robots' time, and where they wait.
+// The summary of the shift: the ends of orders, waits, the robots' time, and where they wait.
 
 import { address } from './address.js';
 import { get, poll } from './api.js';
@@ -7,8 +7,12 @@ import { duration, percent } from './format.js';
 import { page } from './router.js';
 import { collection } from './store.js';
 
-const SHARES = ['working', 'waiting', 'queueing', 'charging', 'idle', 'unavailable', 'unknown'];
-const WAITS = { waiting: 'Waiting in traffic', queueing: 'Queueing for a charger' };
+// The order of the API, and that of the page.
+const SHARES = ['working', 'waiting', 'queueing', 'charging', 'idle', 'unavailable', 'unknown', 'person'];
+const SHOWN = ['working', 'person', 'waiting', 'queueing', 'charging', 'idle', 'unavailable', 'unknown'];
+const TITLES = { person: 'waiting for a person', waiting: 'waiting in traffic' };
+const WAITS = { waiting: 'Waiting in traffic', queueing: 'Queueing for a charger', person: 'Waiting for a person' };
+const OTHER_ENDS = ['Failed', 'Cancelled', 'Expired'];
 
 const time = (seconds) => new Date(1e3 * seconds).toTimeString().slice(0, 5);
 const dated = (seconds) => `${new Date(1e3 * seconds).toDateString().slice(0, 3)} ${time(seconds)}`;
@@ -34,23 +38,32 @@ function waitMap(places) {
   return styled(make('div', [plan, discs], 'shift-map'), { maxWidth: `${(340 * floor.width) / floor.height}px` });
 }
 
-function cards({ start_s: start, end_s: end, total, per_hour: rate, robots, hours, waits, places }) {
+function cards({ start_s: start, end_s: end, total, per_hour: rate, robots, hours, orders_by_hour: hourOrders, waits, places }) {
   const most = Math.max(1, ...hours.map(([, done]) => done));
-  const hourRow = ([at, done, unknown]) => row(at, [time(at), `${done}`, bar([['working', done / most]]), percent(unknown)]);
-  const robotRow = ({ robot, done, shares }, index) => row(index, [robot, `${done}`,
-    bar(shares.map((share, part) => [SHARES[part], share])), ...shares.map(percent)]);
+  // Without a record of work, the other ends are unknown.
+  const ends = total.orders ? OTHER_ENDS : [];
+  const counts = (orders) => ends.map((name) => `${orders[name.toLowerCase()]}`);
+  const hourRow = ([at, done, unknown], index) => row(at,
+    [time(at), `${done}`, ...counts(hourOrders[index]), bar([['working', done / most]]), percent(unknown)]);
+  function robotRow({ robot, done, orders, shares }, index) {
+    const parts = SHOWN.map((name) => [name, shares[SHARES.indexOf(name)]]);
+    return row(index, [robot, `${done}`, ...counts(orders), bar(parts), ...parts.map(([, share]) => percent(share))]);
+  }
   return [
     make('div', [
       card(`From ${dated(start)} to ${dated(end)} (your time)`, facts([
-        ['Tasks', `${total.done} done, ${rate.toFixed(1)} per hour; ${total.failed} failed attempts`],
+        ['Done', `${total.done}, or ${rate.toFixed(1)} per hour`],
+        ['Not done', counts(total.orders).map((count, index) => `${count} ${ends[index].toLowerCase()}`).join(', ')],
+        ['Failed attempts', `${total.failed}`],
         ...waits.map(([name, count, seconds, longest]) => [WAITS[name],
           [duration(seconds), count > 0 && `; ${duration(seconds / count)} on average, at most ${duration(longest)}`]]),
-      ]), table('Tasks by hour', ['Hour', 'Done', 'Compared', 'Time unknown'], hours.map(hourRow))),
+      ]), table('Orders by hour', ['Hour', 'Done', ...ends, 'Compared', 'Time unknown'], hours.map(hourRow))),
       card('Where robots wait', places.length ? [waitMap(places), make('ol', places.slice(0, 5).map(([x, y, seconds, near]) => (
         make('li', `${duration(seconds)} at ${x}, ${y} ${near}`))))] : make('p', 'No wait in traffic is recorded.', 'empty')),
     ], 'shift-columns'),
     card('Time of each robot', table('Time of each robot',
-      ['Robot', 'Done', 'Shares', ...SHARES.map((name) => [make('span', '', `shift-key shift-${name}`), name])], [...robots, total].map(robotRow))),
+      ['Robot', 'Done', ...ends, 'Shares', ...SHOWN.map((name) => [make('span', '', `shift-key shift-${name}`), TITLES[name] ?? name])],
+      [...robots, total].map(robotRow))),
   ];
 }
 

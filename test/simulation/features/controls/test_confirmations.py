@@ -7,6 +7,7 @@ from swarm_testing.depot import TIMEOUT_NS, Depot
 from swarm_testing.finding_codes import produces
 
 from swarm_consensus.features.controls.messages import ConfirmButton
+from swarm_consensus.features.shift.protocol.figures import PERSON, WORKING
 from swarm_consensus.features.tasks.messages import TaskRequest, TermsRequest
 from swarm_consensus.features.tasks.protocol.control_values import ConfirmStep
 from swarm_consensus.features.tasks.protocol.operations import CancelTask
@@ -47,6 +48,22 @@ def test_each_step_waits_through_a_restart_and_park_all_until_it_is_confirmed():
     assert depot.load('tray') == 'ON_ROBOT'
     assert depot.confirm('tray') and depot.status('tray') == 'DONE'
     assert depot.run(20, lambda: not is_at(depot, 'west_3'))
+
+
+def test_only_the_waits_for_a_person_count_as_such_in_the_shift():
+    depot = Depot(1)
+    activity = depot.fleet.robots['robot_1'].worker.activity
+    assert depot.add('plain', 'west_1', 'west_2')
+    assert depot.run(150, lambda: depot.status('plain') == 'DONE' or activity() == PERSON)
+    assert depot.status('plain') == 'DONE'
+    assert depot.add('tray', 'west_2', 'west_1', confirm_pickup=True) and waits_at(depot, 'pickup')
+    depot.run(2)
+    assert not depot.run(20, lambda: activity() != PERSON)
+    assert depot.confirm('tray') and depot.run(20, lambda: depot.load('tray') == 'ON_ROBOT')
+    assert depot.run(2, lambda: activity() == WORKING)
+    # The load of a cancelled transport needs a person too.
+    assert depot.cancel('tray') and depot.run(15, lambda: activity() == PERSON)
+    assert depot.resolve('tray', 'GIVE_UP') and depot.run(10, lambda: activity() == 'idle')
 
 
 def test_stuck_button_confirms_nothing():

@@ -269,7 +269,7 @@ def test_robot_whose_load_was_resolved_is_idle_and_charges():
     robot.itineraries = [CARRIED]
     robot.step(0)
     begin(robot, PICKUP)
-    assert hall.run(30) == [''] and robot.core.take_sample().activity == figures.WORKING
+    assert hall.run(30) == [''] and robot.core.take_sample().activity == figures.PERSON
     robot.itineraries = [Itinerary('pallet', CARRIED.places, LoadState.ABANDONED, 'r0')]
     assert hall.run(15) == ['charging']
 

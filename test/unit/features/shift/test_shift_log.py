@@ -10,6 +10,7 @@ import pytest
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.features.keyvalue.protocol.operations import Put, prefix_end
 from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
+from swarm_consensus.features.shift.orders import EndedOrder, OrderCounts
 from swarm_consensus.features.shift.protocol.figures import DONE, FAILED, HOURS
 from swarm_consensus.features.shift.protocol.log import ShiftLog, ShiftSample
 from swarm_consensus.features.shift.summary import SHARES, summarize_shift
@@ -85,7 +86,7 @@ def test_summary_has_tasks_waits_and_places():
     hall.run(60)
     found = hall.summary(locations=[Location('far', 9, 9), Location('door', 3, 0)])
     assert [each[1:] for each in found.hours[:2]] == [(2, 0.0), (6, 0.0)]
-    assert found.waits == (('waiting', 2, 120, 100), ('queueing', 0, 0, 0))
+    assert found.waits == (('waiting', 2, 120, 100), ('queueing', 0, 0, 0), ('person', 0, 0, 0))
     text = '\n'.join(found.lines())
     assert '8 done, 4.0 per hour; 1 failed' in text and '120 s at 3, -2 (2 m from door)' in text
     assert hall.shares() == {'a': {'working': 0.5, 'idle': 0.5}}
@@ -97,8 +98,50 @@ def test_dashboard_receives_hours_waits_and_places_as_arrays():
     hall.run(70)
     sent = msgspec.json.decode(msgspec.json.encode(msgspec.to_builtins(hall.summary())))
     assert sent['hours'] == [[START_S, 0, 0.0]]
-    assert sent['waits'] == [['waiting', 1, 65, 65], ['queueing', 0, 0, 0]]
+    assert sent['waits'] == [['waiting', 1, 65, 65], ['queueing', 0, 0, 0], ['person', 0, 0, 0]]
     assert sent['places'] == [[3, -2, 65, '']]
+
+
+def test_wait_for_a_person_follows_the_released_shares():
+    hall = Hall('a')
+    hall.robots[0].doing = 'person'
+    hall.run(70)
+    assert hall.summary().total.shares == (0, 0, 0, 0, 0, 0, 0, 1)
+    assert hall.summary().hours[0].unknown == 0
+    assert 'waiting   65 s for a person' in '\n'.join(hall.summary().lines())
+
+
+def test_ends_of_orders_replace_the_counts_of_the_workers():
+    hall = Hall('ab')
+    hall.robots[0].outcomes.extend([DONE, DONE, DONE, FAILED])
+    hall.run(HOUR + 600)
+    orders = [
+        EndedOrder('expired', START_S - 20 * HOUR, START_S - HOUR - 5),
+        EndedOrder('done', START_S, START_S + 9, ('a', 'b')),
+        EndedOrder('failed', START_S, START_S + HOUR, ('a',)),
+        EndedOrder('cancelled', START_S, hall.now_s + 20, ('retired',)),
+        EndedOrder('done', START_S, hall.now_s + 10**9, ('a',)),
+    ]
+    found = hall.summary(orders=orders, hours=3)
+    assert (found.start_s, found.end_s) == (START_S - 2 * HOUR, hall.now_s + 21)
+    assert (found.total.done, found.total.failed) == (1, 1)
+    assert found.total.orders == OrderCounts(done=1, failed=1, cancelled=1, expired=1)
+    assert {row.robot: row.orders for row in found.robots} == {
+        'a': OrderCounts(done=1, failed=1),
+        'b': OrderCounts(done=1),
+        'retired': OrderCounts(cancelled=1),
+    }
+    assert [hour.done for hour in found.hours] == [0, 0, 1, 0]
+    assert found.orders_by_hour[::3] == (OrderCounts(expired=1), OrderCounts(0, 1, 1, 0))
+    assert '1 done, 0.3 per hour, 1 failed, 1 cancelled, 1 expired; 1 failed a' in found.lines()[1]
+    assert 'in the future are left out (1)' in found.notes[0]
+    assert (hall.summary(orders=[]).total.done, hall.summary().total.done) == (0, 3)
+
+
+def test_orders_are_counted_without_any_figures():
+    found = Hall('').summary(orders=[EndedOrder('expired', START_S - 9, START_S - 7)])
+    assert found.total.orders == OrderCounts(expired=1) and found.hours[0].unknown == 1
+    assert 'no figures' in found.notes[0] and found.lines()[-1].split()[-1] == '1'
 
 
 def test_figures_survive_restarts_and_missing_time_is_unknown():

@@ -48,6 +48,8 @@ if TYPE_CHECKING:
 CHARGE_S = 600.0
 # The oldest outcomes are dropped if no shift log takes them.
 OUTCOMES_MAX = 100
+# The next step of a transport is awarded within this time, unless its load needs a person.
+NEXT_STEP_NS = 5 * SECOND
 # Codes of the driver's refusals that mean that Nav2 is down.
 OUTAGE_CODES = ('nav2_missing', 'nav2_inactive')
 # The errands that do not use Nav2's controller.
@@ -105,6 +107,7 @@ class WorkerCore:
         self._survey = survey
         # The transport whose load the robot carries, or ''. Only the survey can tell its end.
         self._load = ''
+        self._task_ended_ns = now_ns
         self._progress = WorkerProgress(now_ns, driver)
         self._gate = GateHold(now_ns, driver, charging)
         self._floor = FloorCheck(now_ns, roadmap)
@@ -201,9 +204,18 @@ class WorkerCore:
             return shift.WORKING
         if charging_code:
             return shift.CHARGING if charging_code == ON_WAY_CODE else shift.QUEUEING
-        if self._is_lent or self._driver.taken_over or self._load:
+        return self._activity_without_task(now_ns)
+
+    def _activity_without_task(self, now_ns: int) -> str:
+        if self.directed.directive.kind is DirectiveKind.WAIT_AT:
+            return shift.PERSON
+        if self._is_lent or self._driver.taken_over:
             return shift.WORKING
-        return shift.UNAVAILABLE if self.duty.refusal(now_ns) else shift.IDLE
+        if self.duty.refusal(now_ns):
+            return shift.UNAVAILABLE
+        if self._load:
+            return shift.WORKING if now_ns - self._task_ended_ns < NEXT_STEP_NS else shift.PERSON
+        return shift.IDLE
 
     def _charging_code(self) -> str:
         if self.charging is None or (status := self.charging.status) is None:
@@ -400,6 +412,7 @@ class WorkerCore:
     ) -> ExecutionResult:
         """Record the end of the task, and return its report."""
         self._task = None
+        self._task_ended_ns = now_ns
         if result.outcome is ExecutionOutcome.DONE:
             self._record_success(run)
         else:
