@@ -1,10 +1,11 @@
-// The history page: the map at a past time, and the events, both from the robots' event logs.
+// The history page: the record of work, the map at a past time, and the events, all from the robots' event logs.
 
 import { ApiError, get, poll } from './api.js';
 import { button, facts, make, options, update } from './elements.js';
 import { counted, duration } from './format.js';
 import { createEventList } from './history_events.js';
 import { moment, noteList } from './history_notes.js';
+import { createWorkRecord } from './history_work.js';
 import { createMap } from './map.js';
 import { page } from './router.js';
 import { collection, connected, now, watch } from './store.js';
@@ -163,7 +164,18 @@ function mountHistory(element) {
   const mapCard = make('section', '', 'card stack', { 'aria-label': 'Map at a time' });
   const eventCard = make('section', make('h2', 'Events'), 'card stack');
   const sourceCard = make('section', [make('h2', 'Event log'), make('label', ['Read from', robot], 'field'), streams], 'card stack');
-  element.append(make('div', [mapCard, eventCard, sourceCard], 'history'));
+  const recordCard = make('section', '', 'card stack record');
+  const cards = make('div', [make('div', [mapCard, eventCard, sourceCard], 'history'), recordCard], 'stack');
+  element.append(cards);
+
+  // A swarm that only decides has little in its record.
+  function showRecordFirst() {
+    if (cards.firstChild !== recordCard) cards.prepend(recordCard);
+  }
+  const record = createWorkRecord(recordCard, showRecordFirst);
+  const unwatchWork = watch('work', () => {
+    if (Object.values(collection('work').get('')?.tasks ?? {}).some(Boolean)) showRecordFirst();
+  });
 
   const map = createTimeMap(mapCard, () => robot.value, (until) => events.list({ until }));
   const events = createEventList(eventCard, (seconds) => {
@@ -193,12 +205,16 @@ function mountHistory(element) {
     options(robot, [['', 'The leader, or any robot'], ...[...robots.keys()].sort().map((name) => [name, name])]);
     const before = heard;
     heard = [...robots.values()].some((each) => each.heard);
-    if (heard !== before) read();
+    if (heard === before) return;
+    read();
+    record.load();
   });
   robot.onchange = read;
   return () => {
     stop();
     unwatch();
+    unwatchWork();
+    record.close();
     events.close();
     map.close();
   };

@@ -3,7 +3,7 @@
 import { get, poll } from './api.js';
 import { button, chip, make, update } from './elements.js';
 import { counted } from './format.js';
-import { moment, noteList } from './history_notes.js';
+import { moment, noteList, toneOf } from './history_notes.js';
 import { link } from './router.js';
 
 const STREAMS = ['decisions', 'tasks', 'missions', 'objects', 'members', 'stops'];
@@ -11,14 +11,6 @@ const REFRESH_MS = 5000;
 // An older page does not change; it is read again only in case a robot could not be read.
 const OLD_PAGE_REFRESH_MS = 60_000;
 const TYPING_MS = 250;
-const TONES = {
-  good: ['DECIDED', 'DONE', 'COMPLETED', 'JOINED', 'RETURNED', 'REFUTED', 'RELEASED'],
-  busy: ['AWARDED', 'STARTED', 'RUNNING'],
-  warn: ['LOW_CONFIDENCE', 'NOT_ROBUST', 'UNDECIDED', 'STOPPING', 'SUSPECTED', 'REBOOTED', 'LEFT', 'EXPIRED'],
-  bad: ['NO_QUORUM', 'REFUSED', 'FAILED', 'NONDETERMINISTIC', 'DIED', 'STOPPED'],
-  unknown: ['UNKNOWN'],
-};
-const toneOf = (status) => Object.keys(TONES).find((tone) => TONES[tone].includes(status));
 
 /**
  * Fill `element` with the list. `showAt(seconds)` is called when the user picks an event's time.

@@ -1,8 +1,17 @@
-// Times and notes of the history page.
+// Times, tones and notes of the history page.
 
 import { make } from './elements.js';
 import { clock } from './format.js';
 import { now } from './store.js';
+
+const TONES = {
+  good: ['DECIDED', 'DONE', 'COMPLETED', 'JOINED', 'RETURNED', 'REFUTED', 'RELEASED', 'CLEARED'],
+  busy: ['AWARDED', 'STARTED', 'RUNNING'],
+  warn: ['LOW_CONFIDENCE', 'NOT_ROBUST', 'UNDECIDED', 'STOPPING', 'SUSPECTED', 'REBOOTED', 'LEFT', 'EXPIRED', 'RAISED'],
+  bad: ['NO_QUORUM', 'REFUSED', 'FAILED', 'NONDETERMINISTIC', 'DIED', 'STOPPED'],
+  unknown: ['UNKNOWN'],
+};
+export const toneOf = (status) => Object.keys(TONES).find((tone) => TONES[tone].includes(status));
 
 /** Return the time of day, with the date unless it is today. */
 export function moment(seconds) {

@@ -112,6 +112,22 @@ function times(line) {
   ];
 }
 
+/** Return the times of a task from the record of work, or else those that the dashboard saw. */
+function taskTimes(task) {
+  if (!task.ordered_at && !task.ended_at) return times(task);
+  const [ordered, started, end] = [task.ordered_at, task.started_at, task.ended_at].map((text) => (text ? Date.parse(text) / 1e3 : null));
+  const shown = (seconds) => seconds != null && [time(seconds), task.late && ' or earlier'].filter(Boolean);
+  // The record may not have the end yet.
+  const hasTotal = ordered != null && !task.late && (end != null || !ended(task));
+  return [
+    ['Asked by', [task.asked_by, task.through && `through ${task.through}`].filter(Boolean).join(' ')],
+    ['Ordered', shown(ordered)],
+    ['Started', shown(started)],
+    ended(task) ? ['Ended', shown(end)] : ['Status since', task.since_s != null && time(task.since_s)],
+    ['Total time', hasTotal && age(ordered, end)],
+  ];
+}
+
 /**
  * Fill a sheet with what `path()` returns. `draw` and `drawBelow` return the content above and below the forms,
  * and `lineOf` the task or mission. The forms are shown while it has not ended; their results stay.
@@ -142,13 +158,13 @@ detail('task', (element, id) => sheet(element, id, {
     ['Status', status(task)],
     ['Expected', expected(task)],
     ['Robots', taskRobots(task)],
-    ['Place', place(task)],
+    ['Place', ended(task) && task.at ? [task.at, task.to].filter(Boolean).join(' → ') : place(task)],
     ['Priority', task.priority ? `${task.priority}` : ''],
     ['Load', task.load],
     [{ OPEN: 'Why it waits', STOPPING: 'Why it stops' }[task.status] ?? 'Why this robot', task.why],
     ['Reason', task.reason],
     ['Failures', failures(task)],
-    ...times(task),
+    ...taskTimes(task),
   ]), actions([confirmButton(id), mayResolve(task) && resolveButton(id)])],
   forms: [actionForm({
     path: '/api/task/cancel',
