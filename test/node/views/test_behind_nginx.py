@@ -118,6 +118,11 @@ def test_stop_works_and_each_end_is_seen_once_through_a_restart(processes, tmp_p
         wait_until(lambda: ORDERS[-1] in seen('ends'))
         assert seen('ends') == ORDERS
 
+        page.click('#tabs a:text-is("History")')
+        with page.expect_download() as download:
+            page.get_by_role('button', name='Export CSV').click()
+        assert download.value.path().read_text('utf-8-sig').startswith('time,kind,name')
+
         page.click('#stop')
         page.wait_for_selector('#stops:has-text("Stop in force")')
 

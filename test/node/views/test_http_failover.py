@@ -151,3 +151,5 @@ def test_robot_of_release_0_5_takes_orders_without_absolute_times(processes, tmp
     refused = api.put('tasks/b', json={'at': POINT, 'deadline_at': '2040-01-05T06:00:00Z'})
     assert problem(refused) == '422 refused'
     assert '`deadline_at` needs release 0.6' in refused.json()['detail']
+    # This release has no record of work either.
+    assert 'count of the workers' in api.get(f'{server.url}/api/shift').json()['notes'][-1]
