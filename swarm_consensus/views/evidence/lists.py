@@ -40,7 +40,7 @@ def decision_lists(view: SwarmView, search: str, count: int) -> dict[str, Row]:
     # Disagreement must not be cut off.
     subjects = sorted(view.subjects, key=lambda each: each.at_one)
     return {
-        'answers': listed(subjects, _answer_texts, lambda each: _answer(each, view, heard)),
+        'answers': listed(subjects, _answer_texts, lambda each: answer_row(each, view, heard)),
         'decisions': listed(view.decisions[::-1], _decision_texts, _decision),
         'objects': listed(view.objects, lambda x: (x.id, x.label, *x.voters), _object),
     }
@@ -80,7 +80,8 @@ def _sure(answer: DecisionLine | RobotDecision) -> str:
     return format_confidence_percent(answer.confidence) if has_beliefs else 'proposed'
 
 
-def _answer(subject: SubjectView, view: SwarmView, heard: set[str]) -> Row:
+def answer_row(subject: SubjectView, view: SwarmView, heard: set[str]) -> Row:
+    """Return the answer on a subject; `heard` are the robots with a fresh status."""
     row: Row = {
         'subject': subject.subject,
         'id': answer_id(subject, view.decisions),

@@ -168,7 +168,7 @@ def test_each_kind_of_lost_connection_is_shown_and_the_page_recovers(console: Co
     with console_page(console.served.url) as page:
         page.goto(f'{console.served.url}/#token={console.served.token}')
         page.wait_for_selector('#forget')
-        assert page.url.endswith('/#/map')
+        assert page.url.endswith('/#/')
 
         def wait_for_outage(text: str, headline: str) -> None:
             page.wait_for_selector(f'#outage:has-text("{text}")')

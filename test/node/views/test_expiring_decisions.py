@@ -171,6 +171,9 @@ def test_views_behind_a_station_show_the_present_age_and_the_expiry(site, laptop
         page.press('.evidence-answers tr[data-key=committed] a', 'Enter')
         page.wait_for_selector('.evidence-sentence:has-text("has expired on")')
         keep_screenshot(page, 'answers_expired')
+        page.goto(f'{served.url}/#/')
+        for level in LEVELS:
+            page.wait_for_selector(f'.answer-card[data-key={level}] .answer:has-text("Expired")')
         page.goto(f'{served.url}/#/consensus')
         page.wait_for_selector('.subject[data-key=committed]:has-text("committed: expired")')
         for level in LEVELS:

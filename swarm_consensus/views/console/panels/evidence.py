@@ -9,6 +9,7 @@ from aiohttp import web
 from swarm_consensus.views.console.event_log import event_log_reader
 from swarm_consensus.views.console.panel import Collections, Panel, PanelContext
 from swarm_consensus.views.console.web_requests import json_response, refusal
+from swarm_consensus.views.evidence.current_answers import current_answers
 from swarm_consensus.views.evidence.decisions import explain_decision
 from swarm_consensus.views.evidence.ids import DecisionId
 from swarm_consensus.views.evidence.lists import current_beliefs, decision_lists
@@ -31,17 +32,20 @@ class EvidencePanel(Panel):
         """Return the routes; ids are query parameters because a subject may contain any text."""
         return [
             web.get('/api/decisions', self._lists),
+            web.get('/api/answers', self._answers),
             web.get('/api/beliefs', self._beliefs),
             web.get('/api/evidence/decision', self._decision),
             web.get('/api/evidence/object', self._object),
         ]
 
     async def _lists(self, request: web.Request) -> web.Response:
-        count = request.query.get('count', '25')
-        if not re.fullmatch('[0-9]{1,6}', count):
-            raise refusal(web.HTTPBadRequest, "'count' must be a number from 0 to 999999")
+        count = _count(request)
         view = await self.context.look()
-        return json_response(decision_lists(view, request.query.get('search', ''), int(count)))
+        return json_response(decision_lists(view, request.query.get('search', ''), count))
+
+    async def _answers(self, request: web.Request) -> web.Response:
+        count = _count(request)
+        return json_response(current_answers(await self.context.look(), count))
 
     async def _beliefs(self, request: web.Request) -> web.Response:
         name = _id(request)
@@ -61,6 +65,13 @@ class EvidencePanel(Panel):
     async def _object(self, request: web.Request) -> web.Response:
         name = _id(request)
         return json_response(await explain_object(self._reader, await self.context.look(), name))
+
+
+def _count(request: web.Request) -> int:
+    count = request.query.get('count', '25')
+    if not re.fullmatch('[0-9]{1,6}', count):
+        raise refusal(web.HTTPBadRequest, "'count' must be a number from 0 to 999999")
+    return int(count)
 
 
 def _id(request: web.Request) -> str:

@@ -1,8 +1,9 @@
-"""Panel for the headline, the findings, the robots and the newest decisions."""
+"""Panel for the headline, the findings, the waiting orders, the robots and the newest decisions."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
+from itertools import islice
 import uuid
 
 from aiohttp import web
@@ -14,9 +15,10 @@ from swarm_consensus.views.evidence.ids import decision_id
 from swarm_consensus.views.findings import alarm_lines, missing_diagnostics
 from swarm_consensus.views.http.resources.fleet import acknowledge_finding
 from swarm_consensus.views.text import network
-from swarm_consensus.views.values import DecisionLine, RobotRow, SwarmView
+from swarm_consensus.views.values import DecisionLine, RobotRow, SwarmView, TaskLine, WorkerDuty
 
 DECISIONS_MAX = 20
+QUEUE_MAX = 4
 _STOPPED = ' must not move: stopped: '
 # Fields of `RobotRow` that stay the same while nothing happens.
 ROBOT_FIELDS = (
@@ -26,14 +28,16 @@ ROBOT_FIELDS = (
 
 
 class OverviewPanel(Panel):
-    """Serves the collections `swarm`, `findings`, `robots` and `decisions`."""
+    """Serves the collections `swarm`, `findings`, `queue`, `robots` and `decisions`."""
 
     def collections(self, view: SwarmView) -> Collections:
         """Return the collections."""
         newest = sorted(view.decisions, key=lambda line: line.time_ns)[-DECISIONS_MAX:]
+        waiting = islice((line for line in view.work.tasks if line.status == 'OPEN'), QUEUE_MAX)
         return {
             'swarm': {'': self._swarm(view)},
             'findings': {':'.join(each.identity): each for each in view.findings},
+            'queue': {line.task: _order(line, at) for at, line in enumerate(waiting)},
             'robots': {row.robot: _robot(row) for row in view.robots},
             'decisions': {decision_id(line): _decision(line) for line in newest},
         }
@@ -61,6 +65,7 @@ class OverviewPanel(Panel):
             'has_quorum': view.has_quorum,
             'quorum_size': view.quorum_size,
             'stops': view.stops,
+            'has_workers': any(x.worker is not WorkerDuty.NONE for x in view.duties.values()),
             'notices': notices,
             'network': network(view),
             'other_swarms': view.other_swarms,
@@ -68,6 +73,17 @@ class OverviewPanel(Panel):
             'simulated_time': view.simulated_time,
             'decisions_left_out': max(0, len(view.decisions) - DECISIONS_MAX),
         }
+
+
+def _order(line: TaskLine, position: int) -> Mapping[str, object]:
+    places = [line.location or _point(line.place_m)]
+    if line.to_m:
+        places.append(line.destination or _point(line.to_m))
+    return {'position': position, 'places': places, 'why': line.why or line.reason}
+
+
+def _point(place_m: tuple[float, ...]) -> str:
+    return f'{place_m[0]:.1f}, {place_m[1]:.1f} m'
 
 
 def _robot(row: RobotRow) -> Mapping[str, object]:

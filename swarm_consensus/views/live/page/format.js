@@ -33,7 +33,7 @@ const timeOfDay = (date) => [date.getHours(), date.getMinutes(), date.getSeconds
 const padded = (name) => name.toLowerCase().replace(/\d+/g, (digits) => digits.padStart(20, '0'));
 
 // Under simulated time, a robot's clock begins at 0.
-const SIMULATED_BELOW_S = 1e9;
+export const SIMULATED_BELOW_S = 1e9;
 
 /** Return the local time of day of a Unix time in seconds, or the age of a simulation. */
 export function clock(seconds) {

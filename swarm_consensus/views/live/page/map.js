@@ -11,6 +11,7 @@ import { paintFrame } from './map_painter.js';
 import { buildScene } from './map_scene.js';
 import { isSame, readTheme } from './map_symbols.js';
 import { Viewport, ZOOM_STEP, enclose, steer } from './map_viewport.js';
+import { prose } from './prose.js';
 import { link, open, page, selected } from './router.js';
 import { drawnSearch, followSearches } from './searches.js';
 import { collection, connected, pause, watch } from './store.js';
@@ -93,7 +94,7 @@ class MapView {
 
   /** Show collections, each a Map or an object of items by id; `notes` are sentences below the map. */
   show({ notes = [], warnings = [], ...collections }) {
-    update(this.#parts.warnings, warnings.map((text) => make('p', text, 'notice warn')));
+    update(this.#parts.warnings, warnings.map((text) => make('p', prose(text), 'notice warn')));
     this.#scene = buildScene(collections);
     this.#notes = notes;
     this.#grow();
@@ -280,7 +281,7 @@ class MapView {
     canvas.ariaLabel = `Map with ${counts}. ${KEYS} The button List shows them as text.`;
     empty.hidden = this.#bounds !== null;
     const sentences = [...this.#notes, this.#floorProblem, this.#paintProblem].filter(Boolean);
-    update(notes, unplacedNote(unplaced), sentences.map((text) => make('li', text)));
+    update(notes, unplacedNote(unplaced), sentences.map((text) => make('li', prose(text))));
     update(list, list.hidden ? null : sceneTables(this.#scene));
     const known = this.#styles.size;
     for (const style of stylesOf(this.#scene, this.#showsAllLinks)) this.#styles.add(style);

@@ -1,11 +1,14 @@
-// The state of the connection, and the column beside the map: headline, findings, robots, decisions.
+// The state of the connection, and the column of the first screen: headline, findings, robots, decisions.
 
 import { ApiError, access, mayChange, post, watchAccess } from './api.js';
 import { button, byId, chip, folding, make, update } from './elements.js';
+import { hasWork } from './features.js';
 import { findingButtons } from './finding_actions.js';
 import { byName, clock, confidenceText, counted, duration, percent } from './format.js';
-import { badge, link } from './router.js';
+import { prose, withStopNames } from './prose.js';
+import { link } from './router.js';
 import { collection, connected, failed, updatedAt, watch } from './store.js';
+import { setNeeds } from './summary.js';
 import { STEP_NAMES, confirmButton, signalButtons } from './work_actions.js';
 
 const FINDINGS_SHOWN = 3;
@@ -120,8 +123,8 @@ function findingItem({ key, code, text, fix, severity, robots, event, about }) {
   return make('li', [
     make('span', `${severity}: `, 'visually-hidden'),
     robots.length > 0 && [names, more, ': '],
-    text,
-    fix && make('p', `Fix: ${fix}`, 'fix'),
+    prose(text),
+    fix && make('p', prose(`Fix: ${fix}`), 'fix'),
     make('div', [
       findingButtons({ code, about, robots }),
       event > 0 && mayChange() && button('Acknowledge', () => acknowledge(code, event, owner), '', { 'aria-label': `Acknowledge ${code}` }),
@@ -144,11 +147,13 @@ function waitingItems() {
 
 function robotItem(robot) {
   const activity = activityOf(robot.robot);
-  const [tone, text] = trouble(robot) ?? [ACTIVITY_TONES[activity?.kind], activity?.text || 'online'];
+  // A swarm that only decides does not miss a worker.
+  const doing = hasWork() || activity?.text !== 'no worker' ? activity?.text : '';
+  const [tone, text] = trouble(robot) ?? [ACTIVITY_TONES[activity?.kind], doing || 'online'];
   const battery = robot.heard ? activity?.battery : null;
   return make('li', [
     link('robot', robot.robot),
-    make('span', tone ? chip(text, tone) : text, 'summary', { title: (robot.heard && activity?.reason) || text }),
+    make('span', tone ? chip(text, tone) : text, 'summary', { title: robot.heard && doing && activity.reason ? withStopNames(activity.reason) : null }),
     battery != null && make('span', `battery ${percent(battery)}`, 'aside'),
   ], '', { 'data-key': robot.robot, 'data-state': robot.heard ? robot.state : 'unheard' });
 }
@@ -170,7 +175,7 @@ function decisionItem([id, { subject, choice, confidence, numbers, status, voter
       status !== 'DECIDED' && [chip(status.toLowerCase().replaceAll('_', ' '), 'warn'), ' '],
       subject.replace(/^object\/(?=object_)/, ''),
       choice && [': ', make('b', choice)],
-    ], 'summary', { title: `${subject}: ${choice}` }),
+    ], 'summary'),
     // The confidence of a proposed value is not measured, and numbers have their intervals instead.
     choice && voters.length > 0 && !numbers && make('span', confidenceText(confidence), 'aside'),
     why,
@@ -196,11 +201,15 @@ function draw() {
   update(byId('headline'), sentence);
   byId('headline').className = `notice ${tone}`;
   document.title = `${sentence} – ${swarm.swarm || 'swarm'}`;
-  badge('problems', found.length, tone === 'bad' ? 'bad' : 'warn');
+  const waiting = waitingItems();
+  setNeeds('problems', found.length, tone === 'bad' ? 'bad' : 'warn');
+  // An overdue confirmation is also a finding.
+  const isReported = ({ dataset }) => found.some(({ code, about }) => code === 'confirmation-overdue' && dataset.key === `task ${about}`);
+  setNeeds('requests', waiting.filter((item) => !isReported(item)).length, 'busy');
 
   const [findings, moreFindings] = foldFindings(found);
   section('findings', 'Needs attention', findings.map(findingItem), moreFindings);
-  section('waiting', 'Waiting for an answer', ...foldWaiting(waitingItems()));
+  section('waiting', 'Waiting for your answer', ...foldWaiting(waiting));
   const [shown, moreRobots] = foldRobots(ranked(robots));
   section('robots', connected ? 'Robots' : 'Robots, as last known', shown.map(robotItem), moreRobots);
   const decisions = newestDecisions();

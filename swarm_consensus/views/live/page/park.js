@@ -3,6 +3,7 @@
 import { access, watchAccess } from './api.js';
 import { byId, chip, make, update } from './elements.js';
 import { byName, counted, listed } from './format.js';
+import { prose } from './prose.js';
 import { collection, connected, watch } from './store.js';
 import { sendNow } from './work_forms.js';
 
@@ -26,7 +27,7 @@ function draw() {
   const count = isCurrent ? `${having('arrived').length} of ${counted(robots.length, 'robot')} parked` : 'the state is out of date';
   update(byId('parked'), make('strong', `Park all${fleet.why && ` (${fleet.why})`}: ${count}`),
     GROUPS.map(([progress, words, tone]) => having(progress).length > 0
-      && make('div', [chip(words, tone), ` ${listed(having(progress).map(name), NAMES_SHOWN)}`])));
+      && make('div', [chip(words, tone), ' ', prose(listed(having(progress).map(name), NAMES_SHOWN))])));
 }
 
 export function startPark() {

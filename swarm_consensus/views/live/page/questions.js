@@ -2,8 +2,8 @@
 
 import { ApiError, mayChange, poll, post } from './api.js';
 import { button, byId, make } from './elements.js';
-import { badge } from './router.js';
 import { collection, connected } from './store.js';
+import { setNeeds } from './summary.js';
 
 const PERIOD_MS = 2000;
 // The buttons of a new question are disabled this long, so that a stray click cannot answer it.
@@ -59,7 +59,7 @@ function show({ questions }) {
   for (const question of questions) if (!shown.has(question.key)) add(question);
   byId('asked').hidden = !waiting.size;
   byId('asked-problem').textContent = '';
-  badge('questions', waiting.size, 'busy');
+  setNeeds('questions', waiting.size, 'busy');
 }
 
 // The message is visible only beside questions, because most swarms have no assistant.

@@ -3,6 +3,7 @@
 import { get, poll, watchAccess } from './api.js';
 import { chip, facts, make, row, table, update } from './elements.js';
 import { clock, confidenceText, counted, duration, percent, rate } from './format.js';
+import { prose } from './prose.js';
 import { robotButtons } from './robot_actions.js';
 import { createCamera } from './robot_camera.js';
 import { detail, link } from './router.js';
@@ -37,7 +38,7 @@ function summary(activity, robot) {
   return [
     make('p', chip(activity.text, activity.tone), 'robot-activity'),
     facts([
-      ['Why', activity.reason],
+      ['Why', prose(activity.reason)],
       ['Last heard', silent && `${duration(robot.status.age_s)} ago`],
       ['Task', activity.task && link('task', activity.task)],
       ['Battery', battery(activity, robot?.details)],
@@ -49,7 +50,7 @@ function summary(activity, robot) {
 
 function findings(robot) {
   return robot.findings.map((each) => make('p', [
-    make('span', `${each.severity}: `, 'visually-hidden'), each.text, each.fix && make('span', each.fix, 'robot-fix'),
+    make('span', `${each.severity}: `, 'visually-hidden'), prose(each.text), each.fix && make('span', prose(each.fix), 'robot-fix'),
   ], `notice ${severityTone(each.severity)}`));
 }
 
@@ -57,7 +58,7 @@ function detectors(robot) {
   return robot.detectors.length > 0 && section('Detectors', robot.detectors.map((each) => make('div', [
     make('p', [chip(each.state, DETECTOR_TONES[each.state]), ' ', each.model || each.node]),
     facts([
-      ['Problem', each.problem],
+      ['Problem', prose(each.problem)],
       ['Detects', each.old_s == null ? each.detections
         : make('span', `${each.detections}, ${duration(each.old_s)} ago`, 'stale')],
       ['Rate', each.rate_hz != null && `${each.rate_hz.toFixed(1)} images/s`],
@@ -107,7 +108,7 @@ function warnings({ details, private_warnings: hidden, in_process: inProcess }) 
     details.warnings.length
       ? make('ul', details.warnings.map((each) => make('li', [
         each.ended ? chip('no longer reported') : chip(each.severity, severityTone(each.severity)), ' ', muted(`${each.node}, ${when(each)}`),
-        make('div', each.text, each.ended ? 'muted' : ''),
+        make('div', prose(each.text), each.ended ? 'muted' : ''),
       ])), 'robot-warnings')
       : !hidden && note('None has arrived since the dashboard started.'),
     hidden > 0 && note(`Shown only with the token: ${counted(hidden, 'line')} of its logs.`),

@@ -1,13 +1,16 @@
 // Hash routes: `#/PAGE` shows a page, and `#/PAGE/KIND/ID` also opens the detail sheet beside it.
+// An address without a page shows the first screen, which depends on the swarm.
 
-import { byId, chip, make, update } from './elements.js';
+import { button, byId, chip, make, update } from './elements.js';
 
-const TABS = ['map', 'tasks', 'missions', 'schedules', 'searches', 'shift', 'decisions', 'history', 'consensus'];
+const TABS = ['answers', 'map', 'tasks', 'missions', 'schedules', 'searches', 'shift', 'decisions', 'history', 'consensus'];
 
 const pages = new Map();
 const details = new Map();
 const badges = new Map();
-const badgeList = make('span');
+let home = TABS[0];
+let used = new Set();
+let showsUnused = false;
 let current = { name: '', kind: '', id: '' };
 let unmountPage;
 let unmountDetail;
@@ -44,13 +47,37 @@ export const selected = () => (current.kind ? { kind: current.kind, id: current.
 /** Show a count on the first tab, so that it is seen from every page; 0 hides it. */
 export function badge(name, count, tone) {
   badges.set(name, [count, tone]);
-  update(badgeList, [...badges].filter(([, [number]]) => number > 0)
-    .map(([label, [number, look]]) => chip([number, make('span', ` ${label}`, 'visually-hidden')], look)));
+  drawTabs();
+}
+
+/** Set the page of the first screen, and the names of the pages whose features are in use. */
+export function setTabs(first, names) {
+  const hasMoved = first !== home;
+  home = first;
+  used = names;
+  if (hasMoved && current.name) route();
+  else drawTabs();
+}
+
+// The other tabs are behind a button, because the first use of a feature may be on its page.
+function drawTabs() {
+  const counts = [...badges].filter(([, [number]]) => number > 0)
+    .map(([label, [number, tone]]) => chip([number, make('span', ` ${label}`, 'visually-hidden')], tone));
+  const tab = (name) => make('a', [pages.get(name).title, name === home && counts], '',
+    { href: `#/${name}`, 'data-key': name, 'aria-current': name === current.name && 'page' });
+  const isShown = (name) => name === home || name === current.name || used.has(name);
+  const names = [...new Set([home, ...TABS])].filter((name) => pages.has(name));
+  const toggle = () => {
+    showsUnused = !showsUnused;
+    drawTabs();
+  };
+  update(byId('tabs'), names.filter((name) => showsUnused || isShown(name)).map(tab),
+    !names.every(isShown) && button(showsUnused ? 'Fewer' : 'More', toggle, 'quiet', { 'aria-expanded': `${showsUnused}` }));
 }
 
 function parse(hash) {
   const [, first, kind, ...rest] = hash.split('/');
-  const name = pages.has(first) ? first : TABS[0];
+  const name = pages.has(first) ? first : home;
   if (!details.has(kind) || !rest.length) return { name, kind: '', id: '' };
   // Unlike decodeURIComponent, this accepts a malformed address.
   const escaped = rest.join('/').replace(/[+&]/g, encodeURIComponent);
@@ -68,9 +95,6 @@ function showPage() {
   unmountPage?.();
   unmountPage = null;
   document.body.dataset.page = current.name;
-  for (const tab of byId('tabs').children) {
-    tab.ariaCurrent = tab.hash === `#/${current.name}` ? 'page' : null;
-  }
   byId('page').scrollTop = 0;
   unmountPage = pages.get(current.name).mount(replace(byId('page'), `page page-${current.name}`));
 }
@@ -94,15 +118,13 @@ function showDetail() {
 function route() {
   const before = current;
   current = parse(location.hash);
+  drawTabs();
   if (current.name !== before.name) showPage();
   if (current.kind !== before.kind || current.id !== before.id) showDetail();
   window.dispatchEvent(new Event('route'));
 }
 
 export function start() {
-  byId('tabs').append(...TABS.filter((name) => pages.has(name))
-    .map((name) => make('a', pages.get(name).title, '', { href: `#/${name}` })));
-  byId('tabs').firstChild.append(badgeList);
   byId('sheet-close').onclick = close;
   window.addEventListener('keydown', (event) => {
     if (event.key === 'Escape' && current.kind && !event.defaultPrevented) close();

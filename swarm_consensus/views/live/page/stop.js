@@ -2,7 +2,8 @@
 
 import { ApiError, access, mayChange, post, watchAccess, whyReadOnly } from './api.js';
 import { byId, chip, update } from './elements.js';
-import { clock, listed } from './format.js';
+import { clock } from './format.js';
+import { prose, stopOrigins } from './prose.js';
 import { collection, connected, now, watch } from './store.js';
 
 const NOTE = byId('stop-note').textContent;
@@ -18,8 +19,9 @@ function draw() {
   byId('stop').disabled = access.read_only;
   update(byId('stop-note'), access.read_only ? `No safety function. ${whyReadOnly()}` : NOTE);
   byId('stopping').hidden = !stops.length && !result;
-  update(byId('stops'), stops.length > 0 && `${connected ? 'Stop in force' : 'Last known stop'}: ${listed(stops)}`);
-  update(byId('motion'), result && [chip(result.title, result.tone), ` ${result.text}`]);
+  update(byId('stops'), stops.length > 0 && `${connected ? 'Stop in force' : 'Last known stop'}, ${stopOrigins(stops)}`);
+  byId('stops').title = stops.join(', ');
+  update(byId('motion'), result && [chip(result.title, result.tone), ' ', prose(result.text)]);
   byId('release').hidden = !stops.length;
   byId('release').disabled = access.read_only;
   byId('dismiss').hidden = stops.length > 0;
@@ -59,7 +61,7 @@ function describeStop({ status, reason }) {
 
 function describeRelease({ status, reason, stops: released }) {
   return status === 'DECIDED'
-    ? { tone: 'good', title: 'Released', text: `at ${clock(now())}: ${listed(released)}`, endsWith: 'stop' }
+    ? { tone: 'good', title: 'Released', text: `at ${clock(now())}${released.length ? `: the stop ${stopOrigins(released)}` : ''}`, endsWith: 'stop' }
     : { tone: 'bad', title: 'Release not confirmed', text: `${status}: ${reason}` };
 }
 

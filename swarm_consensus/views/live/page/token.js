@@ -54,7 +54,7 @@ function enter(token) {
 function takeFromAddress() {
   if (!location.hash.startsWith(IN_ADDRESS)) return;
   enter(location.hash.slice(IN_ADDRESS.length));
-  history.replaceState(null, '', '#/map');
+  history.replaceState(null, '', '#/');
 }
 
 async function forget() {

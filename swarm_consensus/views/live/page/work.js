@@ -2,6 +2,7 @@
 
 import { button, chip, facts, make, update } from './elements.js';
 import { counted, duration } from './format.js';
+import { prose } from './prose.js';
 import { detail, link, page } from './router.js';
 import { collection, connected, now } from './store.js';
 import { confirmButton, resolveButton, signalButtons, startMission } from './work_actions.js';
@@ -34,7 +35,7 @@ const robotLinks = (names) => names.filter(Boolean).map((name, at) => [at ? ', '
 // A task that is open again still names the robots of its last attempt.
 const taskRobots = (task) => [task.status === 'OPEN' && task.robots.length ? 'last: ' : '', robotLinks(task.robots)];
 const failures = (task) => (task.failures ? counted(task.failures, 'failed attempt') : '');
-const lines = (texts) => [...new Set(texts)].filter(Boolean).map((text) => make('div', text));
+const lines = (texts) => [...new Set(texts)].filter(Boolean).map((text) => make('div', prose(text)));
 
 function status(line) {
   if (line.cancel_requested && line.status === 'RUNNING') return chip('Cancelling', 'warn');

@@ -46,6 +46,7 @@ def use_forms(served):
         page.click('#sheet button:text-is("Send “ready”")')
         page.wait_for_selector('#sheet code:text-is("4")')
 
+        page.click('#tabs button:text-is("More")')
         page.click('#tabs a:text("Schedules")')
         page.click('button:text-is("Create a schedule")')
         for name, text in {'name': 'towels', 'daily': '07:30', 'at': 'room 12'}.items():

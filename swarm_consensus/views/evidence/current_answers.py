@@ -1,0 +1,57 @@
+"""The answers for the first screen, with what each robot sees and why an answer may be outdated."""
+
+from __future__ import annotations
+
+from swarm_consensus.views.evidence.lists import Row, answer_row, current_beliefs
+from swarm_consensus.views.values import SubjectView, SwarmView
+
+# An answer whose evidence is older than this is shown as last known.
+EVIDENCE_CURRENT_S = 10.0
+
+
+def current_answers(view: SwarmView, count: int) -> Row:
+    """Return the first `count` subjects, their total number, and the detectors."""
+    heard = {row.robot for row in view.robots if row.heard}
+    with_quorum = {row.robot for row in view.robots if row.has_quorum}
+    subjects = list(view.subjects)
+    if len(subjects) > count:
+        # Disagreement must not be cut off. A complete list keeps its order, so that cards stay put.
+        subjects.sort(key=lambda x: (x.at_one, not any(belief.apart for belief in x.beliefs)))
+    rows = [
+        answer_row(subject, view, heard)
+        | {
+            'doubt': _doubt(subject, heard, with_quorum),
+            'known_s': _known_since_s(subject, view),
+            'sightings': current_beliefs(subject)['beliefs'],
+        }
+        for subject in subjects[:count]
+    ]
+    return {'subjects': rows, 'total': len(subjects), 'detectors': view.detectors}
+
+
+def _doubt(subject: SubjectView, heard: set[str], with_quorum: set[str]) -> str:
+    """Return why the answer may be outdated; '' if it is current, or if there is none."""
+    answer = subject.answer
+    if answer is None:
+        return ''
+    if answer.expired:
+        return 'expired'
+    if answer.robot not in heard:
+        return 'robot not heard'
+    if answer.level != 'fused' and answer.robot not in with_quorum:
+        return 'no quorum'
+    if answer.proposed:
+        return ''
+    if answer.oldest_age_s is None:
+        return 'age unknown'
+    return 'no recent evidence' if answer.oldest_age_s > EVIDENCE_CURRENT_S else ''
+
+
+def _known_since_s(subject: SubjectView, view: SwarmView) -> float | None:
+    """Return when a robot learned of a proposed value, which has no evidence to give it an age."""
+    answer = subject.answer
+    if answer is None or not answer.proposed:
+        return None
+    wanted = (subject.subject, answer.level, answer.revision)
+    lines = (x for x in reversed(view.decisions) if (x.subject, x.level, x.revision) == wanted)
+    return next((round(line.time_ns / 1e9, 3) for line in lines), None)
