@@ -15,6 +15,7 @@ from swarm_testing.browser import (
     assert_accessible,
     console_page,
     find_browser,
+    is_reachable,
     keep_screenshot,
 )
 from swarm_testing.dashboard import EVIL, Served
@@ -60,16 +61,6 @@ def wait_until_live(page: Any) -> None:
     page.wait_for_selector('#robots li[data-state=alive] >> nth=1', state='attached')
     page.wait_for_selector('#connection:text-is("Live")')
     page.wait_for_selector('#outage', state='hidden')
-
-
-def is_reachable(page: Any, selector: str) -> bool:
-    """Return whether an element is in the viewport without scrolling, and not covered."""
-    script = """(element) => {
-        const { x, y, right, bottom } = element.getBoundingClientRect();
-        return [[x + 4, y + 4], [right - 4, bottom - 4]]
-            .every((point) => document.elementFromPoint(...point) === element);
-    }"""
-    return bool(page.locator(selector).evaluate(script))
 
 
 def test_stop_and_release_work_on_every_page_of_a_phone(console: Console) -> None:

@@ -8,7 +8,14 @@ from datetime import datetime
 from typing import Any
 
 import pytest
-from swarm_testing.browser import PHONE, SIZE, assert_accessible, console_page, keep_screenshot
+from swarm_testing.browser import (
+    PHONE,
+    SIZE,
+    assert_accessible,
+    console_page,
+    is_reachable,
+    keep_screenshot,
+)
 from swarm_testing.dashboard import EVIL, Served
 from swarm_testing.polling import wait_until
 from swarm_testing.robot_processes import RobotProcesses, names
@@ -339,11 +346,10 @@ def test_header_and_three_banners_take_at_most_a_third_of_a_phone(fleet: Snapsho
             bottom = page.locator('#workspace').bounding_box()['y']
             assert bottom <= height / 3
             assert page.evaluate('document.documentElement.scrollWidth') == width
-            # Upright, each banner and its button can be seen without scrolling.
-            upright = ('#outage', '#release', '#unpark') if height > width else ()
-            for selector in ('#stop', '#stop-note', *upright):
-                box = page.locator(selector).bounding_box()
-                assert 0 <= box['y'] < box['y'] + box['height'] <= bottom, (selector, width)
+            # Only on a phone that lies on its side does the last banner need scrolling.
+            last = ['#unpark'] if height > width else []
+            for selector in ['#stop', '#stop-note', '#outage', '#motion .chip', '#release', *last]:
+                assert is_reachable(page, selector), (selector, width)
         page.set_viewport_size(PHONE)
         assert_accessible(page)
         # The rest of a long banner is reached by scrolling.

@@ -104,6 +104,16 @@ def assert_accessible(page: Any) -> None:
     assert not found, '\n'.join([page.url, *found])
 
 
+def is_reachable(page: Any, selector: str) -> bool:
+    """Return whether an element is in the viewport without scrolling, and not covered."""
+    script = """(element) => {
+        const { x, y, right, bottom } = element.getBoundingClientRect();
+        return [[x + 4, y + 4], [right - 4, bottom - 4]]
+            .every((point) => document.elementFromPoint(...point) === element);
+    }"""
+    return bool(page.locator(selector).evaluate(script))
+
+
 def keep_screenshot(page: Any, name: str) -> Path:
     """Save a screenshot of the page in build/screenshots/ and return its path."""
     folder = Path(__file__).resolve().parents[3] / 'build' / 'screenshots'

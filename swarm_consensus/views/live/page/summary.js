@@ -67,7 +67,8 @@ function draw() {
   byId('summary').hidden = !hasWork();
   const pending = [...needs.values()].filter(({ count }) => count > 0);
   const period = isInProcess() ? 'so far' : 'today';
-  const ended = isInProcess() ? simulatedTotals(work) : totals;
+  const known = isInProcess() ? simulatedTotals(work) : totals;
+  const ended = connected ? known : null;
   update(byId('summary'),
     make('div', [
       tile('needs', 'Needs you', isHeard ? pending.reduce((sum, { count }) => sum + count, 0) : null,
