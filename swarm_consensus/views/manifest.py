@@ -1,8 +1,8 @@
-"""Manifest of view_node and http_node."""
+"""Manifest of view_node, http_node and the verb `history`."""
 
 from swarm_consensus.core.graph.access import LOCAL
 from swarm_consensus.core.graph.name import topic
-from swarm_consensus.core.manifest import Executable, Manifest
+from swarm_consensus.core.manifest import Executable, Manifest, Verb
 
 VIEW_NODE = 'view_node'
 HTTP_NODE = 'http_node'
@@ -11,6 +11,7 @@ MANIFEST = Manifest(
     name='views',
     findings='finding_kinds',
     schema='view_spec:SCHEMA',
+    verbs=(Verb('history', 'work_record.cli'),),
     executables=(
         Executable(
             VIEW_NODE,

@@ -275,9 +275,9 @@ def test_features_import_exactly_the_features_that_they_require_and_no_cycle() -
     TopologicalSorter(imported).prepare()
 
 
-def test_only_the_fleet_and_the_assistant_require_the_fleet() -> None:
+def test_only_the_assistant_and_the_record_require_the_fleet() -> None:
     users = {feature.name for feature in manifests() if FLEET.intersection(feature.requires)}
-    assert users - FLEET == {'agents'}
+    assert users - FLEET == {'agents', 'work_record'}
 
 
 def test_core_names_no_module_of_a_feature_in_a_string() -> None:

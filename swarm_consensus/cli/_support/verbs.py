@@ -9,7 +9,7 @@ from pathlib import Path
 import shutil
 import textwrap
 
-from swarm_consensus.core.manifest import manifests
+from swarm_consensus.core.manifest import all_manifests
 
 # The values of a verb's `GROUP` and their titles, in the order of `swarm --help`.
 GROUPS = {
@@ -32,10 +32,10 @@ class VerbSummary:
 
 
 def verb_modules() -> dict[str, str]:
-    """Return the module of each verb, in alphabetical order: this package's and the features'."""
+    """Return the module of each verb, in alphabetical order: this package's and the manifests'."""
     own = {path.stem for path in Path(__file__).parents[1].glob('[!_]*.py')} - {'main'}
     found = {name.replace('_', '-'): f'swarm_consensus.cli.{name}' for name in own}
-    for manifest in manifests():
+    for manifest in all_manifests():
         found |= {verb.name: manifest.module_name(verb.module) for verb in manifest.verbs}
     return dict(sorted(found.items()))
 

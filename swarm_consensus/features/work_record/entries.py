@@ -13,7 +13,7 @@ from msgspec import Struct
 RELEASE_STOP = 'RELEASE_STOP'
 
 
-class Entry(Struct, kw_only=True, omit_defaults=True, tag_field='kind'):
+class RecordEntry(Struct, kw_only=True, omit_defaults=True, tag_field='kind'):
     """
     The fields of all entries; the recorder sets them.
 
@@ -27,7 +27,7 @@ class Entry(Struct, kw_only=True, omit_defaults=True, tag_field='kind'):
     late: bool = False
 
 
-class OrderEntry(Entry, tag='order', kw_only=True):
+class OrderEntry(RecordEntry, tag='order', kw_only=True):
     """
     A change of a task.
 
@@ -48,7 +48,7 @@ class OrderEntry(Entry, tag='order', kw_only=True):
     asked_by: str = ''
 
 
-class MissionEntry(Entry, tag='mission', kw_only=True):
+class MissionStatusEntry(RecordEntry, tag='mission', kw_only=True):
     """A change of the status of a mission, or of the signals that it awaits."""
 
     name: str
@@ -57,7 +57,7 @@ class MissionEntry(Entry, tag='mission', kw_only=True):
     asked_by: str = ''
 
 
-class ControlEntry(Entry, tag='control', kw_only=True):
+class ControlEntry(RecordEntry, tag='control', kw_only=True):
     """
     An operator's change.
 
@@ -71,13 +71,13 @@ class ControlEntry(Entry, tag='control', kw_only=True):
     reason: str = ''
 
 
-class StopEntry(Entry, tag='stop', kw_only=True):
+class StopEntry(RecordEntry, tag='stop', kw_only=True):
     """A stop has reached this robot. It is not in the log, unlike its release."""
 
     name: str
 
 
-class FindingEntry(Entry, tag='finding', kw_only=True):
+class FindingEntry(RecordEntry, tag='finding', kw_only=True):
     """
     A finding has appeared, or has cleared.
 
@@ -92,7 +92,7 @@ class FindingEntry(Entry, tag='finding', kw_only=True):
     cleared: bool = False
 
 
-class RequesterEntry(Entry, tag='requester', kw_only=True):
+class RequesterEntry(RecordEntry, tag='requester', kw_only=True):
     """
     Who has asked for the change at log index `change`, or for the stop with the name `stop`.
 
@@ -106,9 +106,9 @@ class RequesterEntry(Entry, tag='requester', kw_only=True):
     through: str = ''
 
 
-class GapEntry(Entry, tag='gap', kw_only=True):
+class GapEntry(RecordEntry, tag='gap', kw_only=True):
     """This robot has not seen the log between its previous entry and `index`."""
 
 
 Note = FindingEntry | RequesterEntry
-AnyEntry = OrderEntry | MissionEntry | ControlEntry | StopEntry | GapEntry | Note
+AnyEntry = OrderEntry | MissionStatusEntry | ControlEntry | StopEntry | GapEntry | Note

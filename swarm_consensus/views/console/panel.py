@@ -23,6 +23,7 @@ from swarm_consensus.views.console.scene import SimulationScene
 from swarm_consensus.views.console.web_requests import json_response, refusal, request_fields
 from swarm_consensus.views.console.work_record import ServedWorkRecord
 from swarm_consensus.views.fleet_map.state import FleetMapOptions
+from swarm_consensus.views.history.reader import EventLogError, EventLogReader
 from swarm_consensus.views.live.access import Access
 from swarm_consensus.views.live.client_pool import ClientPool
 from swarm_consensus.views.text import NO_ROBOT
@@ -40,6 +41,9 @@ WRONG_TOKEN_S = 0.5
 CHANGE_S = 10.0
 # Time after which a stop response lists the robots that are not at rest.
 STOP_S = 3.0
+# The longest read of a stream, with the discovery of the robot's service.
+REACH_S = 8.0
+NO_EVENT_LOG = 'the in-process simulation keeps no event log'
 IN_PROCESS = 'the in-process simulation takes no requests: run `swarm sim` with --ros or --gazebo'
 
 
@@ -80,13 +84,32 @@ class PanelContext:
         self.watched = False
         self.scene = SimulationScene() if in_process else None
         self.last_view: SwarmView | None = None
-        self.work_record = ServedWorkRecord(self)
+        self.work_record = ServedWorkRecord(self, EventLogReader(self.read_stream))
 
     async def look(self) -> SwarmView:
         """Return the current snapshot."""
         # With a hundred robots, this is slow enough to block other requests.
         self.last_view = await asyncio.to_thread(self.source.look)
         return self.last_view
+
+    async def read_stream(self, robot: str, stream: str, **arguments: Any) -> Any:
+        """Read a page for an `EventLogReader`; one client of the pool reaches all robots."""
+        if self.in_process:
+            raise EventLogError(NO_EVENT_LOG)
+        view = self.last_view or await self.look()
+        namespace = self.source.namespace_of(robot)
+        if not namespace or not any(row.heard for row in view.robots if row.robot == robot):
+            raise EventLogError('the robot is not heard')
+        try:
+            async with asyncio.timeout(REACH_S):
+                return await self.clients.ask(
+                    self.source.namespace_of(view.to_ask),
+                    lambda client: client.log.of(namespace).read(stream, **arguments),
+                )
+        except TimeoutError:
+            raise EventLogError(f'no answer within {REACH_S:g} s') from None
+        except SwarmClientError as error:
+            raise EventLogError(str(error)) from None
 
     async def authorize(self, request: web.Request) -> None:
         """Refuse a request that lacks the token."""

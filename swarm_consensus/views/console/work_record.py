@@ -5,23 +5,30 @@ from __future__ import annotations
 from collections.abc import Sequence
 from datetime import datetime
 import math
-from typing import TYPE_CHECKING
+from typing import Protocol
 
-from swarm_consensus.views.console.event_log import event_log_reader
+from swarm_consensus.views.console.scene import SimulationScene
+from swarm_consensus.views.history.reader import EventLogReader
+from swarm_consensus.views.values import SwarmView
 from swarm_consensus.views.work_record.documents import HistoryRow, OrderTotals, WorkHistory
 from swarm_consensus.views.work_record.reader import WorkRecordReader
 
-if TYPE_CHECKING:
-    from swarm_consensus.views.console.panel import PanelContext
-    from swarm_consensus.views.values import SwarmView
+
+class _Observer(Protocol):
+    """Implemented and documented by `PanelContext`."""
+
+    scene: SimulationScene | None
+    last_view: SwarmView | None
+
+    async def look(self) -> SwarmView: ...
 
 
 class ServedWorkRecord:
     """The methods of `WorkRecordReader`. The in-process simulation has only the ends of orders."""
 
-    def __init__(self, context: PanelContext) -> None:
+    def __init__(self, context: _Observer, log: EventLogReader) -> None:
         self._context = context
-        self._reader = WorkRecordReader(event_log_reader(context))
+        self._reader = WorkRecordReader(log)
 
     async def history(self, since_s: float, until_s: float | None = None) -> WorkHistory:
         """Return the rows of a period."""
@@ -38,7 +45,7 @@ class ServedWorkRecord:
 
     async def orders(self, changes: Sequence[tuple[str, int]]) -> list[HistoryRow | None]:
         """Return the rows of some tasks."""
-        if self._context.in_process:
+        if self._context.scene is not None:
             return [None] * len(changes)
         return await self._reader.orders(await self._recent_view(), changes)
 

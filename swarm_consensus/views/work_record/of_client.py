@@ -4,13 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
-from swarm_consensus.client import AsyncioSwarmClient, SwarmClientError
+from swarm_consensus.core.client.errors import SwarmClientError
 from swarm_consensus.views.history.reader import EventLogError, EventLogReader
 from swarm_consensus.views.values import SwarmView
 from swarm_consensus.views.work_record.documents import WorkHistory
 from swarm_consensus.views.work_record.reader import WorkRecordReader
+
+if TYPE_CHECKING:
+    from swarm_consensus.client import AsyncioSwarmClient
 
 
 @dataclass(frozen=True)
@@ -26,9 +29,9 @@ class ClientWorkRecord:
 
 
 def reader_for(
-    client: AsyncioSwarmClient, view: SwarmView, namespace_of: Callable[[str], str] = str
+    client: AsyncioSwarmClient, view: SwarmView, namespace_of: Callable[[str], str]
 ) -> ClientWorkRecord:
-    """Return the record of the robots in a snapshot; by default, their names are namespaces."""
+    """Return the record of the robots in a snapshot."""
 
     async def read(robot: str, stream: str, **arguments: Any) -> Any:
         try:

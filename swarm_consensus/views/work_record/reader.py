@@ -11,7 +11,7 @@ import time
 from typing import TypeVar
 
 from swarm_consensus.features.missions.protocol.events import MissionStatus
-from swarm_consensus.features.work_record.entries import MissionEntry, OrderEntry, StopEntry
+from swarm_consensus.features.work_record.entries import MissionStatusEntry, OrderEntry, StopEntry
 from swarm_consensus.views.history.reader import EventLogError, EventLogReader
 from swarm_consensus.views.text import NO_ROBOT
 from swarm_consensus.views.values import RobotRow, SwarmView
@@ -236,7 +236,7 @@ async def _rows(
         entry = merged.entry
         if not since_s <= merged.time_s < until_s:
             continue
-        if isinstance(entry, MissionEntry):
+        if isinstance(entry, MissionStatusEntry):
             # A change of the awaited signals leaves the status as it was.
             if mission_statuses.get(entry.name) == entry.status and entry.status not in _CLOSED:
                 continue

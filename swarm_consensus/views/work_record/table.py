@@ -17,7 +17,7 @@ from swarm_consensus.features.work_record.entries import (
     ControlEntry,
     FindingEntry,
     GapEntry,
-    MissionEntry,
+    MissionStatusEntry,
     OrderEntry,
     RequesterEntry,
     StopEntry,
@@ -53,7 +53,7 @@ class MergedEntry:
     @property
     def is_change(self) -> bool:
         """Whether it is a change of the fleet's state, and so has no other time of its own."""
-        return isinstance(self.entry, OrderEntry | MissionEntry | ControlEntry)
+        return isinstance(self.entry, OrderEntry | MissionStatusEntry | ControlEntry)
 
     @property
     def time_s(self) -> float:
@@ -113,7 +113,7 @@ class EntryTable:
         match entry := merged.entry:
             case OrderEntry():
                 return self._order_row(merged, entry)
-            case MissionEntry():
+            case MissionStatusEntry():
                 row = HistoryRow(time=time, kind='mission', name=entry.name, status=entry.status)
                 row.asked_by = entry.asked_by
                 row.reason = entry.reason
@@ -207,7 +207,7 @@ def _identity(entry: AnyEntry) -> object:
             return entry.code, entry.robot, entry.cleared, entry.seen_ms, entry.text
         case OrderEntry():
             detail: object = entry.name, entry.added
-        case MissionEntry():
+        case MissionStatusEntry():
             detail = entry.name, entry.status
         case ControlEntry():
             detail = entry.name, entry.action

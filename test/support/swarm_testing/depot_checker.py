@@ -78,8 +78,10 @@ class DepotChecker:
             rows = [x for x in history.items if x.kind == 'order' and x.name == task.name]
             (row,) = (each for each in rows if each.index == task.changed_index)
             assert row.status == task.status.name and row.ordered_at <= row.ended_at, row
-            if row.status == 'DONE':
-                assert row.ordered_at <= row.started_at <= row.ended_at and row.robots, row
+            # A person may say that a load is delivered which no robot has begun to carry.
+            if row.status == 'DONE' and not row.reason.startswith('a person says'):
+                assert row.started_at and row.robots, row
+                assert row.ordered_at <= row.started_at <= row.ended_at, row
 
     def is_far_from_step(self, task):
         """Return whether the robot of a transport is far from the place of its step."""

@@ -44,7 +44,7 @@ class WorkRecords(Observer):
         self._world = world
         self._settings = settings
         self._directory = TemporaryDirectory()
-        self._picture = Picture()
+        self._statuses = {}
         self.streams = {}
         for robot in world.robots:
             self.replace_disk(robot)
@@ -77,7 +77,7 @@ class WorkRecords(Observer):
     def stepped(self, now_ns, robot, outputs):
         for output in outputs:
             if isinstance(output, StatusReport):
-                self._picture.tell_status(output.status, now_ns)
+                self._statuses[robot] = output.status
             elif isinstance(output, JsonRecords):
                 wall_ns = (START_S + self.ahead_s.get(robot, 0)) * SECOND + now_ns
                 self.streams[robot].append([json_append(output, wall_ns)], wall_ns)
@@ -89,7 +89,12 @@ class WorkRecords(Observer):
         return WorkRecordReader(EventLogReader(self._read))
 
     def view(self):
-        return self._picture.look(self._world.now_ns)
+        """Return a snapshot in which each running robot is heard, whatever its status period."""
+        picture = Picture()
+        for robot, status in self._statuses.items():
+            if self._world.up(robot):
+                picture.tell_status(status, self._world.now_ns)
+        return picture.look(self._world.now_ns)
 
     def history(self, since_s=0.0, until_s=None, reader=None):
         return asyncio.run((reader or self.new_reader()).history(self.view(), since_s, until_s))

@@ -55,7 +55,7 @@ from swarm_consensus.features.work_record.entries import (
     RELEASE_STOP,
     AnyEntry,
     ControlEntry,
-    MissionEntry,
+    MissionStatusEntry,
     OrderEntry,
 )
 
@@ -93,10 +93,10 @@ class WorkChanges:
             entries.append(entry)
         return entries
 
-    def _missions(self, command: AnyCommand) -> Iterator[MissionEntry]:
+    def _missions(self, command: AnyCommand) -> Iterator[MissionStatusEntry]:
         for row in self._state.progressed_missions:
             asked_by = f'mission {row.parent}' if row.parent else _schedule(command)
-            yield MissionEntry(
+            yield MissionStatusEntry(
                 name=row.mission, status=row.status.name, reason=_reason(row), asked_by=asked_by
             )
 

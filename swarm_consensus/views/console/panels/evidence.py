@@ -6,7 +6,6 @@ import re
 
 from aiohttp import web
 
-from swarm_consensus.views.console.event_log import event_log_reader
 from swarm_consensus.views.console.panel import Collections, Panel, PanelContext
 from swarm_consensus.views.console.web_requests import json_response, refusal
 from swarm_consensus.views.evidence.current_answers import current_answers
@@ -14,6 +13,7 @@ from swarm_consensus.views.evidence.decisions import explain_decision
 from swarm_consensus.views.evidence.ids import DecisionId
 from swarm_consensus.views.evidence.lists import current_beliefs, decision_lists
 from swarm_consensus.views.evidence.objects import explain_object
+from swarm_consensus.views.history.reader import EventLogReader
 from swarm_consensus.views.values import SwarmView
 
 
@@ -22,7 +22,7 @@ class EvidencePanel(Panel):
 
     def __init__(self, context: PanelContext) -> None:
         super().__init__(context)
-        self._reader = event_log_reader(context)
+        self._reader = EventLogReader(context.read_stream)
 
     def collections(self, view: SwarmView) -> Collections:
         """Return whether the robots have the same answer, by subject."""

@@ -18,12 +18,11 @@ from rclpy.serialization import deserialize_message
 from swarm_consensus.core.health.machine import MACHINE, MachineReport
 from swarm_consensus.core.node.consensus_diagnostics import parse_diagnostic_extras
 from swarm_consensus.features.dispatch.messages import PAGE_ITEMS_MAX
-from swarm_consensus.views.console.event_log import NO_EVENT_LOG, event_log_reader
-from swarm_consensus.views.console.panel import Panel, PanelContext
+from swarm_consensus.views.console.panel import NO_EVENT_LOG, Panel, PanelContext
 from swarm_consensus.views.console.web_requests import json_response, refusal
 from swarm_consensus.views.history.events import LISTED_STREAMS, event_page
 from swarm_consensus.views.history.moment import poses_at, shared_layer_at
-from swarm_consensus.views.history.reader import EventLogError
+from swarm_consensus.views.history.reader import EventLogError, EventLogReader
 from swarm_consensus.views.history.sources import HistoryNote, HistorySource, RobotClocks
 from swarm_consensus.views.http.resources.history import csv_response
 from swarm_consensus.views.text import NO_ROBOT
@@ -46,7 +45,7 @@ class HistoryPanel(Panel):
 
     def __init__(self, context: PanelContext) -> None:
         super().__init__(context)
-        self._reader = event_log_reader(context)
+        self._reader = EventLogReader(context.read_stream)
         self._clocks = RobotClocks()
 
     def listen(self, node: Node) -> None:

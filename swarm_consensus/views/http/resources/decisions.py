@@ -11,12 +11,12 @@ from swarm_consensus.core.client.decision_watch.changes import has_support_age
 from swarm_consensus.core.client.values import Decision
 from swarm_consensus.core.decisions.types import ANY_REVISION, Level
 from swarm_consensus.features.dispatch.documents import InputDocument, MayBeStale, about
-from swarm_consensus.views.console.event_log import event_log_reader
 from swarm_consensus.views.decision_log import line_of
 from swarm_consensus.views.evidence.decision_lookup import heard_robots
 from swarm_consensus.views.evidence.decisions import explain_line
 from swarm_consensus.views.evidence.explanation import EvidenceQuality
 from swarm_consensus.views.evidence.ids import DecisionId
+from swarm_consensus.views.history.reader import EventLogReader
 from swarm_consensus.views.http.backend import SWARM_TIMEOUT_S
 from swarm_consensus.views.http.call import KEY_HEADER, AllowStale, ApiCall, LongName
 from swarm_consensus.views.http.operation import operation
@@ -133,7 +133,8 @@ async def _document(call: ApiCall, robot: str, decision: Decision, stale: bool) 
     # `stamp_ns` is the time of the read, not of the decision, so the key has no time.
     key = DecisionId(0, robot, line.level, line.revision, line.subject)
     heard = heard_robots(await call.swarm.view())
-    found = await explain_line(event_log_reader(call.swarm.context), heard, key, line)
+    reader = EventLogReader(call.swarm.context.read_stream)
+    found = await explain_line(reader, heard, key, line)
     beliefs = [
         BeliefDocument(testimony.robot, testimony.label, testimony.probability)
         for testimony in found.testimonies

@@ -101,7 +101,7 @@ LOADED_BY = {
     'robust': ['core.fusion.protocol.robust'],
 }
 # These have no idle state: the loader creates them only when they are in use.
-ACTIVE_ONCE_LOADED = ('controls', 'rollout')
+ACTIVE_ONCE_LOADED = ('controls', 'rollout', 'work_record')
 NEVER_LOADED = [f'features.{name}.runtime.feature' for name in ('models', 'objects', 'event_log')]
 
 

@@ -231,7 +231,7 @@ def test_period_fails_if_it_is_too_long_or_no_robot_answers(site_of, monkeypatch
     with pytest.raises(stream.PeriodTooLongError, match='choose a shorter one'):
         site.record.history()
     site.world.crash('r1')
-    with pytest.raises(EventLogError, match='r1: no answer'):
+    with pytest.raises(EventLogError, match='no robot is heard'):
         site.record.history()
 
 

@@ -9,11 +9,11 @@ import sys
 import time
 from typing import TYPE_CHECKING, Any
 
-from swarm_consensus.cli._support.observing import ask_observed
 from swarm_consensus.core.base.quantities import read_time
 from swarm_consensus.core.cli.arguments import file_name, seconds
 from swarm_consensus.core.cli.asking import add_file_arguments, add_swarm_argument
 from swarm_consensus.core.cli.printing import escaped, print_bytes, print_json
+from swarm_consensus.views.live.observing import ask_observed
 
 if TYPE_CHECKING:
     from collections.abc import Callable
