@@ -42,8 +42,8 @@ PLACES_MAX = 200
 # A write at the turn of the hour moves up to this much time to the other hour.
 HOUR_EDGE_S = 30
 UNKNOWN = 'unknown'
-# The positions are part of /api/shift, so a new share goes at the end.
-SHARES = WORKING, WAITING, QUEUEING, CHARGING, IDLE, UNAVAILABLE, UNKNOWN, PERSON
+# These seven are released as an array of /api/shift.
+SHARES = WORKING, WAITING, QUEUEING, CHARGING, IDLE, UNAVAILABLE, UNKNOWN
 _WAIT_CAUSES = {WAITING: 'in traffic', QUEUEING: 'for a charger', PERSON: 'for a person'}
 _NO_FIGURES = 'no figures: nav_worker stores them once a minute, if the swarm has a site'
 _OTHER_ENDS = 'failed', 'cancelled', 'expired'
@@ -57,6 +57,7 @@ class ShiftRobot:
     :param done: the orders that are done; without `orders`, the workers' own count.
     :param failed: the failed attempts.
     :param shares: the fractions of its time, in the order of SHARES.
+    :param person: the part of the share UNAVAILABLE in which it has waited for a person.
     :param orders: None without a record of work.
     """
 
@@ -64,7 +65,14 @@ class ShiftRobot:
     done: int
     failed: int
     shares: tuple[float, ...]
+    person: float
     orders: OrderCounts | None
+
+    @property
+    def shown_shares(self) -> dict[str, float]:
+        """The shares by name, with the waits for a person apart."""
+        shares = dict(zip(SHARES, self.shares, strict=True))
+        return shares | {UNAVAILABLE: shares[UNAVAILABLE] - self.person, PERSON: self.person}
 
 
 # The dashboard receives these three rows as JSON arrays, in the order of their fields.
@@ -298,23 +306,26 @@ class _Period:
         return sum(max(0, min(end_s, last_s) - first_s) for end_s in self._ends_s.values())
 
 
-def _shares(figures: ShiftFigures, expected_s: int) -> tuple[float, ...]:
-    """Return the fractions of SHARES; the expected time without figures is unknown."""
+def _shares(figures: ShiftFigures, expected_s: int) -> dict[str, float]:
+    """Return the fraction of each activity; the expected time without figures is unknown."""
     times_s = {activity: figures.seconds[activity] for activity in ACTIVITIES}
     known_s = sum(times_s.values())
     # Without any figures, the whole time is unknown, however short it is.
     times_s[UNKNOWN] = max(0, expected_s - known_s) if known_s else 1
-    return tuple(times_s[share] / (known_s + times_s[UNKNOWN]) for share in SHARES)
+    return {share: time_s / (known_s + times_s[UNKNOWN]) for share, time_s in times_s.items()}
 
 
 def _robot_row(
     name: str, figures: ShiftFigures, expected_s: int, orders: OrderCounts | None
 ) -> ShiftRobot:
+    shares = _shares(figures, expected_s)
+    shares[UNAVAILABLE] += shares[PERSON]
     return ShiftRobot(
         name,
         done=figures.counts[DONE] if orders is None else orders.done,
         failed=figures.counts[FAILED],
-        shares=_shares(figures, expected_s),
+        shares=tuple(shares[each] for each in SHARES),
+        person=shares[PERSON],
         orders=orders,
     )
 
@@ -384,9 +395,9 @@ def _place_lines(places: Sequence[ShiftPlace]) -> list[str]:
 def _robot_table(rows: Sequence[ShiftRobot]) -> list[str]:
     width = max(9, *[len(row.robot) for row in rows])
     ends = _OTHER_ENDS if rows[-1].orders else ()
-    lines = [f'{"robot":{width}}  done  {"  ".join((*SHARES, *ends))}']
+    lines = [f'{"robot":{width}}  done  {"  ".join((*SHARES, PERSON, *ends))}']
     for row in rows:
-        shares = zip(SHARES, row.shares, strict=True)
+        shares = row.shown_shares.items()
         cells = ''.join(f'{share:{len(title) + 2}.0%}' for title, share in shares)
         cells += ''.join(f'{getattr(row.orders, end):{len(end) + 2}}' for end in ends)
         lines.append(f'{row.robot:{width}} {row.done:5}{cells}')

@@ -8,7 +8,7 @@ import { page } from './router.js';
 import { collection } from './store.js';
 
 // The order of the API, and that of the page.
-const SHARES = ['working', 'waiting', 'queueing', 'charging', 'idle', 'unavailable', 'unknown', 'person'];
+const SHARES = ['working', 'waiting', 'queueing', 'charging', 'idle', 'unavailable', 'unknown'];
 const SHOWN = ['working', 'person', 'waiting', 'queueing', 'charging', 'idle', 'unavailable', 'unknown'];
 const TITLES = { person: 'waiting for a person', waiting: 'waiting in traffic' };
 const WAITS = { waiting: 'Waiting in traffic', queueing: 'Queueing for a charger', person: 'Waiting for a person' };
@@ -45,8 +45,10 @@ function cards({ start_s: start, end_s: end, total, per_hour: rate, robots, hour
   const counts = (orders) => ends.map((name) => `${orders[name.toLowerCase()]}`);
   const hourRow = ([at, done, unknown], index) => row(at,
     [time(at), `${done}`, ...counts(hourOrders[index]), bar([['working', done / most]]), percent(unknown)]);
-  function robotRow({ robot, done, orders, shares }, index) {
-    const parts = SHOWN.map((name) => [name, shares[SHARES.indexOf(name)]]);
+  function robotRow({ robot, done, orders, shares, person }, index) {
+    const named = Object.fromEntries(SHARES.map((name, at) => [name, shares[at]]));
+    Object.assign(named, { person, unavailable: named.unavailable - person });
+    const parts = SHOWN.map((name) => [name, named[name]]);
     return row(index, [robot, `${done}`, ...counts(orders), bar(parts), ...parts.map(([, share]) => percent(share))]);
   }
   return [

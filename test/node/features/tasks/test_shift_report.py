@@ -102,7 +102,7 @@ def test_fast_world_shows_charging_schedules_the_shift_and_only_poor_links(floor
             rows = {each['robot']: each['shares'] for each in json.load(response)['robots']}
         # These two have only their own figures, of a minute in which all needed the one charger.
         for shares in rows['robot_2'], rows['robot_3']:
-            working, _, queueing, charging, idle, _, unknown, _ = shares
+            working, _, queueing, charging, idle, _, unknown = shares
             assert queueing + charging > 0.01 > working + idle and unknown > 0.97
         with console_page(url.rstrip('/')) as page:
             page.wait_for_selector('#robots li:has-text("charging"):has-text("battery")')

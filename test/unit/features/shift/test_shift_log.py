@@ -102,11 +102,12 @@ def test_dashboard_receives_hours_waits_and_places_as_arrays():
     assert sent['places'] == [[3, -2, 65, '']]
 
 
-def test_wait_for_a_person_follows_the_released_shares():
+def test_wait_for_a_person_is_no_work_and_keeps_the_seven_released_shares():
     hall = Hall('a')
     hall.robots[0].doing = 'person'
     hall.run(70)
-    assert hall.summary().total.shares == (0, 0, 0, 0, 0, 0, 0, 1)
+    total = hall.summary().total
+    assert (total.shares, total.person) == ((0, 0, 0, 0, 0, 1, 0), 1)
     assert hall.summary().hours[0].unknown == 0
     assert 'waiting   65 s for a person' in '\n'.join(hall.summary().lines())
 
