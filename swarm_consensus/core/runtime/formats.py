@@ -51,6 +51,8 @@ _SHARED = {
     PLACEMENT_FORMAT: ('core',),
     # Adds fields to a command of format 28.
     33: ('rollout',),
+    # Adds fields to a command of format 27.
+    34: ('dispatch',),
 }
 
 

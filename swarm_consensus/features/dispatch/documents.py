@@ -34,7 +34,6 @@ WorkName = Annotated[OptionalName, Meta(min_length=1)]
 Coordinate = Annotated[float, Meta(ge=-limits.NUMBER_MAX, le=limits.NUMBER_MAX)]
 _Amount = Annotated[float, Meta(ge=0, le=limits.NUMBER_MAX)]
 _Time = Annotated[datetime, Meta(tz=True)] | None
-_DELAYED = 'with an offset. Any time that the swarm then spends without a leader delays it.'
 MayBeStale = Annotated[bool, about('If false, every acknowledged change is included.')]
 _LastEventId = Annotated[str, about('The events after this id have all later changes.')]
 _RecordedTime = Annotated[
@@ -96,9 +95,9 @@ class NewTask(InputDocument):
     opens_in: Annotated[_Amount, about('Seconds until its earliest start.')] = 0.0
     closes_in: Annotated[_Amount, about('Seconds until its latest start; 0: no limit.')] = 0.0
     deadline_in: Annotated[_Amount, about('Seconds until its latest end; 0: no limit.')] = 0.0
-    opens_at: Annotated[_Time, about(f'Its earliest start, {_DELAYED}')] = None
-    closes_at: Annotated[_Time, about(f'Its latest start, {_DELAYED}')] = None
-    deadline_at: Annotated[_Time, about(f'Its latest end, {_DELAYED}')] = None
+    opens_at: Annotated[_Time, about('Its earliest start, with an offset.')] = None
+    closes_at: Annotated[_Time, about('Its latest start, with an offset.')] = None
+    deadline_at: Annotated[_Time, about('Its latest end, with an offset.')] = None
     group: Annotated[OptionalName, about('The tasks of a group run by their `order`.')] = ''
     order: Annotated[int, Meta(ge=0, le=limits.ORDER_MAX)] = 0
     confirm_pickup: Annotated[bool, about('The robot waits there for a confirmation.')] = False

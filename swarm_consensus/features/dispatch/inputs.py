@@ -7,8 +7,10 @@ import json
 
 import msgspec
 
+from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.features.dispatch.documents import NewTask, SentTask, plain_place
+from swarm_consensus.features.dispatch.protocol.dates import TaskDates
 from swarm_consensus.features.dispatch.protocol.table import HASH_BYTES, Dispatch
 from swarm_consensus.features.missions.protocol.operations import BeginMission
 from swarm_consensus.features.tasks.client.places import task_place
@@ -93,6 +95,13 @@ def task_addition(core: Core, name: str, given: SentTask) -> AddTaskWithTerms | 
     locations = locations_of(core)
     places = tuple(task_place(plain_place(x), locations) for x in (given.at, given.to) if x)
     return AddTaskWithTerms(AddTaskWithPlaces(add, places, data, given.priority), terms)
+
+
+def task_dates(given: NewTask) -> TaskDates | None:
+    """Return the limits that are dates, if there are any."""
+    times = (given.opens_at, given.closes_at, given.deadline_at)
+    dates_ms = [max(0, round(each.timestamp() * MS_PER_S)) if each else 0 for each in times]
+    return TaskDates(*dates_ms) if any(dates_ms) else None
 
 
 def _unplaced_task(name: str, given: SentTask) -> Task:

@@ -23,6 +23,7 @@ from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.features.dispatch.inputs import (
     mission_operation,
     task_addition,
+    task_dates,
     task_hash,
     task_input,
 )
@@ -38,6 +39,7 @@ from swarm_consensus.features.dispatch.messages import (
     WorkReadResponse,
 )
 from swarm_consensus.features.dispatch.pages import read_page
+from swarm_consensus.features.dispatch.protocol.dates import DATES_FORMAT
 from swarm_consensus.features.dispatch.protocol.journal import EVENT_ID_PATTERN, JournalKind
 from swarm_consensus.features.dispatch.protocol.table import (
     Dispatch,
@@ -156,7 +158,11 @@ class DispatchFeature(Feature):
         result = self._table.existing(self._state, JournalKind.TASK, request.name, request_hash)
         if is_current and result:
             return result
-        return Dispatch(task_addition(self._core, request.name, given), request_hash)
+        addition = task_addition(self._core, request.name, given)
+        dates = task_dates(given)
+        if dates and self._state.format < DATES_FORMAT:
+            raise ValueError(NEEDS_UPDATE.format('the dates of tasks', DATES_FORMAT))
+        return Dispatch(addition, request_hash, dates)
 
     def _response(
         self, key: int, status: Status, reason: str, result: DispatchResult | None

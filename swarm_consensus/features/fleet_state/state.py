@@ -39,6 +39,7 @@ from swarm_consensus.features.missions.protocol.operations import (
 )
 from swarm_consensus.features.tasks.protocol.book import TaskBook
 from swarm_consensus.features.tasks.protocol.commands import (
+    LimitCommand,
     ObjectTaskCommand,
     TaskCommand,
     TaskWithDataCommand,
@@ -58,6 +59,7 @@ from swarm_consensus.features.tasks.protocol.operations import (
     AddTaskAtObject,
     AddTaskWithData,
     CancelTask,
+    LimitTasks,
     Report,
     TaskResult,
     TaskResultStatus,
@@ -81,6 +83,7 @@ _COMMAND_OF: dict[type, Callable[..., OperationCommand]] = {
     AddTaskWithPlaces: ItineraryCommand,
     AddTaskWithTerms: ControlCommand,
     AddTaskAtObject: ObjectTaskCommand,
+    LimitTasks: LimitCommand,
 }
 _BookCommand = TaskCommand | TaskWithDataCommand | ObjectTaskCommand
 _ADDITIONS = (AddTask, AddTaskWithData, AddTaskAtObject, BeginMission, Signal)
@@ -187,6 +190,9 @@ class FleetState(ReplicatedState):
             result, tasks, events = apply_with_keys(
                 self.tasks, self.keyvalue, self.index, command.operation
             )
+        elif isinstance(command, LimitCommand):
+            result, tasks = self.tasks.limit(self.index, leases.time_ms, command.operation)
+            events = ()
         else:
             return super()._execute_operation(command)
         changed = result.status is TaskResultStatus.DONE

@@ -10,6 +10,8 @@ from swarm_consensus.core.graph.name import service
 FORMAT = 22
 # The number of `ScheduleCommand` in the log.
 COMMAND = 20
+# That of `DispatchCommand`; the dates of tasks need the agreed time too.
+_DISPATCH_COMMAND = 23
 
 _READ = Right('read_schedules', Use.PUBLIC, 'See schedules.')
 _DEFINE = Right('define_schedule', Use.CHANGE, 'Schedule any mission or task; delete schedules.')
@@ -19,12 +21,15 @@ _OPERATE = Right('operate_schedule', Use.CHANGE, 'Pause, resume and trigger a sc
 def _needed(core: Any) -> bool:
     if core.config.features['schedules'].specs:
         return True
-    return bool(core.state.of(core.state.types[COMMAND]).rows)
+    state = core.state
+    return bool(
+        state.of(state.types[COMMAND]).rows or state.of(state.types[_DISPATCH_COMMAND]).dated
+    )
 
 
 MANIFEST = manifest.Manifest(
     name='schedules',
-    requires=('missions', 'site', 'tasks'),
+    requires=('dispatch', 'missions', 'site', 'tasks'),
     findings='finding_kinds',
     consensus_settings=manifest.NodeSettings('settings:SchedulesSettings'),
     messages=(manifest.MessageKind(136, 'protocol.clock:ClockReading', format=FORMAT),),

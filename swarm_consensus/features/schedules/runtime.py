@@ -41,6 +41,7 @@ from swarm_consensus.features.schedules.protocol.table import (
 )
 from swarm_consensus.features.schedules.settings import SchedulesSettings
 from swarm_consensus.features.schedules.stuck_runs import StuckRuns
+from swarm_consensus.features.schedules.task_dates import DateKeeper
 
 # A robot reads its wall clock at this interval, and a voter also sends it.
 READING_INTERVAL_NS = 2 * SECOND
@@ -79,6 +80,7 @@ class ScheduleFeature(Feature):
         settings = core.config.of(SchedulesSettings)
         self._core = core
         self._stuck_runs = StuckRuns(core)
+        self._dates = DateKeeper(core)
         # The schedules of this robot's swarm.yaml by name, and their checksum.
         self._file_specs: dict[str, table.ScheduleSpec] = dict(settings.specs)
         self._file_digest = settings.digest
@@ -96,7 +98,8 @@ class ScheduleFeature(Feature):
 
     @property
     def _used(self) -> bool:
-        return bool(self._file_specs or self._table.rows) and self._core.state.format >= FORMAT
+        has_times = self._file_specs or self._table.rows or self._dates.is_needed
+        return bool(has_times) and self._core.state.format >= FORMAT
 
     def handle(self, request: messages.ScheduleInput, now_ns: int, outputs: list[Output]) -> None:
         """Take the wall clock, list the schedules, or propose a change."""
@@ -133,6 +136,8 @@ class ScheduleFeature(Feature):
         if core.raft.leader == core.config.robot and core.raft.has_quorum:
             for change in self._due_changes(now_ns):
                 self._propose(change)
+            if clock_ms := self._clock.time_ms(now_ns // MILLISECOND):
+                self._dates.check(clock_ms)
 
     def ticks_until_due(self, now_ns: int) -> int:
         """Return the ticks until the next check."""
@@ -266,6 +271,9 @@ class ScheduleFeature(Feature):
         if rows and not self._clock.agreed and self._core.raft.has_quorum:
             effect = 'wait' if time_ms is None else 'follow the last agreed time'
             text = f'no majority of the voters agrees on the time, so schedules {effect}'
+            yield SCHEDULE_CLOCK.finding(text, 'set their clocks')
+        elif self._dates.is_needed and time_ms is None and self._core.raft.has_quorum:
+            text = 'no majority of the voters agrees on the time, so tasks may miss their dates'
             yield SCHEDULE_CLOCK.finding(text, 'set their clocks')
         elif time_ms and (ahead := [row for row in rows if _is_ahead(row, time_ms)]):
             passed = table.utc_text(ahead[0].passed_ms)

@@ -4,24 +4,24 @@ from __future__ import annotations
 
 import argparse
 from collections.abc import Awaitable, Callable
-from datetime import datetime
+from functools import partial
 import math
 import sys
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from swarm_consensus.core.cli.arguments import date_time, metres, place_or_name, quantity, seconds
 from swarm_consensus.core.cli.asking import add_robot_actions, ask, exit_code
 from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.features.tasks.client.explanations import TaskTexts, if_available, obstacle
-from swarm_consensus.features.tasks.client.places import itinerary_text
+from swarm_consensus.features.tasks.client.places import is_object_id, itinerary_text
 from swarm_consensus.features.tasks.protocol.itinerary import (
     DROPOFF,
     PICKUP,
     Itinerary,
     LoadResolution,
 )
-from swarm_consensus.features.tasks.time_limits import relative_limits
+from swarm_consensus.features.tasks.time_limits import ABSOLUTE_LIMITS
 
 if TYPE_CHECKING:
     from swarm_consensus.features.tasks.client.methods import AsyncioTasks
@@ -98,7 +98,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
             f'{flag}-at',
             type=date_time,
             metavar='TIME',
-            help=f'{limit}, such as 2026-01-05T06:00 (local time); time without a leader delays it',
+            help=f'{limit}, such as 2026-01-05T06:00 (local time)',
         )
     add.add_argument(
         '--group', default='', help='group whose tasks run in the order given by --order'
@@ -178,12 +178,13 @@ def run(arguments: argparse.Namespace) -> int:
     question = _QUESTIONS[arguments.action]
     waits = arguments.action == 'add' and (arguments.wait or arguments.wait_timeout is not None)
     done = '' if waits else _DONE.get(arguments.action, '').format(arguments.task)
+    if arguments.action == 'add' and any(getattr(arguments, x) for x in ABSOLUTE_LIMITS.values()):
+        return ask(arguments, partial(_add_with_dates, arguments), done=done)
     return ask(arguments, lambda client: question(arguments, client.tasks), done=done)
 
 
 async def _add(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
     try:
-        limits = relative_limits(arguments, datetime.now().astimezone())
         outcome = await client.add(
             arguments.task,
             arguments.x,
@@ -196,9 +197,9 @@ async def _add(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
             payload=arguments.payload,
             capabilities=arguments.capability,
             robots=arguments.robots,
-            opens_in=limits['opens_in'],
-            closes_in=limits['closes_in'],
-            deadline_in=limits['deadline_in'],
+            opens_in=arguments.opens_in,
+            closes_in=arguments.closes_in,
+            deadline_in=arguments.deadline_in,
             group=arguments.group,
             order=arguments.order,
             priority=arguments.priority,
@@ -215,7 +216,40 @@ async def _add(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
         return _EXIT_MISUSE
     if not outcome.done:
         return exit_code(outcome)
-    if why := outcome.reason or await _missing_equipment(arguments, client):
+    return await _follow(arguments, client, outcome.reason)
+
+
+async def _add_with_dates(arguments: argparse.Namespace, client: Any) -> int:
+    """Add a task with the fields of the HTTP API, since no other request has dates."""
+    plain = ('work', 'worth', 'payload', 'robots', 'group', 'order', 'priority', 'confirm_timeout')
+    fields = {name: getattr(arguments, name) for name in (*plain, *ABSOLUTE_LIMITS, 'data')}
+    for name in ABSOLUTE_LIMITS.values():
+        if date := getattr(arguments, name):
+            fields[name] = date.isoformat()
+    at = place_or_name(arguments.at) or arguments.pickup or (arguments.x, arguments.y, arguments.z)
+    if isinstance(at, str) and is_object_id(at):
+        fields['object'] = at
+    else:
+        fields['at'] = _place_field(at)
+    fields |= {
+        'to': _place_field(arguments.to) or None,
+        'capabilities': arguments.capability,
+        'robot': arguments.by,
+        'confirm_pickup': PICKUP in arguments.confirm,
+        'confirm_dropoff': DROPOFF in arguments.confirm,
+        'attempts_max': arguments.attempts,
+    }
+    outcome = await client.dispatch.add(arguments.task, fields, timeout=arguments.timeout)
+    return exit_code(outcome) or await _follow(arguments, client.tasks, outcome.reason)
+
+
+def _place_field(place: str | tuple[float, ...]) -> str | dict[str, float]:
+    return place if isinstance(place, str) else dict(zip('xyz', place, strict=False))
+
+
+async def _follow(arguments: argparse.Namespace, client: AsyncioTasks, warning: str) -> int:
+    """Say why an added task waits, and wait for its end if the user has asked for that."""
+    if why := warning or await _missing_equipment(arguments, client):
         print(escaped(f'the task was added, but waits: {why}'), file=sys.stderr)
     if arguments.wait_timeout is not None:
         return await _wait(client, arguments.task, arguments.wait_timeout)

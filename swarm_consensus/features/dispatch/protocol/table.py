@@ -18,6 +18,12 @@ from swarm_consensus.core.state.replicated_type import (
     OperationOutcome,
     ReplicatedType,
 )
+from swarm_consensus.features.dispatch.protocol.dates import (
+    DATES_FORMAT,
+    DatedTask,
+    TaskDates,
+    corrected_limits,
+)
 from swarm_consensus.features.dispatch.protocol.journal import (
     EVENTS_MAX,
     NOT_RECORDED,
@@ -36,7 +42,12 @@ from swarm_consensus.features.missions.protocol.operations import BeginMission
 from swarm_consensus.features.missions.protocol.rows import MissionRow
 from swarm_consensus.features.tasks.protocol.book import ENDED_MAX, TASKS_MAX
 from swarm_consensus.features.tasks.protocol.control_values import AddTaskWithTerms
-from swarm_consensus.features.tasks.protocol.operations import AddTaskAtObject, TaskResultStatus
+from swarm_consensus.features.tasks.protocol.operations import (
+    AddTaskAtObject,
+    LimitTasks,
+    TaskLimits,
+    TaskResultStatus,
+)
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
 
 HASH_BYTES = 16
@@ -61,13 +72,23 @@ class Dispatch:
         NewWork, Kinds(((1, AddTaskWithTerms), (2, AddTaskAtObject), (3, BeginMission)))
     ]
     request_hash: _Hash
+    dates: Annotated[TaskDates | None, Bounds(omit_zero=True)] = None
 
 
 @value
 class DispatchCommand(OperationCommand):
-    """Log command of dispatch. Without an operation, it only starts the journal."""
+    """
+    Log command of dispatch. Without an operation, it starts the journal.
+
+    :param clock_ms: the wall clock of most voters, by which the limits of tasks are corrected.
+    """
 
     operation: Dispatch | None
+    clock_ms: Annotated[int, Bounds(maximum=2**53, omit_zero=True)] = 0
+
+    def operation_format(self) -> int:
+        """Return the first format that has the operation."""
+        return DATES_FORMAT if self.clock_ms or (self.operation and self.operation.dates) else 1
 
 
 @value
@@ -92,16 +113,21 @@ class WorkReceipt:
 
 @value
 class DispatchImage:
-    """State image of the table; receipts are sorted by kind and name."""
+    """State image of the table; receipts are sorted by kind and name, and `dated` by name."""
 
     created: int
     receipts: Annotated[tuple[WorkReceipt, ...], Bounds(length_max=_RECEIPTS_MAX)]
     first_event: int
     events: Annotated[tuple[JournalRow, ...], Bounds(length_max=EVENTS_MAX)]
+    dated: Annotated[tuple[DatedTask, ...], Bounds(length_max=TASKS_MAX, omit_zero=True)] = ()
 
 
 class DispatchTable(ReplicatedType):
-    """Replicated state of dispatch; `state` is the `ReplicatedState` that contains it."""
+    """
+    Replicated state of dispatch; `state` is the `ReplicatedState` that contains it.
+
+    :ivar dated: the live tasks that have dates, by name.
+    """
 
     command = DispatchCommand
     outcome = DispatchResult
@@ -109,6 +135,7 @@ class DispatchTable(ReplicatedType):
 
     def __init__(self) -> None:
         self.journal = WorkJournal()
+        self.dated: dict[str, DatedTask] = {}
         self._receipts: dict[tuple[JournalKind, str], WorkReceipt] = {}
         self._created = 0
 
@@ -124,6 +151,11 @@ class DispatchTable(ReplicatedType):
             return DispatchResult(TaskResultStatus.DONE, receipt.index, repeated=True)
         return DispatchResult(TaskResultStatus.EXISTS)
 
+    def late_limits(self, state: Any, clock_ms: int) -> tuple[TaskLimits, ...]:
+        """Return the limits that a command with this wall clock would set."""
+        now_ms = state.keyvalue.leases.time_ms
+        return tuple(corrected_limits(self.dated, state.tasks, now_ms, clock_ms))
+
     def apply_with_state(
         self, state: Any, command: DispatchCommand, perform: Callable[[Any], Any]
     ) -> tuple[DispatchResult, bool]:
@@ -132,6 +164,8 @@ class DispatchTable(ReplicatedType):
             self.journal.append(
                 JournalRow(JournalKind.GAP, state.index, _check(state), NOT_RECORDED)
             )
+        if command.clock_ms:
+            perform(LimitTasks(self.late_limits(state, command.clock_ms)))
         if (operation := command.operation) is None:
             return DispatchResult(TaskResultStatus.DONE, state.index), True
         kind, name = _identity(operation.work)
@@ -143,6 +177,8 @@ class DispatchTable(ReplicatedType):
             return DispatchResult(TaskResultStatus.FULL), False
         receipt = WorkReceipt(kind, name, serial, state.index, operation.request_hash)
         self._receipts[kind, name] = receipt
+        if operation.dates and kind is JournalKind.TASK:
+            self.dated[name] = DatedTask(name, serial, operation.dates)
         self._created += 1
         if self._created % PRUNE_EVERY == 0:
             self._receipts = {
@@ -159,6 +195,8 @@ class DispatchTable(ReplicatedType):
         if self.journal.rows:
             for record in tasks:
                 self.journal.append(task_event(state, record))
+                if record.status.ended:
+                    self.dated.pop(record.name, None)
             for row in missions:
                 self.journal.append(mission_event(state, row))
 
@@ -181,7 +219,9 @@ class DispatchTable(ReplicatedType):
         if not self.journal.rows:
             return None
         receipts = tuple(self._receipts[key] for key in sorted(self._receipts))
-        return DispatchImage(self._created, receipts, self.journal.first, tuple(self.journal.rows))
+        events = tuple(self.journal.rows)
+        dated = tuple(self.dated[name] for name in sorted(self.dated))
+        return DispatchImage(self._created, receipts, self.journal.first, events, dated)
 
     @classmethod
     def restored(cls, image: DispatchImage, index: int) -> Self:
@@ -190,6 +230,7 @@ class DispatchTable(ReplicatedType):
         self.journal = WorkJournal(image.first_event, image.events)
         self._receipts = {(row.kind, row.name): row for row in image.receipts}
         self._created = image.created
+        self.dated = {row.task: row for row in image.dated}
         if self.to_image() != image or not all(x.status in _STATUSES[x.kind] for x in image.events):
             raise ImageError('the dispatch table has invalid, duplicate or unsorted rows')
         return self

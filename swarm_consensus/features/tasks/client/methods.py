@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 import math
-import re
 from typing import Any
 
 from rcl_interfaces.srv import GetParameters
@@ -36,7 +35,7 @@ from swarm_consensus.features.site.client import with_locations
 from swarm_consensus.features.site.locations import Location
 from swarm_consensus.features.tasks.client.duty import DutyReason, condition_message
 from swarm_consensus.features.tasks.client.explanations import WorkExplanation
-from swarm_consensus.features.tasks.client.places import PlaceOrName, task_place
+from swarm_consensus.features.tasks.client.places import PlaceOrName, is_object_id, task_place
 from swarm_consensus.features.tasks.client.state import TaskList, TaskState
 from swarm_consensus.features.tasks.client.waiting import TaskRun, wait_for_task
 from swarm_consensus.features.tasks.client.worker_calls import Handler, ReportAnswer, WorkerCalls
@@ -89,7 +88,6 @@ from swarm_consensus.srv import (
 # Matches the number of orders that consensus_node keeps.
 ORDERS_DEPTH = 20
 REPORT_TIMEOUT_S = 2.0
-_OBJECT_ID = re.compile(r'object_\d+')
 
 # x and y, or x, y and z, in m.
 Position = Sequence[float]
@@ -716,7 +714,7 @@ def _object_id(at: PlaceOrName, to: PlaceOrName, priority: int) -> str:
     """
     if not isinstance(at, str):
         return ''
-    if not _OBJECT_ID.fullmatch(at):
+    if not is_object_id(at):
         # No location has an overlong name, so skip the lookup; the size limit refuses it at once.
         return at if len(at) > NAME_CHARACTERS_MAX else ''
     if len(to):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+import re
 
 from swarm_consensus.features.site.locations import Location, find_location
 from swarm_consensus.features.tasks.protocol.itinerary import Itinerary, LoadState, TaskPlace
@@ -17,6 +18,12 @@ _LOADS = {
     LoadState.DELIVERED: 'delivered',
     LoadState.ABANDONED: 'given up',
 }
+_OBJECT_ID = re.compile(r'object_\d+')
+
+
+def is_object_id(name: str) -> bool:
+    """Return whether a name is that of a map object, and not of a location."""
+    return bool(_OBJECT_ID.fullmatch(name))
 
 
 def task_place(place: PlaceOrName, locations: Sequence[Location]) -> TaskPlace:

@@ -57,6 +57,7 @@ from swarm_consensus.features.tasks.protocol.operations import (
     AddTask,
     Award,
     CancelTask,
+    LimitTasks,
     Operation,
     Renew,
     Report,
@@ -295,6 +296,21 @@ class TaskBook:
             if record is not None:
                 task = replace(record.task, x_m=move.x_m, y_m=move.y_m, z_m=move.z_m)
                 self._change(replace(record, task=task), record.status, record.reason)
+        return self._result(TaskResultStatus.DONE), self._changes
+
+    def limit(self, index: int, now_ms: int, operation: LimitTasks) -> tuple[TaskResult, Changes]:
+        """Replace the limits of live tasks; those that are too late expire in `elapse`."""
+        self._begin_entry(index, now_ms)
+        for new in operation.limits:
+            record = self._live[new.task]
+            task = replace(
+                record.task,
+                opens_ms=new.opens_ms,
+                closes_ms=new.closes_ms,
+                deadline_ms=new.deadline_ms,
+            )
+            self._change(replace(record, task=task), record.status, record.reason)
+            self._watch_expiry(task)
         return self._result(TaskResultStatus.DONE), self._changes
 
     def note_places(self, operation: AddTaskWithPlaces) -> None:
@@ -619,6 +635,9 @@ class TaskBook:
         self._live[task.task] = record
         self._added[record.added_index] = task.task
         self.groups.add(task)
+        self._watch_expiry(task)
+
+    def _watch_expiry(self, task: Task) -> None:
         if task.closes_ms or task.deadline_ms:
             expiry_ms = min(task.closes_ms or math.inf, task.deadline_ms or math.inf)
             self._timed[task.task] = expiry_ms

@@ -13,6 +13,7 @@ from swarm_consensus.features.tasks.protocol.operations import (
     AddTaskWithData,
     Award,
     CancelTask,
+    LimitTasks,
     MoveTasks,
     Renew,
     Report,
@@ -64,6 +65,13 @@ class ObjectTaskCommand(OperationCommand):
     """Log command for an operation on tasks at map objects."""
 
     operation: Annotated[AddTaskAtObject | MoveTasks, Kinds(((1, AddTaskAtObject), (2, MoveTasks)))]
+
+
+@value
+class LimitCommand(OperationCommand):
+    """Carries `LimitTasks` within another entry; the log never has it."""
+
+    operation: LimitTasks
 
 
 def task_command(

@@ -142,6 +142,23 @@ class MoveTasks:
 
 
 @value
+class TaskLimits:
+    """New limits of a live task, in committed time; the fields are those of `Task`."""
+
+    task: str
+    opens_ms: int
+    closes_ms: int
+    deadline_ms: int
+
+
+@value
+class LimitTasks:
+    """Operation within an entry of dispatch that moves the limits of tasks; it is not stored."""
+
+    limits: tuple[TaskLimits, ...]
+
+
+@value
 class CancelTask:
     """Operation that cancels a task; its holders stop first."""
 

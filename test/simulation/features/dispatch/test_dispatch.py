@@ -1,5 +1,6 @@
 """Dispatch on a fleet in virtual time: through kills, a restore, and an update."""
 
+from datetime import UTC, datetime
 import json
 
 import pytest
@@ -13,11 +14,14 @@ from swarm_consensus.features.dispatch.messages import (
     PageKind,
     WorkReadRequest,
 )
+from swarm_consensus.features.dispatch.protocol.dates import DATES_FORMAT
+from swarm_consensus.features.dispatch.protocol.table import DispatchTable
 from swarm_consensus.features.missions.messages import MissionRequest
 from swarm_consensus.features.missions.protocol.operations import Signal
 from swarm_consensus.features.objects.messages import ObjectPlacesUpdate
 from swarm_consensus.features.site.object_places import ObjectPlace
 from swarm_consensus.features.tasks.protocol.control_values import SetLocation
+from swarm_consensus.simulation.in_process import START_S
 
 
 def dispatch(depot, name, content, code='', robot=''):
@@ -74,6 +78,44 @@ def test_task_at_an_object_can_be_repeated_after_the_object_is_gone():
     assert 'is empty' in dispatch(depot, 'next', {'object': 'object_1'}).reason
 
 
+def dated(depot, **ahead_s):
+    """Return an order whose dates lie some seconds ahead."""
+    times_s = {
+        name: START_S + depot.swarm.now_s + x for name, x in (ahead_s | {'sent_at': 0}).items()
+    }
+    dates = {name: datetime.fromtimestamp(x, UTC).isoformat() for name, x in times_s.items()}
+    return {'at': 'west_1', **dates}
+
+
+def test_dates_hold_although_the_fleet_was_off_and_one_clock_is_wrong():
+    depot = Depot(3, consensus='snapshot_entries: 16')
+    depot.swarm.clock_errors_s['robot_1'] = 3600
+    opens_s = depot.swarm.now_s + 400
+    dispatch(depot, 'morning', dated(depot, opens_at=400))
+    dispatch(depot, 'missed', dated(depot, opens_at=100, deadline_at=200))
+    dispatch(depot, 'mixed', dated(depot, closes_at=200) | {'opens_in': 100})
+    dispatch(depot, 'relative', {'at': 'west_1', 'opens_in': 400})
+    depot.run(10)
+    for robot in depot.running:
+        depot.fleet.power_off(robot)
+    depot.run(300)
+    for robot in depot.swarm.robots:
+        depot.fleet.power_on(robot)
+    assert depot.finishes('morning', 200)
+    assert 0 < depot.swarm.now_s - opens_s < 60
+    assert [depot.status(x) for x in ('missed', 'mixed', 'relative')] == [*['EXPIRED'] * 2, 'OPEN']
+    assert not depot.state.of(DispatchTable).dated
+
+
+def test_clocks_that_are_behind_delay_no_date_and_older_formats_refuse_it():
+    depot = Depot(1)
+    depot.swarm.clock_errors_s['robot_1'] = -86400
+    dispatch(depot, 'a', dated(depot, opens_at=20))
+    assert depot.finishes('a', 80)
+    old = Depot(1, consensus=f'format_max: {DATES_FORMAT - 1}')
+    assert f'format {DATES_FORMAT}' in dispatch(old, 'a', dated(old, opens_at=20)).reason
+
+
 def test_absolute_times_count_from_the_clock_of_the_first_request():
     depot = Depot(1)
     times = {'opens_at': '2026-01-05T07:01:00+01:00', 'deadline_at': '2026-01-05T06:10:00Z'}
@@ -84,12 +126,6 @@ def test_absolute_times_count_from_the_clock_of_the_first_request():
         return json.loads(depot.ask(WorkReadRequest, PageKind.TASKS, TIMEOUT_NS).page)['items'][0]
 
     assert (listed()['opens_in'], listed()['deadline_in']) == pytest.approx((60, 600), abs=2)
-    # The documented limit: the time in which the swarm is off does not count.
-    depot.shut_down('robot_1')
-    depot.run(40)
-    depot.fleet.power_on('robot_1')
-    depot.run(10)
-    assert 45 < listed()['opens_in'] < 60
     late = order | {'opens_at': '2026-01-05T06:01:00Z', 'sent_at': '2026-01-06T06:00:00Z'}
     again = dispatch(depot, 'a', late)
     assert (again.repeated, again.index) == (True, first.index)

@@ -4,13 +4,16 @@ from __future__ import annotations
 
 import argparse
 import asyncio
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime
+import json
 import time
 from unittest.mock import AsyncMock
 
 import pytest
 
 from swarm_consensus.client import Status, TaskList, TaskState, TaskStatus, WorkExplanation
+from swarm_consensus.features.dispatch.client import DispatchOutcome
+from swarm_consensus.features.dispatch.inputs import task_input
 from swarm_consensus.features.tasks import cli as tasks
 
 
@@ -60,22 +63,19 @@ def test_add_requires_exactly_one_position(
     assert '--at' in capsys.readouterr().err
 
 
-def test_add_takes_dates_in_local_time(capsys: pytest.CaptureFixture[str]) -> None:
-    now = datetime.now(UTC)
-    opens = f'{now + timedelta(hours=10):%Y-%m-%d %H:%M:%S}'
-    deadline = (now + timedelta(hours=2)).isoformat()
+def test_add_sends_dates_in_local_time_as_a_valid_order() -> None:
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv('TZ', 'JST-9')
         time.tzset()
-        arguments = parsed('add', 't', '1', '2', '--opens-at', opens, '--deadline-at', deadline)
+        words = '--from', 'dock', '--to', '1,2', '--confirm', 'pickup'
+        arguments = parsed('add', 't', *words, '--opens-at', '2040-01-05 09:00')
     time.tzset()
     client = AsyncMock()
-    client.add.return_value.reason = ''
-    assert asyncio.run(tasks._add(arguments, client)) == 0
-    limits = [client.add.call_args.kwargs[f'{x}_in'] for x in ('opens', 'closes', 'deadline')]
-    assert limits == pytest.approx([3600, 0, 7200], abs=60)
-    late = parsed('add', 't', '1', '2', '--closes-at', '2020-01-05T06:00')
-    assert asyncio.run(tasks._add(late, client)) == 2 and 'has passed' in capsys.readouterr().err
+    client.dispatch.add.return_value = DispatchOutcome(Status.DECIDED, '')
+    assert asyncio.run(tasks._add_with_dates(arguments, client)) == 0
+    order = task_input(json.dumps(client.dispatch.add.call_args.args[1]))
+    assert order.opens_at == datetime(2040, 1, 5, tzinfo=UTC) and order.deadline_at is None
+    assert (order.at, order.to.y, order.confirm_pickup) == ('dock', 2.0, True)
 
 
 class PagedClient:
