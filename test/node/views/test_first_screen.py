@@ -201,8 +201,11 @@ def test_tabs_and_first_screen_follow_the_features_that_a_real_swarm_uses(proces
         page.wait_for_selector('#queue li:has-text("pump at 1.0, 2.0 m") .muted')
         wait_for_tile(page, 'waiting', '1')
         wait_for_tabs(page, 'map', 'tasks', 'decisions', 'history', 'consensus')
+        post('task/cancel', task='pump')
         post('schedule/create', name='round', definition={'every': '1 h', 'at': '1, 2'})
         wait_for_tabs(page, 'map', 'tasks', 'schedules', 'decisions', 'history', 'consensus')
+        page.wait_for_selector('#summary p:has-text("1 cancelled")')
+        wait_for_tile(page, 'waiting', '0')
 
 
 def test_fleet_shows_what_needs_a_person_and_what_waits(fleet: Snapshots) -> None:
