@@ -6,7 +6,9 @@ import { counted } from './format.js';
 import { moment, noteList, toneOf } from './history_notes.js';
 import { link } from './router.js';
 
-const STREAMS = ['decisions', 'tasks', 'missions', 'objects', 'members', 'stops'];
+const STREAMS = ['decisions', 'tasks', 'missions', 'objects', 'members', 'stops', 'work_record'];
+// Of the record of work, this list has only the controls.
+const TITLES = { work_record: 'Controls' };
 const REFRESH_MS = 5000;
 // An older page does not change; it is read again only in case a robot could not be read.
 const OLD_PAGE_REFRESH_MS = 60_000;
@@ -18,7 +20,7 @@ const TYPING_MS = 250;
  */
 export function createEventList(element, showAt) {
   const stream = make('select', [make('option', 'All', '', { value: '' }),
-    STREAMS.map((name) => make('option', name[0].toUpperCase() + name.slice(1), '', { value: name }))]);
+    STREAMS.map((name) => make('option', TITLES[name] ?? name[0].toUpperCase() + name.slice(1), '', { value: name }))]);
   const search = make('input', '', '', { type: 'search', id: 'history-search' });
   stream.id = 'history-stream';
   const body = make('div', '', 'stack', { id: 'history-events' });

@@ -4,6 +4,7 @@ import { ApiError, get, poll, request } from './api.js';
 import { button, chip, make, options, row, table, update } from './elements.js';
 import { clock, counted, grouped } from './format.js';
 import { moment, toneOf } from './history_notes.js';
+import { prose, withStopNames } from './prose.js';
 import { link } from './router.js';
 import { now } from './store.js';
 
@@ -31,7 +32,7 @@ function workRow(item, day) {
       item.late && [' ', make('span', 'or earlier', 'warn nowrap')]];
   }
   return row(`${item.time} ${item.name}`, [
-    SHEETS[item.kind] ? link(SHEETS[item.kind], item.name) : item.name,
+    SHEETS[item.kind] ? link(SHEETS[item.kind], item.name) : withStopNames(item.name),
     chip(item.status.toLowerCase().replaceAll('_', ' '), toneOf(item.status)),
     item.kind,
     time(item.time),
@@ -41,7 +42,7 @@ function workRow(item, day) {
     time(item.ordered_at),
     time(item.started_at),
     time(item.ended_at),
-    item.reason,
+    prose(item.reason),
   ]);
 }
 
