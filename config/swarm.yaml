@@ -344,6 +344,8 @@ topics:
   #tune_policies: tune_policies
   # Service. List the policies in force on this robot.
   #list_policies: list_policies
+  # Service. Name the requester of an order, a control or a stop.
+  #name_requester: name_requester
   # Action. Wait for the decision on a subject.
   #decide: decide
   # Action. Drive this robot to a place; Nav2 offers it.

@@ -17,5 +17,7 @@ class AsyncioSwarmClient(AsyncioRobotClient):
     :param discovery_timeout: how long to look for the robot, s.
     :param node_name: name of the client's node; empty for a random name.
     :param ros_arguments: ROS arguments of the node, such as `['-r', 'decision:=verdicts']`.
-    :raises ValueError: neither or both of robot and namespace are given.
+    :param requester: see `SwarmClient`; by default `node_name`, or else the name of the program.
+    :raises ValueError: neither or both of robot and namespace are given, or the requester is
+        invalid.
     """

@@ -24,7 +24,9 @@ class SwarmClient(RobotClient):
     :param namespace: the robot's namespace, if it differs from its name. If neither is given, the
         node's namespace is used.
     :param discovery_timeout: time that a call waits for the robot to be found, s.
-    :raises ValueError: both robot and namespace are given.
+    :param requester: the name under which the record of work lists this client's orders, controls
+        and stops: up to 64 printable characters. By default it is the node's name.
+    :raises ValueError: both robot and namespace are given, or the requester is invalid.
     :ivar namespace: namespace of the robot currently in use.
     """
 
@@ -44,6 +46,6 @@ class SwarmClient(RobotClient):
             continue without missing anything in the log.
         :param namespace: the robot's namespace, if it differs from its name.
         :param timeout: how long to look for the robot, s.
-        :param options: additional arguments for `AsyncioSwarmClient`.
+        :param options: additional arguments for `AsyncioSwarmClient`, such as `requester`.
         """
         return AsyncioSwarmClient(robot, namespace=namespace, discovery_timeout=timeout, **options)

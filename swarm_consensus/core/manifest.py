@@ -59,6 +59,18 @@ class ClientAttribute:
 
 
 @dataclass(frozen=True)
+class RequesterServices:
+    """
+    The services whose callers are recorded (docs/history.md).
+
+    :param sender: the class by which a client sends its name; it takes the `RobotConnection`.
+    """
+
+    services: frozenset[str]
+    sender: str
+
+
+@dataclass(frozen=True)
 class Part:
     """
     The feature's services, topics and actions in consensus_node.
@@ -269,6 +281,7 @@ class Manifest:
     findings: str = ''
     verbs: tuple[Verb, ...] = ()
     client: ClientAttribute | None = None
+    requesters: RequesterServices | None = None
     schema: str = ''
     executables: tuple[Executable, ...] = ()
     names: tuple[Name, ...] = ()
@@ -321,6 +334,13 @@ def manifests() -> tuple[Manifest, ...]:
 def state_adapter() -> tuple[Manifest, StateAdapter]:
     """Return the only state adapter, with the manifest that declares it."""
     (declared,) = [(owner, owner.state_adapter) for owner in manifests() if owner.state_adapter]
+    return declared
+
+
+@cache
+def requester_services() -> tuple[Manifest, RequesterServices]:
+    """Return the only `RequesterServices`, with the manifest that declares them."""
+    (declared,) = [(owner, owner.requesters) for owner in manifests() if owner.requesters]
     return declared
 
 

@@ -162,6 +162,7 @@ def ask(
     with paused_garbage_collector():
         import asyncio
 
+        from swarm_consensus.core.base.requester import user_at_host
         from swarm_consensus.core.client.asyncio_base_client import AsyncioBaseClient
         from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
         from swarm_consensus.core.client.errors import RobotNotFoundError, SwarmClientError
@@ -171,6 +172,7 @@ def ask(
             '' if arguments.namespace else arguments.robot,
             namespace=arguments.namespace or '',
             discovery_timeout=max(DISCOVERY_TIMEOUT_S, arguments.timeout),
+            requester=user_at_host(),
         ) as client:
             return await question(client)
 

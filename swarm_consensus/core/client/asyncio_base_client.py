@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Sequence
+import os
+import sys
 import threading
 from typing import Self
 import uuid
 
+from swarm_consensus.core.base.requester import as_requester, checked_requester
 from swarm_consensus.core.client.administration import AsyncioAdministrationMethods
 from swarm_consensus.core.client.asyncio_bridge import Bridge
 from swarm_consensus.core.client.attributes import with_feature_attributes
@@ -29,14 +32,21 @@ class AsyncioBaseClient(AsyncioDecisionMethods, AsyncioAdministrationMethods):
         discovery_timeout: float = DISCOVERY_TIMEOUT_S,
         node_name: str = '',
         ros_arguments: Sequence[str] = (),
+        requester: str = '',
     ) -> None:
         if bool(robot) == bool(namespace):
             raise ValueError('give either robot or namespace')
+        program = os.path.basename(sys.argv[0]) if sys.argv else ''
+        requester = checked_requester(requester or as_requester(node_name or program or 'python'))
         bridge = Bridge(
             node_name or f'swarm_client_{uuid.uuid4().hex[:8]}',
             ros_arguments,
             lambda node: BaseClient(
-                node, robot=robot, namespace=namespace, discovery_timeout=discovery_timeout
+                node,
+                robot=robot,
+                namespace=namespace,
+                discovery_timeout=discovery_timeout,
+                requester=requester,
             ),
         )
         super().__init__(bridge, lambda client: client)

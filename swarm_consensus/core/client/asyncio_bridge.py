@@ -12,6 +12,7 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 from collections.abc import AsyncIterator, Callable, Sequence
+from contextvars import copy_context
 from functools import partial
 import logging
 import os
@@ -170,9 +171,10 @@ class Bridge:
         loop = asyncio.get_running_loop()
         waiter: asyncio.Future[T] = loop.create_future()
         started: list[PollingFuture[T]] = []
+        context = copy_context()
 
         def begin(client: Any) -> None:
-            call = start(client)
+            call = context.run(start, client)
             started.append(call)
             call.add_done_callback(partial(results.put, waiter))
 

@@ -30,9 +30,14 @@ class BaseClient(DecisionMethods, AdministrationMethods):
         robot: str | Sequence[str] = '',
         namespace: str = '',
         discovery_timeout: float = DISCOVERY_TIMEOUT_S,
+        requester: str = '',
     ) -> None:
         connection = RobotConnection(
-            node, robot=robot, namespace=namespace, discovery_timeout=discovery_timeout
+            node,
+            robot=robot,
+            namespace=namespace,
+            discovery_timeout=discovery_timeout,
+            requester=requester,
         )
         super().__init__(connection)
         # Create these now, so that discovery starts before the first request.

@@ -9,6 +9,7 @@ pending calls.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 import itertools
 from typing import Any, TypeVar
 import uuid
@@ -20,6 +21,7 @@ from rclpy.publisher import Publisher
 from rclpy.qos import QoSProfile, ReliabilityPolicy
 from rclpy.subscription import Subscription
 
+from swarm_consensus.core.base.requester import REQUESTER, as_requester, checked_requester
 from swarm_consensus.core.channel.endpoint import channel_endpoints
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.calls import DiscoveryCall, FirstMessageCall, GoalCall
@@ -34,6 +36,7 @@ from swarm_consensus.core.client.open_calls import OpenCalls
 from swarm_consensus.core.client.robot_topics import RobotTopics, errors_to
 from swarm_consensus.core.client.service_calls import ServiceCall, ServiceRoutes
 from swarm_consensus.core.client.watches import Watch, WatchIterator
+from swarm_consensus.core.manifest import requester_services
 from swarm_consensus.core.patches.action_client import ActionClient
 from swarm_consensus.core.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.message_fields import fit
@@ -59,8 +62,15 @@ class RobotConnection:
     """
 
     def __init__(
-        self, node: Node, *, robot: str | Sequence[str], namespace: str, discovery_timeout: float
+        self,
+        node: Node,
+        *,
+        robot: str | Sequence[str],
+        namespace: str,
+        discovery_timeout: float,
+        requester: str = '',
     ) -> None:
+        self._requester = checked_requester(requester or as_requester(node.get_name()))
         if robot and namespace:
             raise ValueError(f"robot is '{robot}' and namespace is '{namespace}'; give one of them")
         names = (robot,) if isinstance(robot, str) else tuple(dict.fromkeys(robot))
@@ -76,6 +86,7 @@ class RobotConnection:
         self._discovery_timeout = discovery_timeout
         self.channels = Channels(node, len(self._prefixes), self.topics, self.group)
         self._routes: dict[str, ServiceRoutes] = {}
+        self._name_sender: Any = None
         self._calls = OpenCalls(node, self.group, self.channels.tick)
         self.loop = NodeLoop(node, self._calls)
         # Service clients by name, one per robot.
@@ -149,7 +160,7 @@ class RobotConnection:
         """
         self.check_open()
         call = ServiceCall(
-            self._routes.get(name) or self._add_routes(kind, name, optional),
+            self._routes.get(name) or self.routes(kind, name, optional),
             message,
             convert=convert,
             value=value,
@@ -165,9 +176,16 @@ class RobotConnection:
         )
         if (refused := call.prepare(kind, measure)) is not None:
             return self._completed_future(convert(refused))
+        if name in requester_services()[1].services:
+            call.send_name = partial(self._name_sender.send, REQUESTER.get() or self._requester)
         return self._calls.start(call)
 
-    def _add_routes(self, kind: Any, name: str, optional: bool) -> ServiceRoutes:
+    def routes(self, kind: Any, name: str, optional: bool = False) -> ServiceRoutes:
+        """Create the paths to a service."""
+        manifest, declared = requester_services()
+        if name in declared.services and self._name_sender is None:
+            # A program may end once its change is answered, so DDS must match this client first.
+            self._name_sender = manifest.load(declared.sender)(self)
         endpoint = channel_endpoints().get(name)
         if endpoint is not None:
             self.channels.subscribe_to_offers()

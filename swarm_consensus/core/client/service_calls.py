@@ -107,6 +107,8 @@ class ServiceCall(Call[T]):
     One request on either path; see `RobotConnection.ask` for the parameters.
 
     :ivar in_loop: whether it was started in the program's event loop, where it then also ends.
+    :ivar send_name: sends the requester's name for a request id to a robot, and returns whether
+        it could; None if the service needs no name.
     """
 
     def __init__(
@@ -143,6 +145,7 @@ class ServiceCall(Call[T]):
         self._merge = merge
         self._number = next(routes.channels.numbers)
         self.in_loop = get_ident() == routes.channels.loop_thread
+        self.send_name: Callable[[RobotChannel, str], bool] | None = None
         self._build_request: Callable[[float], Any] | None = None
         self._first_payload: bytes | None = None
         self._measure: Callable[[Any], Iterable[Measure]] | None = None
@@ -156,6 +159,7 @@ class ServiceCall(Call[T]):
         self._busy_until: dict[RobotChannel, float] = {}
         self._robots: list[RobotChannel] = []
         self._pending: list[tuple[Client, Future]] = []
+        self._unnamed: set[RobotChannel] = set()
 
     def prepare(self, kind: Any, measure: Callable[[Any], Iterable[Measure]] | None) -> Any:
         """
@@ -248,6 +252,18 @@ class ServiceCall(Call[T]):
 
     def _send_to(self, robot: RobotChannel, left: float) -> Step | None:
         """Send under the lock of the channels; return the step that must run without it."""
+        step = self._send_request(robot, left)
+        self._name_requester(robot)
+        return step
+
+    def _name_requester(self, robot: RobotChannel) -> None:
+        if self.send_name is not None and (request_id := self._request_id()):
+            if self.send_name(robot, request_id):
+                self._unnamed.discard(robot)
+            else:
+                self._unnamed.add(robot)
+
+    def _send_request(self, robot: RobotChannel, left: float) -> Step | None:
         routes = self._routes
         endpoint = self._routes.endpoint
         payload = self._first_payload
@@ -387,6 +403,9 @@ class ServiceCall(Call[T]):
             self._concluded = True
             if self._retry is not Resend.READ and self._attempts.is_in_doubt:
                 self._routes.unknown_ids.add(self._request_id())
+            # The service for names may have been discovered later than that of the request.
+            for robot in tuple(self._unnamed):
+                self._name_requester(robot)
             while self._robots:
                 self._robots.pop().calls.pop(self._number, None)
             while self._pending:

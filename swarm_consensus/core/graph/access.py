@@ -77,6 +77,8 @@ class Offer:
     :param coalescing_key: returns the key of a message, which replaces only those with that key.
     :param urgent: whether its calls bypass all others; this is for stops.
     :param caller: for a service: the request's field that is set to the name of the caller's key.
+    :param optional: for a service: whether callers can do without it. A station then reports no
+        failure, and stops calling a robot that does not offer it.
     """
 
     rights: tuple[Right, ...]
@@ -88,6 +90,7 @@ class Offer:
     coalescing_key: Callable[[Any], str] | None = None
     urgent: bool = False
     caller: str = ''
+    optional: bool = False
 
 
 def offer(*rights: Right, **options: Any) -> Offer:
@@ -107,6 +110,7 @@ LOCAL = offer()
 READ_STATUS = Right(
     'read_status', Use.PUBLIC, 'See members, links, positions, stops and diagnostics.'
 )
+STOP = Right('stop_robots', Use.CHANGE, 'Stop all robots. Every role has this right.')
 READ_OBJECTS = Right('read_objects', Use.PUBLIC, 'See detections, tracks and the map of objects.')
 LOOK = Right('look', Use.PRIVATE, 'See camera images.')
 WRITE_HISTORY = Right(

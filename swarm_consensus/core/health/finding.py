@@ -18,6 +18,11 @@ from typing import Any
 _MEASURED = re.compile(r'(?<![\w.])(?<!domain )(?<! = )\d+(?:\.\d+)?(?!\.?\d)')
 
 
+def without_measured_values(text: str) -> str:
+    """Return the text of a finding without the numbers that change while it lasts."""
+    return _MEASURED.sub('', text)
+
+
 class Severity(StrEnum):
     """An ERROR keeps a robot or the swarm from working; a WARNING impairs or endangers it."""
 
@@ -58,7 +63,7 @@ class Finding:
         """The code, and the text without its measured values. Names and settings stay."""
         if self.shared:
             return self.code, ''
-        return self.code, _MEASURED.sub('', self.text)
+        return self.code, without_measured_values(self.text)
 
     def to_json(self) -> dict[str, Any]:
         """Return the fields as JSON data; the last three only if they are set."""

@@ -36,6 +36,10 @@ if TYPE_CHECKING:
 # any thread. It runs in the channel's thread, and must not block.
 ChannelHandler = Callable[[Any, Callable[[Any], None]], None]
 
+T = TypeVar('T')
+# Takes the name of a station and its authorized ROS request, in the executor thread.
+StationHandler = Callable[[str, Any], T]
+
 
 @dataclass(frozen=True, slots=True)
 class PartContext:
@@ -66,6 +70,10 @@ class PartContext:
     :param status_observers: called in that thread with each status and all findings of the robot.
     :param disk_writes: the timing of the writes of the runtime.
     :param channel_services: the handler of each service for its calls on the local channel.
+    :param station_services: by `Name.key`, the services that the gateway calls directly, because
+        they must know the station. They are not audited.
+    :param station_observers: by `Name.key`, called before the gateway passes on a change. Each
+        returns a function to call once the change is answered.
     """
 
     node: ManagedNode
@@ -95,6 +103,8 @@ class PartContext:
     )
     disk_writes: DiskWrites = field(default_factory=DiskWrites)
     channel_services: dict[str, ChannelHandler] = field(default_factory=dict)
+    station_services: dict[str, StationHandler[Any]] = field(default_factory=dict)
+    station_observers: dict[str, StationHandler[Callable[[], None]]] = field(default_factory=dict)
 
 
 class NodePart:

@@ -140,6 +140,7 @@ class Proposals:
     :param commands: codec for the commands in the log.
     :param admits_repeats: whether a duplicate gets the original's outcome even under overload.
     :ivar proposed_count: number of commands proposed since boot.
+    :ivar observers: called with each request that is proposed, its command, and the time.
     """
 
     def __init__(
@@ -164,6 +165,7 @@ class Proposals:
         self._user_counts: defaultdict[CommandKind, int] = defaultdict(int)
         self._commands: dict[bytes, AnyCommand] = {}
         self.proposed_count = 0
+        self.observers: list[Callable[[Request, AnyCommand, int], None]] = []
 
     @property
     def has_pending(self) -> bool:
@@ -226,7 +228,7 @@ class Proposals:
                     outputs.append(kind.refuse(request.key, Status.REFUSED, ID_USED, now_ns))
                 return
         try:
-            self._propose(
+            command = self._propose(
                 kind,
                 request.operation,
                 request_id=request_id,
@@ -238,6 +240,8 @@ class Proposals:
             outputs.append(kind.refuse(request.key, Status.REFUSED, str(error), now_ns))
             return
         self._user_counts[kind] += 1
+        for observe in self.observers:
+            observe(request, command, now_ns)
 
     def _is_repeated(self, request_id: str) -> bool:
         return bool(request_id) and (
@@ -264,7 +268,7 @@ class Proposals:
         timeout_ns: int,
         keys: list[Any],
         ended: Ended | None,
-    ) -> None:
+    ) -> AnyCommand:
         if request_id:
             acked = self._state.acked_for(request_id)
         else:
@@ -283,6 +287,7 @@ class Proposals:
             self._commands[data] = command
         self.proposed_count += 1
         self._raft.propose(request_id, data, timeout_ns // self._config.tick_ns or 1)
+        return command
 
     # -- out of the log ---------------------------------------------------------------------------
 

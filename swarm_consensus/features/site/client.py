@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from contextvars import copy_context
 from dataclasses import dataclass
 from typing import TypeVar
 
@@ -101,6 +102,8 @@ def with_locations(
     if not names:
         return send(())
     lookup = SiteMethods(connection).locations(timeout=timeout)
+    # The context holds the name of the requester.
+    context = copy_context()
 
     async def send_after_lookup() -> T:
         found = await lookup
@@ -113,6 +116,6 @@ def with_locations(
                 find_location(found.locations, name)
         except ValueError as error:
             return failed(Status.REFUSED, str(error))
-        return await send(found.locations)
+        return await context.run(send, found.locations)
 
     return connection.loop.spawn(send_after_lookup())

@@ -31,6 +31,11 @@ if TYPE_CHECKING:
 # The payload that opens a topic: with the messages that a latched topic keeps, or without them.
 WITH_HISTORY = b'\1'
 LIVE_ONLY = b''
+# The refusal of an unknown endpoint. Stations compare it, and all releases give the same text.
+UNKNOWN_ENDPOINT = (
+    'the robot does not offer this: its release or its `station_topics` differ from those of the '
+    'station'
+)
 
 _IMAGES = {'image': 'sensor_msgs/msg/Image', 'compressed_image': 'sensor_msgs/msg/CompressedImage'}
 _MESSAGE_TYPE = re.compile(r'[a-z][a-z0-9_]*/msg/[A-Z][A-Za-z0-9]*')

@@ -1,6 +1,6 @@
 """Manifest of the fleet stop."""
 
-from swarm_consensus.core.graph.access import LOCAL, READ_STATUS, Right, Use, newest, offer
+from swarm_consensus.core.graph.access import LOCAL, READ_STATUS, STOP, Right, Use, newest, offer
 from swarm_consensus.core.graph.name import IN, OUT, ChannelValues, service, topic
 from swarm_consensus.core.manifest import (
     ClientAttribute,
@@ -18,12 +18,11 @@ from swarm_consensus.core.transport.frame import TrafficClass
 
 VELOCITY_GATE = 'velocity_gate'
 
-_STOP = Right('stop_robots', Use.CHANGE, 'Stop all robots. Every role has this right.')
 _RELEASE = Right('release_stop', Use.CHANGE, 'Release a stop.')
 _ALONE = Right('release_alone', Use.CHANGE, 'Release one robot that hears no majority.')
 # A `false` prevents the timeout of a button and replaces its state, so not every role may send it.
 _UNPRESSED = Right('publish_button', Use.CHANGE, 'Report that a stop button is not pressed.')
-_BUTTON = (_STOP.when(lambda button: button.data), _UNPRESSED.when(lambda button: not button.data))
+_BUTTON = (STOP.when(lambda button: button.data), _UNPRESSED.when(lambda button: not button.data))
 
 MANIFEST = Manifest(
     name='stop',
@@ -141,7 +140,7 @@ MANIFEST = Manifest(
             'Stop all robots.',
             rank=5,
             stations=offer(
-                _STOP.when(lambda r: r.stop), READ_STATUS.when(lambda r: not r.stop), urgent=True
+                STOP.when(lambda r: r.stop), READ_STATUS.when(lambda r: not r.stop), urgent=True
             ),
             channel=ChannelValues('StopRequest', 'StopResponse'),
         ),

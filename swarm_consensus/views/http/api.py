@@ -14,6 +14,7 @@ from aiohttp import web
 from aiohttp.typedefs import Handler, Middleware
 import msgspec
 
+from swarm_consensus.core.base.requester import requested_by
 from swarm_consensus.core.transport.rights import (
     BUILT_IN_ROLES,
     OBSERVER,
@@ -130,7 +131,8 @@ class HttpApi:
             request_id = _request_id(request, operation, arguments)
             call = ApiCall(request, self._swarm, self._events, self._closing, rights, request_id)
             try:
-                result = await operation.handler(call, **arguments)
+                with requested_by('anonymous' if token is None else token.role):
+                    result = await operation.handler(call, **arguments)
             except ProblemError as error:
                 if error.code is ProblemCode.OUTCOME_UNKNOWN:
                     self._log_change(token, operation, request, error.code.status)

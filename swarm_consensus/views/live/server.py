@@ -18,7 +18,9 @@ from aiohttp import web
 import msgspec
 
 from swarm_consensus.client import ANY_REVISION, AsyncioSwarmClient, Decision, Motion
+from swarm_consensus.core.base.requester import requested_by
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.transport.rights import OPERATOR
 from swarm_consensus.features.agents.assistant.approvals import TOO_LATE, answer, questions_now
 from swarm_consensus.views.console.feed import ViewerFeed
 from swarm_consensus.views.console.panel import STOP_S, PanelContext, ViewSource
@@ -221,7 +223,9 @@ class Dashboard:
         self, request: web.Request, handler: Callable[[web.Request], Awaitable[web.StreamResponse]]
     ) -> web.StreamResponse:
         self._gatekeeper.check_site(request)
-        return await handler(request)
+        # Outside /v1/, only the token of an operator allows a change.
+        with requested_by(OPERATOR):
+            return await handler(request)
 
     # -- read-only requests ------------------------------------------------------------------------
 

@@ -55,7 +55,9 @@ def run(arguments: argparse.Namespace) -> int:
     robot = '' if arguments.namespace else arguments.robot
 
     async def serve() -> None:
-        swarm = AsyncioBaseClient(robot, namespace=namespace, discovery_timeout=arguments.timeout)
+        swarm = AsyncioBaseClient(
+            robot, namespace=namespace, discovery_timeout=arguments.timeout, requester='swarm mcp'
+        )
         async with RobotLink(swarm) as link:
             grants = Grants(settings.grants, settings.confirm)
             approvals = Approvals(

@@ -7,6 +7,7 @@ from contextlib import ExitStack
 import time
 from typing import Generic, TypeVar
 
+from swarm_consensus.core.base.requester import user_at_host
 from swarm_consensus.core.cli.own_node import create_own_node
 from swarm_consensus.core.client.attributes import methods_of
 from swarm_consensus.core.client.base_client import BaseClient
@@ -41,6 +42,7 @@ class _Domain(Generic[T]):
         self._stack = stack
         self._question = question
         self._search_until = time.monotonic() + find_s
+        self._requester = user_at_host()
         self._wave_due_s = 0.0
         self._requests: dict[str, PollingFuture[T]] = {}
 
@@ -51,7 +53,7 @@ class _Domain(Generic[T]):
         if new and len(namespaces) > FLOODING_ROBOTS_MAX:
             new = self._next_wave(new)
         for namespace in new:
-            client = BaseClient(self._node, namespace=namespace)
+            client = BaseClient(self._node, namespace=namespace, requester=self._requester)
             self._stack.callback(client.close)
             self._requests[namespace] = self._question(methods_of(client, Fleet))
             awaited = {*namespaces, *(() if named else expected)}

@@ -236,6 +236,7 @@ async def _release_at(
 
     :param failed: the errors so far.
     """
+    from swarm_consensus.core.base.requester import user_at_host
     from swarm_consensus.core.client.asyncio_base_client import AsyncioBaseClient
     from swarm_consensus.core.client.attributes import methods_of
     from swarm_consensus.core.client.errors import SwarmClientError
@@ -247,7 +248,7 @@ async def _release_at(
 
     async def release(robot: str, alone: bool) -> None:
         try:
-            async with AsyncioBaseClient(robot) as client:
+            async with AsyncioBaseClient(robot, requester=user_at_host()) as client:
                 fleet = methods_of(client, AsyncioFleet)
                 answer = await fleet.release(stops, alone=alone, timeout=arguments.timeout)
                 guest = answer.status is Status.REFUSED and (await client.status()).guest

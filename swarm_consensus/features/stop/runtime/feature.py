@@ -7,7 +7,7 @@ slow, in a later step; until then the robot does not report that it is at rest.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Callable, Collection, Iterable
 from dataclasses import replace
 
 from swarm_consensus.core.base.reasons import EXPIRED
@@ -94,6 +94,10 @@ RELEASE = OperationKind(
 )
 
 
+class StopObservers(list[Callable[[str, str, int], None]]):
+    """Callbacks for the request id, the name and the time of each stop that this robot makes."""
+
+
 class StopFeature(Feature):
     """Runtime feature for the fleet stop."""
 
@@ -109,6 +113,7 @@ class StopFeature(Feature):
         self._sender = core.sender
         self._storage = core.storage
         self._proposals = core.proposals
+        self._observers = core.shared(StopObservers)
 
         def ticks(time_ns: int) -> int:
             return max(1, time_ns // config.tick_ns)
@@ -169,6 +174,8 @@ class StopFeature(Feature):
             if request.stop and not self._is_duplicate_request(request.request_id):
                 stop = self.fleet.request_stop()
                 self._log_new_stop(f'stopping all robots: {stop.name}', outputs)
+                for observe in self._observers:
+                    observe(request.request_id, stop.name, now_ns)
             if not self._waiting:
                 self._routes.on_caller(now_ns)
             self._pace_polls(now_ns)

@@ -27,6 +27,7 @@ from swarm_consensus.core.loop.driver import Driver
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.qos import reliable_qos
 from swarm_consensus.features.stations.endpoints import (
+    UNKNOWN_ENDPOINT,
     WITH_HISTORY,
     ActionPart,
     Endpoint,
@@ -76,6 +77,8 @@ class Gateway(NodePart):
         super().__init__(context)
         self._robot = context.config.robot
         self._keyring = context.keyring
+        self._direct_services = context.station_services
+        self._observers = context.station_observers
         self._endpoints = gateway_endpoints(context.values)
         self._results = {
             each.action: each
@@ -140,10 +143,7 @@ class Gateway(NodePart):
         endpoint = self._endpoints.get(call.endpoint)
         try:
             if endpoint is None:
-                raise CallRefusedError(
-                    'the robot does not offer this: its release or its `station_topics` differ '
-                    'from those of the station'
-                )
+                raise CallRefusedError(UNKNOWN_ENDPOINT)
             if endpoint.is_input:
                 self._open_input(call, endpoint)
             elif endpoint.kind is InterfaceKind.TOPIC:
@@ -200,6 +200,10 @@ class Gateway(NodePart):
             setattr(request, endpoint.offer.caller, station)
         needs = self._needs(station, endpoint, request)
         self._authorize(station, needs)
+        if (serve := self._direct_services.get(endpoint.key)) is not None:
+            self._put(CallItem(call.call, serialize_message(serve(station, request)), ''))
+            self._finish(call.call, CallStatus.OK)
+            return
         self._services.check_room(station, endpoint)
         used = [endpoint, *([self._results[endpoint.action]] if endpoint.action else [])]
         if not all(map(self._services.is_ready, used)):
@@ -212,10 +216,25 @@ class Gateway(NodePart):
         self._calls[call.call] = _Call(station, endpoint, needs)
         record: Callable[[Any], None] = _ignore
         if any(right.use is Use.CHANGE for right, _ in needs):
-            arguments = getattr(request, 'goal', request)
-            record = self._audit.begin(call.call, station, endpoint.key, needs, arguments)
+            record = self._record_change(call, endpoint, needs, request)
         answered = partial(self._answered, call.call, station, endpoint, request, record)
         self._services.send(station, endpoint, request, answered)
+
+    def _record_change(
+        self, call: CallOpened, endpoint: Endpoint, needs: tuple[Need, ...], request: Any
+    ) -> Callable[[Any], None]:
+        """Report a change to the audit and its observer; return a function for its response."""
+        arguments = getattr(request, 'goal', request)
+        audit = self._audit.begin(call.call, call.station, endpoint.key, needs, arguments)
+        if endpoint.key not in self._observers:
+            return audit
+        on_answered = self._observers[endpoint.key](call.station, request)
+
+        def record(response: Any) -> None:
+            on_answered()
+            audit(response)
+
+        return record
 
     def _needs(self, station: str, endpoint: Endpoint, request: Any) -> tuple[Need, ...]:
         """Return what a request needs; one about an earlier goal gets the goal's ID here."""
