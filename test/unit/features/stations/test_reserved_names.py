@@ -206,6 +206,7 @@ OTHER_PREFIXES = {
     'recall/client': {'request/'},  # The event that identifies a retry.
     'recall/node/': {'decision/', 'task/', 'mission/'},  # Events, which the test above covers.
     'recall/protocol/sketch': {'kind/', 'about/', 'relation/', 'cell/', 'word/'},
+    'work_record/runtime/recorder': {'log/'},  # The producer in its stream.
 }
 
 
