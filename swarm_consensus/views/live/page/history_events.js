@@ -7,7 +7,7 @@ import { moment, noteList, toneOf } from './history_notes.js';
 import { link } from './router.js';
 
 const STREAMS = ['decisions', 'tasks', 'missions', 'objects', 'members', 'stops', 'work_record'];
-// Of the record of work, this list has only the controls.
+// This list takes only the controls from the record of work.
 const TITLES = { work_record: 'Controls' };
 const REFRESH_MS = 5000;
 // An older page does not change; it is read again only in case a robot could not be read.
