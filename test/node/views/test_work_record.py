@@ -26,6 +26,10 @@ def rows_of(text):
     return list(csv.DictReader(io.StringIO(text.removeprefix('\ufeff'), newline='')))
 
 
+def page(server, path):
+    return httpx.get(f'{server.url}/api/{path}', trust_env=False, timeout=60).json()
+
+
 def work_a_shift(api):
     wait_until(lambda: api.put('tasks/dropped', json={'at': POINT, 'robot': 'robot_3'}).is_success)
     api.change('tasks/dropped/cancel', reason=FORMULA)
@@ -36,8 +40,7 @@ def work_a_shift(api):
         wait_until(lambda: not api.read('tasks')['items'])
     api.change('fleet/park', reason='fire drill')
     api.change('fleet/park/release')
-    api.change('fleet/stop')
-    api.change('fleet/stop/release')
+    api.change('fleet/stop/release', stops=api.change('fleet/stop')['stops'])
 
 
 def test_export_lists_each_order_once_and_agrees_with_the_shift(processes, tmp_path, repository):
@@ -48,6 +51,10 @@ def test_export_lists_each_order_once_and_agrees_with_the_shift(processes, tmp_p
     swarm.start('robot_3', environment=old)
     server = Served(processes, tmp_path / 'token', patient=True)
     api = Api(server.url, server.token)
+    swarm.wait_for_quorum()
+    # Orders go to the leader, and one of the old release would not record who has asked.
+    run_command('swarm transfer robot_1 --robot robot_1')
+    wait_until(lambda: page(server, 'picture')['leader'] == 'robot_1')
     work_a_shift(api)
     wait_until(lambda: all(row['asked_by'] for row in api.read('history', kind='order')['items']))
     before = api.read('history', kind='order')['items']
@@ -82,8 +89,7 @@ def test_export_lists_each_order_once_and_agrees_with_the_shift(processes, tmp_p
 
     totals = {'done': 20, 'failed': 0, 'cancelled': 1, 'expired': 1}
     assert wait_until(lambda: api.read('history')['totals']) == totals
-    shift = httpx.get(f'{server.url}/api/shift', trust_env=False, timeout=60).json()
-    assert shift['total']['orders'] == totals
+    assert page(server, 'shift')['total']['orders'] == totals
     assert rows_of(api.get('history.csv', params={'kind': 'order'}).text) == orders
     task = api.read('tasks/order_07')
     assert task['ordered_at'] <= task['started_at'] <= task['ended_at']
