@@ -4,7 +4,7 @@ Start Nav2's stock bringup (Jazzy, Kilted or Lyrical) with all its velocities go
     ros2 launch swarm_consensus nav2_gated.launch.py namespace:=robot_1 map:=/path/to/map.yaml
 
 Other arguments are passed on to Nav2. Start the gate with robot.launch.py; see docs/stop.md.
-Topics that would leave Nav2 blind in a namespace are corrected; see docs/nav2-launch.md.
+Topics that would leave Nav2 blind in a namespace are corrected; see docs/nav2.md.
 """
 
 from __future__ import annotations

@@ -1,5 +1,5 @@
 """
-Start a robot's own Nav2, adapted to the fleet, and the robot's nodes; see docs/nav2-launch.md.
+Start a robot's own Nav2, adapted to the fleet, and the robot's nodes; see docs/nav2.md.
 
     ros2 launch swarm_consensus nav2_robot.launch.py swarm_file:=swarm.yaml robot:=robot_1
 

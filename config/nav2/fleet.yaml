@@ -1,4 +1,4 @@
-# Nav2 parameters for right of way, to lay over your own file; see docs/nav2-parameters.md.
+# Nav2 parameters for right of way, to lay over your own file; see docs/nav2.md.
 #
 # It selects no plugin and sets no speed, so your plugin lists and your robot's limits stay as they
 # are. The sections have the ids of Nav2's stock file. "Stock" marks a value that only undoes a change.

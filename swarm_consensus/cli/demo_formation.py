@@ -12,7 +12,7 @@ from swarm_consensus.cli._support.dashboard_flag import add_dashboard_flag, dash
 from swarm_consensus.core.cli.arguments import seconds
 
 GROUP = 'try'
-MANUAL = 'formation.md'
+MANUAL = 'numbers.md#a-formation-round-a-moving-target'
 # A shorter run would end before the effects of the kill can be judged.
 SECONDS_MIN = 8
 SECONDS_MAX = 3600

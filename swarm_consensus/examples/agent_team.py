@@ -1,7 +1,7 @@
 """
 A team of agents: language models split a goal among robots, and review each other.
 
-docs/agent-team.md contains the swarm file. Then run:
+docs/agents.md contains the swarm file. Then run:
 
     swarm sim FILE --ros
     python -m swarm_consensus.examples.agent_team robot_1 robot_2 "Bring a robot to each red box"

@@ -1,5 +1,5 @@
 """
-One robot of a formation round a moving target; docs/formation.md has its swarm.yaml.
+One robot of a formation round a moving target; docs/numbers.md has its swarm.yaml.
 
     python -m swarm_consensus.examples.formation --ros-args -r __ns:=/robot_1 -p angle:=1.57
 

@@ -222,14 +222,14 @@ TOPIC_TYPE = FindingKind(
     FindingGroup.SENSORS,
     meaning='the types of publisher and subscription are incompatible',
     fix='[change the publisher or '
-    'subscription](troubleshooting.md#a-topic-exists-but-no-messages-arrive)',
+    'subscription](doctor.md#a-topic-exists-but-no-messages-arrive)',
 )
 TOPIC_QOS = FindingKind(
     'topic-qos',
     FindingGroup.SENSORS,
     meaning='the QoS of publisher and subscription are incompatible',
     fix='[change the publisher or '
-    'subscription](troubleshooting.md#a-topic-exists-but-no-messages-arrive)',
+    'subscription](doctor.md#a-topic-exists-but-no-messages-arrive)',
 )
 TOPIC_SILENT = FindingKind(
     'topic-silent',
@@ -255,7 +255,7 @@ BELIEF_PERIOD_TOO_LONG = FindingKind(
     'belief-period-too-long',
     FindingGroup.SENSORS,
     meaning="a robot's belief [expires before its next "
-    'one](live-cameras.md#slow-cameras-and-models)',
+    'one](decisions.md#slow-cameras-and-models)',
     fix='raise `evidence_age_max` and `expires_after` as the finding says',
 )
 MODEL_TOO_SLOW = FindingKind(

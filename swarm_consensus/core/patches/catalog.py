@@ -177,10 +177,10 @@ LAZY_INTERFACES = Patch(
 LAUNCH_COMMANDS = Patch(
     'launch-commands',
     defect='launch cannot change single nodes of an included file',
-    change='Our [launch files for Nav2](nav2-launch.md) rewrite the command lines in '
+    change='Our [launch files for Nav2](nav2.md) rewrite the command lines in '
     '`process_details` before the processes start',
     when_off='These files refuse to start, because Nav2 would lack their changes. '
-    '[Configure Nav2 yourself](nav2-parameters.md)',
+    '[Configure Nav2 yourself](nav2.md)',
     tested_on='launch 3.7.1',
 )
 PATCHES = tuple(patch for patch in tuple(globals().values()) if isinstance(patch, Patch))

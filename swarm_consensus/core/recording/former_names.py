@@ -71,6 +71,7 @@ FORMER_TEXTS = {
     # Nor these in `PushedFile` and `PushFile`.
     ', extension=None)': ')',
     ', holds=False)': ')',
+    'localization (nav2-parameters.md)': 'localization (nav2.md)',
     'told how it fares, and does no longer': 'no longer publishes on inference_status',
     'none has come since this robot': 'none has come on the topic belief since this robot',
     'is no voter that is heard': 'is not a reachable voter',

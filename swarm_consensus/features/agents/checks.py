@@ -118,7 +118,7 @@ SCHEMA = YamlSchema(
             '`agent_node` (each entry of section `judges`)',
             JUDGE.parameters,
             'The launch files and `swarm up` set `robot` and `labels`. '
-            '[agent-node.md](agent-node.md) explains them.',
+            '[agents.md](agents.md) explains them.',
             rank=20,
         ),
         ParameterTable(

@@ -81,7 +81,7 @@ class Matter:
 
 class AgentNode(ManagedNode):
     """
-    Lifecycle node that queries the model; see docs/agent-node.md.
+    Lifecycle node that queries the model; see docs/agents.md.
 
     :param arguments: passed to the rclpy node.
     """

@@ -70,7 +70,7 @@ SCHEMA = YamlSchema(
             '`measurement_node` (each entry of section `measurements`)',
             MEASUREMENTS.parameters,
             'The launch files and `swarm up` set `robot`, `numbers` and `angles`. '
-            '[measurements.md](measurements.md) explains the others.',
+            '[numbers.md](numbers.md) explains the others.',
             rank=21,
         ),
     ),

@@ -62,7 +62,7 @@ class SensorMessage:
 
 class MeasurementNode(ManagedNode):
     """
-    Lifecycle node that converts a topic to measurements; see docs/measurements.md.
+    Lifecycle node that converts a topic to measurements; see docs/numbers.md.
 
     :param arguments: passed to the rclpy node.
     """

@@ -62,13 +62,13 @@ NAV2_PLUGIN_UNKNOWN = FindingKind(
 NAV2_ASSUMPTION = FindingKind(
     'nav2-assumption',
     FindingGroup.RIGHT_OF_WAY,
-    meaning='a [parameter of Nav2](nav2-parameters.md) breaks an assumption of right of way',
+    meaning='a [parameter of Nav2](nav2.md) breaks an assumption of right of way',
     fix='set the named value',
 )
 NAV2_SLOW = FindingKind(
     'nav2-slow',
     FindingGroup.RIGHT_OF_WAY,
-    meaning="a [parameter of Nav2](nav2-parameters.md) slows the robot down, as AMCL's defaults "
+    meaning="a [parameter of Nav2](nav2.md) slows the robot down, as AMCL's defaults "
     'do. Only the doctor shows this',
     fix='set the named value, or pass `--ignore nav2-slow`',
 )

@@ -134,7 +134,7 @@ class RouteMonitor:
             yield unnamed_closure_finding()
         if self._duration_s(WaitCause.CRAMPED, now_ns) >= CRAMPED_S:
             text = 'the margin or an uncertain pose needs wider floor, and no way leads to room'
-            fix = 'move a robot that it waits for, or improve its localization (nav2-parameters.md)'
+            fix = 'move a robot that it waits for, or improve its localization (nav2.md)'
             yield FLOOR_TOO_NARROW.finding(text, fix)
         if lost := self._lost_finding(view, observed, now_ns):
             yield lost

@@ -113,7 +113,7 @@ _ADVICE = {
     Kind.DENSE: _OWN_NODE,
     Kind.KEYPOINTS: f'use a detector to find people or objects, or {_OWN_NODE}',
     Kind.EMBEDDING: 'train a classification layer on its features, and export both as one model',
-    Kind.REGRESSION: 'give its subject `numbers`, and set `task: regression` (docs/your-model.md)',
+    Kind.REGRESSION: 'give its subject `numbers`, and set `task: regression` (docs/sensors.md)',
     Kind.TEXT: f'see docs/agents.md for language models, or {_OWN_NODE}',
     Kind.SPEECH: _OWN_NODE,
     Kind.POLICY: 'run it in your controller; the swarm decides among labels, and not on actions',

@@ -79,7 +79,7 @@ _PIXEL_SETTINGS: dict[Normalisation, tuple[tuple[str, float | tuple[float, ...]]
 }
 _IMAGENET_GEOMETRY = (
     ModelSetting('resize', 'bicubic_antialias', "timm's; torchvision's is bilinear_antialias"),
-    ModelSetting('fit', 'crop', 'the model sees only the centre; see docs/your-model.md'),
+    ModelSetting('fit', 'crop', 'the model sees only the centre; see docs/sensors.md'),
     ModelSetting('crop_fraction', 0.875, 'of each side; 1 keeps the largest centred part'),
 )
 _HEAD_COMMENTS = {

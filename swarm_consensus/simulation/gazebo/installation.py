@@ -43,7 +43,7 @@ class NotInstalledError(ValueError):
     """No usable Gazebo was found; `make gazebo` installs one."""
 
     def __init__(self, reason: str) -> None:
-        super().__init__(f'{reason}: run `make gazebo`, or see docs/gazebo.md')
+        super().__init__(f'{reason}: run `make gazebo`, or see docs/simulation.md#gazebo')
         self.reason = reason
 
 

@@ -45,7 +45,7 @@ GOAL = 'Find the red boxes and bring a robot to each.'
 
 def swarm_file(repository: Path, folder: Path) -> Path:
     """Write the manual's swarm file, with scripted models and a base station to save time."""
-    [text] = examples(repository / 'docs' / 'agent-team.md', 'yaml')
+    text = examples(repository / 'docs' / 'agents.md', 'yaml')[-1]
     given: dict[str, Any] = yaml.safe_load(text)
     given['robots'] = [*ROBOTS[:2], {'name': ROBOTS[2], 'worker': 'none', 'inference': []}]
     given['storage'] = {'folder': 'state'}

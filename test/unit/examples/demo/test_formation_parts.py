@@ -60,7 +60,7 @@ def test_user_code_has_under_100_lines() -> None:
 
 
 def test_manual_shows_the_yaml_that_runs(repository: Path) -> None:
-    (shown,) = examples(repository / 'docs' / 'formation.md', 'yaml')
+    shown = examples(repository / 'docs' / 'numbers.md', 'yaml')[-1]
     assert shown.strip() == SWARM_YAML.strip()
 
 

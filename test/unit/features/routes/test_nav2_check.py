@@ -220,7 +220,7 @@ def test_rule_names_a_value_that_ends_its_finding(
 
 
 def test_manual_names_the_parameters_of_every_rule(repository):
-    manual = (repository / 'docs' / 'nav2-parameters.md').read_text()
+    manual = (repository / 'docs' / 'nav2.md').read_text()
     names = {name for rule in RULES for name in rule.names if not name.startswith('alpha')}
     assert [name for name in names if f'`{name}`' not in manual] == []
 
