@@ -221,15 +221,13 @@ TOPIC_TYPE = FindingKind(
     'topic-type',
     FindingGroup.SENSORS,
     meaning='the types of publisher and subscription are incompatible',
-    fix='[change the publisher or '
-    'subscription](doctor.md#a-topic-exists-but-no-messages-arrive)',
+    fix='[change the publisher or subscription](doctor.md#a-topic-exists-but-no-messages-arrive)',
 )
 TOPIC_QOS = FindingKind(
     'topic-qos',
     FindingGroup.SENSORS,
     meaning='the QoS of publisher and subscription are incompatible',
-    fix='[change the publisher or '
-    'subscription](doctor.md#a-topic-exists-but-no-messages-arrive)',
+    fix='[change the publisher or subscription](doctor.md#a-topic-exists-but-no-messages-arrive)',
 )
 TOPIC_SILENT = FindingKind(
     'topic-silent',
@@ -254,8 +252,7 @@ BELIEFS_UNUSED = FindingKind(
 BELIEF_PERIOD_TOO_LONG = FindingKind(
     'belief-period-too-long',
     FindingGroup.SENSORS,
-    meaning="a robot's belief [expires before its next "
-    'one](decisions.md#slow-cameras-and-models)',
+    meaning="a robot's belief [expires before its next one](decisions.md#slow-cameras-and-models)",
     fix='raise `evidence_age_max` and `expires_after` as the finding says',
 )
 MODEL_TOO_SLOW = FindingKind(

@@ -180,7 +180,7 @@ def test_the_selected_processes_start_in_the_domain_of_the_swarm(launch, file, a
 
 def test_the_command_of_the_readme_starts_all_robots(launch):
     *_, file, argument = readme_command(
-        'ros2 launch swarm_consensus swarm.launch.py swarm_file:=/path/to/swarm.yaml'
+        'ros2 launch swarm_consensus swarm.launch.py swarm_file:=config/barrel.yaml'
     )
     name, _ = argument.split(':=')
     started = launch.include(file.removesuffix('.launch.py'), **{name: 'team.yaml'})

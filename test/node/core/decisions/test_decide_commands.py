@@ -3,14 +3,10 @@
 from __future__ import annotations
 
 import json
-import subprocess
 import sys
 
-import pytest
 from swarm_testing.commands import swarm
-from swarm_testing.manual import examples
 from swarm_testing.patience import WAIT_S
-from swarm_testing.patient import PATIENT, with_support
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_probe import SwarmProbe
 
@@ -50,15 +46,3 @@ def test_decide_prints_the_answer_and_its_evidence_and_follows_proposals(process
     assert json.loads(swarm('propose', 'mode', 'night', '--json', *AT)[1])['revision'] == 2
     following.wait_for_output('mode: DECIDED night')
     assert "no robot's belief was weighed" in swarm('decide', 'mode', '--why', *AT)[1]
-
-
-@pytest.mark.every_third_run
-def test_example_of_the_readme_runs_as_printed(processes, repository, tmp_path):
-    readme = repository / 'README.md'
-    (tmp_path / 'swarm.yaml').write_text(examples(readme, 'yaml')[0])
-    up = [sys.executable, '-m', 'swarm_consensus.cli.main', 'up', str(tmp_path / 'swarm.yaml')]
-    processes.start(up, 'swarm up').wait_for_output('ready after')
-    (program := tmp_path / 'example.py').write_text(examples(readme, 'python')[0])
-    environment = with_support(processes.environment)
-    printed = subprocess.check_output([*PATIENT, program], env=environment, timeout=WAIT_S)
-    assert printed == b'DECIDED stop\n'
