@@ -14,8 +14,8 @@ class RecordRequest(FeatureInput):
 
 
 @value
-class NameRequest(FeatureInput):
-    """A call of `name_requester` on the local channel."""
+class NameRequest:
+    """A call of `name_requester` on the local channel; the node answers it."""
 
     key: int
     request_id: str
@@ -27,7 +27,7 @@ class NameRequest(FeatureInput):
 
 
 @value
-class NameResponse(FeatureOutput):
+class NameResponse:
     """Response to every valid NameRequest."""
 
     key: int

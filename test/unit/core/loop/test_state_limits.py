@@ -72,7 +72,11 @@ ROWS_MAX = {
         search.IMAGES_MAX,
         search.VIEWS_MAX,
     ],
-    'DispatchImage': [TASKS + missions.MISSIONS_MAX + PRUNE_EVERY, journal.EVENTS_MAX],
+    'DispatchImage': [
+        TASKS + missions.MISSIONS_MAX + PRUNE_EVERY,
+        journal.EVENTS_MAX,
+        book.TASKS_MAX,
+    ],
     'RolloutImage': [rollout.MODELS_MAX, rollout.REPORTS_MAX],
     'TuningImage': [tuning.SUBJECTS_MAX, tuning.UNDO_STEPS_MAX],
 }

@@ -43,7 +43,8 @@ def test_every_runtime_output_has_one_handler():
             assert manifest.load(manifest.part.factory)
             # These features have no lazily loaded part.
             eager = 'objects', 'stations', 'access', 'metrics', 'findings', 'site', 'routes'
-            if manifest.name not in (*eager, 'schedules', 'controls', 'dispatch', 'tuning'):
+            eager += 'schedules', 'controls', 'dispatch', 'tuning', 'work_record'
+            if manifest.name not in eager:
                 assert manifest.load('node.services')
     # This part is imported only on robots with the object map.
     importlib.import_module('swarm_consensus.features.objects.node.part')

@@ -49,7 +49,7 @@ def test_release_does_not_clear_concurrently_raised_stop(
 ) -> None:
     """A stop raised during a release stays active, even if the first status queries time out."""
     made_up = MadeUp(late)
-    monkeypatch.setattr(asyncio_base_client, 'AsyncioBaseClient', lambda robot: made_up)
+    monkeypatch.setattr(asyncio_base_client, 'AsyncioBaseClient', lambda robot, **_: made_up)
     monkeypatch.setattr(
         all_robots,
         'ask_all_robots',
