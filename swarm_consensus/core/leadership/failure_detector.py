@@ -8,6 +8,15 @@ A leader that changes its access point looks the same as a dead one. So the numb
 the round trip, and the longest silence from which a leader has lately come back (as in Chandra and
 Toueg, "Unreliable failure detectors", 1996, 9.1). Probes are counted instead of time, so that a
 robot that has stalled itself suspects nobody.
+
+A wrong suspicion only costs an election, since nothing relies on the time of one:
+
+- Raft's rules for votes and commits are unchanged, and a majority confirms each linearizable read.
+- With `clock_drift`, reads rely on each voter's promise not to vote for `election_ticks`. A voter
+  keeps it if it or the leader has that setting, unless the leader has announced that it stopped.
+- Leases, locks and duties expire by the time in the log. Each step of that time names the previous
+  one, so two leaders cannot count an interval twice, and a new leader counts from its election. A
+  holder counts on its own clock, from before its request.
 """
 
 from __future__ import annotations
