@@ -12,12 +12,11 @@ FRAMES_LOST = FindingKind(
     'frames-lost',
     FindingGroup.SENSORS,
     meaning='most messages of a sensor are lost on the way to `inference_node`',
-    fix='follow the finding, which names [the buffer that is too small](sensors.md#large-messages)',
+    fix='enlarge [the named buffer](sensors.md#large-messages)',
 )
 PROVIDER_FALLBACK = FindingKind(
     'provider-fallback',
     FindingGroup.SENSORS,
-    meaning='a model runs without one of its `providers`, which is missing, did not start, or '
-    'failed in a run',
-    fix='correct the cause and restart the node, or remove the provider from `providers`',
+    meaning='one of the `providers` of a model is missing or has failed',
+    fix='correct the cause and restart the node, or remove that provider',
 )

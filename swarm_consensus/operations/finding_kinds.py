@@ -53,13 +53,13 @@ MULTICAST_BLOCKED = FindingKind(
 OTHER_DOMAIN = FindingKind(
     'other-domain',
     FindingGroup.NETWORK,
-    meaning='a host answers only in another domain. The answering program may not be the robot',
+    meaning='a host answers only in another domain',
     fix='give all robots the same `network`',
 )
 OTHER_LINK = FindingKind(
     'other-link',
     FindingGroup.NETWORK,
-    meaning='a host answers only on another link. The answering program may not be the robot',
+    meaning='a host answers only on another link',
     fix='give all robots the same `network`',
 )
 DISCOVERY_RANGE = FindingKind(
@@ -96,8 +96,7 @@ PACKET_LOSS = FindingKind(
 FILE_INVALID = FindingKind(
     'file-invalid',
     FindingGroup.FILE,
-    meaning='the file is unreadable or invalid, so nothing is examined. This finding appears only '
-    'with `--json`, and cannot be ignored',
+    meaning='the file is unreadable or invalid, so nothing is examined; only with `--json`',
     fix='correct the named line',
 )
 SETTING_DOUBTFUL = FindingKind(
@@ -131,8 +130,8 @@ CYCLONE_LOOPBACK = FindingKind(
 ZENOH_ROUTER = FindingKind(
     'zenoh-router',
     FindingGroup.FILE,
-    meaning='with `rmw_zenoh_cpp`, the Zenoh router, not `swarm.yaml`, determines which hosts '
-    'reach the ROS graph',
+    meaning="`rmw_zenoh_cpp`'s router, not `swarm.yaml`, determines which hosts reach the ROS "
+    'graph',
 )
 CERTIFICATE_DATE = FindingKind(
     'certificate-date',

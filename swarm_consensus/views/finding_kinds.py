@@ -12,6 +12,6 @@ SEVERAL_LEADERS = FindingKind(
 DASHBOARD_FAILED = FindingKind(
     'dashboard-failed',
     FindingGroup.SWARM,
-    meaning="part of the dashboard's page failed; only the dashboard shows this finding",
+    meaning="part of the dashboard's page failed",
     fix='[report it](#report-a-bug)',
 )

@@ -18,7 +18,7 @@ NAME_CONFLICT = FindingKind(
 PATCH_SKIPPED = FindingKind(
     'patch-skipped',
     FindingGroup.NETWORK,
-    meaning='a [patch](patches.md) that the settings need does not fit this Fast DDS, and is off',
+    meaning='a needed [patch](patches.md) does not fit this Fast DDS',
     fix='for `machine-id`, [give each host its own id](network.md#cloned-sd-cards)',
 )
 SENDER_LIMITED = FindingKind(
@@ -60,8 +60,8 @@ RADIO_CONGESTED = FindingKind(
 EVIDENCE_PACED = FindingKind(
     'evidence-paced',
     FindingGroup.SWARM,
-    meaning="beliefs change faster than the robot's [share of the radio](traffic.md#pace) carries, "
-    'so decisions come later and less often',
+    meaning="beliefs exceed the robot's [share of the radio](traffic.md#pace), so decisions come "
+    'later and less often',
     fix='lower `rate_max`, raise `evidence_age_max`, use fewer subjects or a faster radio',
 )
 NO_PROGRESS = FindingKind(
@@ -214,7 +214,7 @@ DISK_SLOW = FindingKind(
 TOPIC_NO_PUBLISHER = FindingKind(
     'topic-no-publisher',
     FindingGroup.SENSORS,
-    meaning='a sensor topic has no publisher; the text suggests similar topics',
+    meaning='a sensor topic has no publisher',
     fix='start the driver, or correct the topic',
 )
 TOPIC_TYPE = FindingKind(
@@ -238,7 +238,7 @@ TOPIC_SILENT = FindingKind(
 TRANSFORM_MISSING = FindingKind(
     'transform-missing',
     FindingGroup.SENSORS,
-    meaning='a transform is missing or late; the text suggests similar frames',
+    meaning='a transform is missing or late',
     fix='publish it, or correct the name',
 )
 DETECTOR_FAILED = FindingKind(
@@ -253,7 +253,7 @@ BELIEF_PERIOD_TOO_LONG = FindingKind(
     'belief-period-too-long',
     FindingGroup.SENSORS,
     meaning="a robot's belief [expires before its next one](decisions.md#slow-cameras-and-models)",
-    fix='raise `evidence_age_max` and `expires_after` as the finding says',
+    fix='raise `evidence_age_max` and `expires_after`',
 )
 MODEL_TOO_SLOW = FindingKind(
     'model-too-slow',

@@ -12,7 +12,7 @@ AGREED_SUBJECTS_FULL = FindingKind(
 AGREED_OVERLOADED = FindingKind(
     'agreed-overloaded',
     FindingGroup.SWARM,
-    meaning='the level `agreed` has more to decide than its [share of the radio]'
-    '(agreed.md#how-many-robots-it-is-meant-for) carries, so new epochs wait',
-    fix='decide fewer subjects or less often at this level, or use `level: committed`',
+    meaning='the level `agreed` exceeds its [share of the '
+    'radio](agreed.md#how-many-robots-it-is-meant-for), so new epochs wait',
+    fix='decide less at this level, or use `level: committed`',
 )

@@ -19,13 +19,13 @@ CHARGER_BLOCKED = FindingKind(
 BATTERY_RANGE_DIFFERS = FindingKind(
     'battery-range-differs',
     FindingGroup.WORK,
-    meaning='a robot has measured a range of less than half or more than twice its `battery_range`',
+    meaning='the measured range is below half or above twice `battery_range`',
     fix='correct the setting, or check the battery and its driver',
 )
 CHARGER_HELD = FindingKind(
     'charger-held',
     FindingGroup.WORK,
-    meaning='the robot that has reserved a charger has been silent for `charge_timeout`',
+    meaning='a robot with a reserved charger has been silent for `charge_timeout`',
     fix='bring the robot back, or remove it and [free the charger](charging.md#a-visit)',
     button='freeCharger',
 )
@@ -39,8 +39,7 @@ ROBOT_STRANDED = FindingKind(
 BATTERY_LOW = FindingKind(
     'battery-low',
     FindingGroup.WORK,
-    meaning='a robot stands with its battery below `battery_reserve`, and does not charge; for '
-    'example, it is out of service, parked or stopped',
+    meaning='a robot stands with its battery below `battery_reserve`, and does not charge',
     fix='send it to charge, end what holds it, or charge it by hand',
     button='chargeReporter',
 )

@@ -27,7 +27,7 @@ ORDER_FAILED = FindingKind(
 ALARM_PENDING = FindingKind(
     'alarm-pending',
     FindingGroup.WORK,
-    meaning='the topic `park_all` was true, but the order to park cannot be committed: the robot '
-    'has no quorum, or not all robots are [updated](upgrading.md)',
+    meaning='the order of the topic `park_all` cannot be committed: there is no quorum, or not '
+    'all robots are [updated](upgrading.md)',
     fix='move the robots by hand',
 )

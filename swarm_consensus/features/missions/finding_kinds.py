@@ -12,8 +12,8 @@ MISSION_FAILED = FindingKind(
 MISSION_STALLED = FindingKind(
     'mission-stalled',
     FindingGroup.WORK,
-    meaning="no robot runs the mission or its step, the mission's code does not match its "
-    'recorded history, or a step keeps failing',
+    meaning='no robot runs the mission or its step, its code does not match its history, or a '
+    'step keeps failing',
     fix='start a robot that has the code, or cancel the mission',
     button='cancelMission',
 )

@@ -34,8 +34,8 @@ FLOOR_CONFLICT = FindingKind(
 GOAL_CLOSED_OFF = FindingKind(
     'goal-closed-off',
     FindingGroup.RIGHT_OF_WAY,
-    meaning='a closed area, or an [obstacle](routes.md#obstacles) that has stayed for 2.5 minutes, '
-    'leaves this robot no way to its goal',
+    meaning='a closed area, or an [obstacle](routes.md#obstacles) that has stayed for 2.5 '
+    "minutes, cuts off the robot's goal",
     fix='reopen the area, remove the obstacle, or cancel the goal',
     button='reopenAnyArea',
 )
@@ -75,16 +75,16 @@ NAV2_SLOW = FindingKind(
 LOCALIZATION_POOR = FindingKind(
     'localization-poor',
     FindingGroup.RIGHT_OF_WAY,
-    meaning="the pose's standard deviation exceeds `site.uncertainty_max`, so the robot stops. "
-    'This check needs a pose with a reported deviation',
+    meaning="the pose's reported standard deviation exceeds `site.uncertainty_max`, so the robot "
+    'stops',
     fix='give its localization the true pose, or drive it by hand',
     button='driveReporter',
 )
 FLOOR_TOO_NARROW = FindingKind(
     'floor-too-narrow',
     FindingGroup.RIGHT_OF_WAY,
-    meaning='the robot needs [a wider reservation](routes.md#the-width-of-the-floor) for its '
-    'margin or uncertain pose, and other robots are in the way',
+    meaning='other robots are in the way of [a wider '
+    'reservation](routes.md#the-width-of-the-floor) that the robot needs',
     fix='move a robot that it waits for, or improve its localization',
     button='driveReporter',
 )
@@ -98,8 +98,7 @@ ROBOT_OFF_MAP = FindingKind(
 MAP_DIFFERS = FindingKind(
     'map-differs',
     FindingGroup.RIGHT_OF_WAY,
-    meaning="the walls on the robot's topic `map` differ from `site.map`. This check needs that "
-    'topic and `route_driver`',
+    meaning='`route_driver` finds that the walls on the topic `map` differ from `site.map`',
     fix="give `map_server` the site's file",
 )
 RIGHT_OF_WAY_INACTIVE = FindingKind(

@@ -27,8 +27,7 @@ SCHEDULE_FAILED = FindingKind(
 SCHEDULE_STUCK = FindingKind(
     'schedule-stuck',
     FindingGroup.SCHEDULES,
-    meaning='a mission or task is still unfinished two scheduled runs later, and has lasted '
-    'longer than `schedules_stuck_after` (20 min)',
+    meaning='work is unfinished two scheduled runs later, and older than `schedules_stuck_after`',
     fix='cancel it, or raise that setting',
     button='cancelRun',
 )

@@ -7,7 +7,7 @@ TASK_IMPOSSIBLE = FindingKind(
     FindingGroup.WORK,
     meaning='an open task has no path, or no worker with the required capability, payload, team '
     'or range. With thousands of tasks, detection may take minutes',
-    fix="start a robot that meets the task's requirements, or cancel the task",
+    fix='start a suitable robot, or cancel the task',
     button='cancelTask',
 )
 LOAD_WAITING = FindingKind(

@@ -12,8 +12,7 @@ POLICY_DIFFERS = FindingKind(
 POLICY_NEEDS_RESTART = FindingKind(
     'policy-needs-restart',
     FindingGroup.SETTINGS,
-    meaning="a policy in the doctor's file differs in its labels, level, temperature or another "
-    'key that cannot be tuned',
+    meaning="a policy in the doctor's file differs in a key that cannot be tuned",
     fix='copy the file, and restart the robots',
 )
 POLICY_OVERRIDDEN = FindingKind(
