@@ -262,6 +262,16 @@ class Manifest:
 
     :param name: name of its directory in `features/`.
     :param requires: features whose modules it may import.
+    :param consensus_settings: parameters of consensus_node, as the fields of a `FeatureSettings`.
+    :param messages: numbers and formats of peer messages; `records` has those of records on disk.
+    :param commands: log commands, with the `ReplicatedType` that they determine.
+    :param runtime: its `Feature` classes: behaviour in the loop, requests, status and findings.
+    :param part: its `NodePart`: services, topics and actions of consensus_node. A large one imports
+        its services at the first request.
+    :param names: ROS names that swarm.yaml can change; `executables` has further nodes.
+    :param client: the `ClientMethods` of `client.<name>`; other features use `methods_of`.
+    :param verbs: verbs of `swarm`. In a verb's module, `GROUP` chooses its group in the help, and
+        `MANUAL` its link in docs/commands.md.
     :param findings: the module that declares a `FindingKind` for each finding that it reports.
     :param schema: its `YamlSchema`: sections and checks of swarm.yaml.
     :param rights: further rights that stations need at names of other features, by `Name.key`.

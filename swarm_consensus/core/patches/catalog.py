@@ -81,7 +81,7 @@ COROUTINE_PARKING = Patch(
     'coroutine-parking',
     defect='Executors poll waiting coroutines, which takes a whole core. Later versions lose an '
     'exception after an `await`',
-    change='Extends the executors, and replaces `callback` and `send_response` of our services',
+    change='Extends the executors, and wraps the callbacks of our services',
     when_off="rclpy's plain `SingleThreadedExecutor` runs. It needs more CPU time, and a response "
     'can be a second late',
     tested_on=_RCLPY,
@@ -90,7 +90,7 @@ COROUTINE_PARKING = Patch(
 EARLY_RESPONSES = Patch(
     'early-responses',
     defect='`EventsExecutor` misses a response that arrives while it adds the client',
-    change='Takes such responses, with `handle.take_response` and `Future._set_executor`',
+    change='Takes such responses through private methods',
     when_off='The first call of a client may get no response',
     tested_on=_RCLPY,
 )
@@ -142,8 +142,7 @@ HIDDEN_SUBSCRIPTION = Patch(
 )
 IMAGE_BUFFERS = Patch(
     'image-buffers',
-    defect='rclpy takes each message through three buffers, and glibc returns their pages to the '
-    'kernel after each camera image',
+    defect="glibc returns the pages of rclpy's buffers to the kernel after each camera image",
     change='Calls `mallopt` in a process whose model reads images. Each heap then keeps up to '
     '64 MiB of freed memory',
     when_off='A large image needs more CPU time',
@@ -151,10 +150,9 @@ IMAGE_BUFFERS = Patch(
 )
 RECEIVE_BUFFERS = Patch(
     'receive-buffers',
-    defect='The UDP receive buffers of DDS are fixed at its start, and by default smaller than a '
-    'raw image',
-    change='If `inference_node` misses frames, sets `SO_RCVBUF` on those sockets of DDS that drop '
-    'datagrams: to 16 MiB, or to `net.core.rmem_max` if that is less',
+    defect='The UDP receive buffers of DDS are by default smaller than a raw image',
+    change='If `inference_node` misses frames, raises `SO_RCVBUF` of the sockets that drop '
+    'datagrams to 16 MiB, or at most `net.core.rmem_max`',
     when_off='[Large images](sensors.md#large-messages) over UDP need a DDS profile that sets the '
     'size',
     tested_on=_FAST_DDS,
@@ -177,10 +175,9 @@ LAZY_INTERFACES = Patch(
 LAUNCH_COMMANDS = Patch(
     'launch-commands',
     defect='launch cannot change single nodes of an included file',
-    change='Our [launch files for Nav2](nav2.md) rewrite the command lines in '
-    '`process_details` before the processes start',
-    when_off='These files refuse to start, because Nav2 would lack their changes. '
-    '[Configure Nav2 yourself](nav2.md)',
+    change='Our [launch files for Nav2](nav2.md) rewrite the command lines before the processes '
+    'start',
+    when_off='These files refuse to start. [Configure Nav2 yourself](nav2.md)',
     tested_on='launch 3.7.1',
 )
 PATCHES = tuple(patch for patch in tuple(globals().values()) if isinstance(patch, Patch))

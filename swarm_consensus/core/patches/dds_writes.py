@@ -5,6 +5,8 @@ A Fast DDS writer has one more buffer than its history depth. The thread that re
 to a late reader holds them briefly, so a write may find no free buffer until that thread is
 scheduled again. Nothing is sent, and rclpy raises RCLError, which would stop the node. The setting
 `extra_samples` would have to exceed the depth of every writer, and is allocated in advance.
+With a delayed sending thread and a depth of 10, its values 1, 2, 4 and 11 let 61, 33, 16 and 0 % of
+the writes fail. Our services have a depth of 1,000, and a user's profile would lack the setting.
 
 Most service and action writes happen inside rclpy, out of reach of arguments or subclasses, so the
 methods of its native classes are wrapped.

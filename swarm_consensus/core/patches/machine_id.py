@@ -5,6 +5,9 @@ Fast DDS 3 takes a participant with its own machine id for local, and then drops
 addresses that the interface list of the profile does not contain. That also hits a local node that
 has restarted with a new address. Fast DDS has no setting for the id, so this module replaces its
 copy in memory by a hash of the host's addresses, which is how Fast DDS 2 tells hosts apart.
+
+Two participants with one id and different addresses did not meet with an allowlist, a blocklist or
+the netmask filter. The upstream report describes the same filter with the host id of Fast DDS 2.
 """
 
 from __future__ import annotations

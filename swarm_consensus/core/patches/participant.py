@@ -4,7 +4,8 @@ Destroys the last node of a context, and with it the DDS participant, without a 
 rmw_fastrtps first removes the participant's listener and waits without a timeout for any running
 discovery callback. In the Fast DDS of the ROS wheels that timeout overflows, and the wait spins on
 the mutex that the callback needs. It also holds the GIL, so the whole process hangs. A finite
-timeout works, so this module removes the listener that way first.
+timeout works, so this module removes the listener that way first. No setting reaches the
+timeout that overflows: it is a default argument in C++.
 """
 
 from __future__ import annotations

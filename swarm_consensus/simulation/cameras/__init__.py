@@ -1,1 +1,20 @@
-"""The simulation of live cameras, and the central observer that checks its decisions."""
+"""
+The simulation of live cameras, and the central observer that checks its decisions.
+
+Cameras run at 0.25 to 30 Hz, and models take up to 1.5 s. The seed chooses the level, the policy
+and up to 1,000 labels; some seeds have numbers with broken sensors, or `fusion: any`. The rules:
+
+1. Some seconds after a change, the answer is the fusion of the robot's partition. A steady scene
+   causes no new decision, log entry or epoch. Beliefs near a tie or near `confidence` are exempt.
+2. An answer is at most 0.01 surer than the beliefs, or 0.02 at level `fused`.
+3. Images as young as `oldest_age`, plus the time in transit, can give the answer.
+4. Numbers are DECIDED exactly within their tolerance, and revised only by that much. The interval
+   of a read includes that of the fusion.
+5. An answer expires at `expires_after`, and subscribers receive what a read returns.
+6. With `revise: never`, a DECIDED answer stays. At level `agreed`, epochs may repeat until then,
+   and a decision that replaces a LOW_CONFIDENCE one is only checked to meet the policy.
+7. An instance is forgotten after `keep`, and not earlier.
+8. In one run of seven, the policy comes from the log and changes with each scene. No robot uses an
+   older one than it has applied, or its file after a restart.
+9. Exactly the robots whose beliefs expire between two images report `belief-period-too-long`.
+"""
