@@ -3,7 +3,7 @@ Tells a difference in floating-point rounding from a real one.
 
 Processors and versions of numpy round the same computation differently. The limits are mostly
 absolute: a result that cancels to near zero keeps the error of its operands, and a relative limit
-that suits float32 would hide metres in a UTM coordinate. docs/missions.md lists them for users.
+that suits float32 would hide metres in a UTM coordinate.
 """
 
 from __future__ import annotations

@@ -1,5 +1,17 @@
 """
-One robot's visit of a charger; docs/charging.md draws the stages.
+One robot's visit of a charger.
+
+              its turn            arrived            docked
+    AWAY ---------------> DRIVING -------> DOCKING ----------> CHARGING
+     ^                       ^              |   ^                 |
+     |                       |       missed |   | refused,        | full, a task,
+     |          next attempt |              v   | but in the dock | or no power
+     |                       +------------ UNDOCKING <------------+
+     |                  out of the dock     |   |   ^
+     +--------------------------------------+   v   | after 15 s
+                                               STRANDED
+
+Without docking, a robot goes from DRIVING to CHARGING, and from there to AWAY.
 
 A robot that may be docked never drives: it leaves a dock only by undocking. If the dock refuses
 that, the robot docks again, after which the server knows where it is.
