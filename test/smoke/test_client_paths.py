@@ -31,6 +31,8 @@ VARYING = {
     *('index', 'applied_index', 'applied_digest', 'modified_index', 'created_index', 'term'),
     *('stamp_ns', 'time_ns', 'published_ns', 'latency_s', 'size', 'format'),
 }
+# The client sends the name of a requester beside a change, and awaits no response.
+AWAITED = set(channel_endpoints()) - {'name_requester'}
 # The numbers of boots and of leases.
 LONG_NUMBER = re.compile(r'\d{10,}')
 
@@ -267,7 +269,7 @@ async def test_local_channel_and_ros_services_give_identical_results(
         robot = start_channel_robot(processes, tmp_path / path)
         with only_path(path) as answered:
             found[path] = await results(calls)
-        assert answered == set(channel_endpoints()), f'some services had no call on the {path}'
+        assert answered == AWAITED, f'some services had no call on the {path}'
         assert found[path][0]['status'] == (Status, Status.DECIDED)
         robot.end()
     for each, on_channel, on_services in zip(calls, found[CHANNEL], found[SERVICES], strict=True):
