@@ -218,7 +218,13 @@ def _report(player: FeedPlayer, every_frame: bool) -> None:
             f'{each.consumer.node} answered {each.answered} of {each.sent} images, and found '
             f'{", ".join(counts) or "nothing"}'
         )
-    if not every_frame and any(each.answered < each.sent - 1 for each in player.results):
+        if each.dropped:
+            _say(
+                f'{each.consumer.node} dropped {each.dropped} images as dark, covered, saturated '
+                'or frozen (blind_camera: drop)'
+            )
+    skipped = (each.sent - each.answered - each.dropped for each in player.results)
+    if not every_frame and any(count > 1 for count in skipped):
         _say('to skip no image, use --every-frame or a lower --rate')
     for stage, problem in player.problems.items():
         _say(f'warning: {stage}: {problem}', error=True)

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 from numpy.typing import NDArray
+from std_msgs.msg import Header
 from vision_msgs.msg import Detection2DArray
 
 from swarm_consensus.cli._feed.routes import FeedTarget
@@ -38,6 +39,7 @@ class Results:
 
     :ivar sent: number of images sent.
     :ivar answered: number of images with a result.
+    :ivar dropped: number of images that the detector dropped as blind.
     :ivar labels: for each label, the number of images in which it was found.
     :ivar newest: summary of the newest result.
     :ivar writer: receives each image that `wait` completes, with its boxes drawn.
@@ -47,6 +49,7 @@ class Results:
         self.consumer = consumer
         self.sent = 0
         self.answered = 0
+        self.dropped = 0
         self.labels: Counter[str] = Counter()
         self.newest = ''
         self.writer: VideoWriter | None = None
@@ -59,9 +62,13 @@ class Results:
         self._sent_s = 0.0
         self._slowest_s = 0.0
         self._status: StageStatus | None = None
+        self._resent_ns: int | None = None
+        self._is_blind = False
         session.node.create_subscription(
             Detection2DArray, consumer.detections, self._on_detections, DEPTH
         )
+        if consumer.dropped:
+            session.node.create_subscription(Header, consumer.dropped, self._on_dropped, DEPTH)
 
     def expect(self, image: Any, time_ns: int) -> None:
         """Record that an image was published."""
@@ -99,13 +106,29 @@ class Results:
                 )
             patience_s = min(left_s, max(RESEND_S, RESEND_FACTOR * self._slowest_s))
             if not self._session.wait(patience_s, lambda: self._answer or self._rejects()):
+                self._resent_ns = stamp_to_ns(image.header.stamp)
                 resend(image)
         self._pending = None
         if self.writer is not None:
             self.writer.write(self._drawn(image, self._answer), time_ns)
 
     def _rejects(self) -> bool:
-        return self._status is not None and self._status.level == ERROR
+        # A blind camera is an error too, but it ends with the next good image.
+        return not self._is_blind and self._status is not None and self._status.level == ERROR
+
+    def _on_dropped(self, header: Header) -> None:
+        stamp_ns = stamp_to_ns(header.stamp)
+        # The copy of an image looks frozen to a slow detector, which still answers the original.
+        if stamp_ns not in self._unanswered or stamp_ns == self._resent_ns:
+            return
+        del self._unanswered[stamp_ns]
+        self.dropped += 1
+        self._is_blind = True
+        if self._is_pending(stamp_ns):
+            self._answer = Detection2DArray(header=header)
+
+    def _is_pending(self, stamp_ns: int) -> bool:
+        return self._pending is not None and stamp_to_ns(self._pending[0].header.stamp) == stamp_ns
 
     def _on_detections(self, message: Detection2DArray) -> None:
         stamp_ns = stamp_to_ns(message.header.stamp)
@@ -114,9 +137,10 @@ class Results:
         del self._unanswered[stamp_ns]
         labels, scores = _labels_and_scores(message)
         self.answered += 1
+        self._is_blind = False
         self.labels.update(dict.fromkeys(labels, 1))
         self.newest = summary(labels, scores)
-        if self._pending is not None and stamp_to_ns(self._pending[0].header.stamp) == stamp_ns:
+        if self._is_pending(stamp_ns):
             self._answer = message
             self._slowest_s = max(self._slowest_s, time.monotonic() - self._sent_s)
 

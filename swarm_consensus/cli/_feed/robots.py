@@ -27,6 +27,7 @@ from swarm_consensus.inference.spec import InputKind
 # Only an inference_node that has loaded its model offers this service.
 ADOPT_MODEL = 'swarm_consensus/srv/AdoptModel'
 DETECTIONS = 'vision_msgs/msg/Detection2DArray'
+HEADER = 'std_msgs/msg/Header'
 TF_MESSAGE = 'tf2_msgs/msg/TFMessage'
 SENSORS = {
     InputKind.IMAGE: (SensorRole.IMAGE, IMAGE),
@@ -140,12 +141,14 @@ def _consumer(session: Session, name: str, namespace: str) -> FeedTarget | None:
         if values['places'] in RANGES:
             others.append(Input(RANGES[values['places']], resolved(places_topic(values), base)))
     detects = values.get('task') == 'detection'
+    drops = detects and values.get('blind_camera') == 'drop'
     return FeedTarget(
         robot=values['robot'] or base.rpartition('/')[2],
         node=f'{base}/{name}',
         sensor=Input(role, in_graph(taken, message_type, topic), message_type),
         others=tuple(others),
         detections=in_graph(published, DETECTIONS, 'detections') if detects else '',
+        dropped=in_graph(published, HEADER, 'blind_images') if drops else '',
         sim_time=values['use_sim_time'],
     )
 

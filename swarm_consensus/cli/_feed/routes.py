@@ -35,6 +35,7 @@ class FeedTarget:
     :param sensor: the input of its model.
     :param others: additional inputs, such as calibration, depth and transforms.
     :param detections: topic of its results; '' for a classifier.
+    :param dropped: topic on which a detector names the images that it drops as blind, or ''.
     :param sim_time: whether the node uses /clock.
     """
 
@@ -43,6 +44,7 @@ class FeedTarget:
     sensor: Input
     others: tuple[Input, ...] = ()
     detections: str = ''
+    dropped: str = ''
     sim_time: bool = False
 
     @property

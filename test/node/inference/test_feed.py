@@ -1,4 +1,4 @@
-"""`swarm feed` with real robots over DDS, including the first section of docs/feed.md."""
+"""`swarm feed` with real robots over DDS, including `--model` as docs/feed.md shows it."""
 
 from __future__ import annotations
 
@@ -72,11 +72,10 @@ def test_documented_feed_commands_detect_objects_in_a_video(
     repository: Path, processes: ProcessGroup, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The manual's commands work with the bundled detector and a video of a moving ball."""
-    install, feed, top = (
-        shlex.split(line, comments=True)
-        for line in examples(repository / 'docs' / 'feed.md', 'sh')[0].splitlines()
-    )
-    assert (install, top) == (['pip', 'install', '.[feed]'], ['swarm', 'top'])
+    page = repository / 'docs' / 'feed.md'
+    (block,) = (each for each in examples(page, 'sh') if '--output boxes.mp4' in each)
+    feed, top = (shlex.split(line, comments=True) for line in block.splitlines())
+    assert top == ['swarm', 'top']
     assert feed[:2] == ['swarm', 'feed']
     ball = Thing('ball', 2.0, 0.0, 0.0, (0.8, 0.2, 0.1))
     with Physics(Arena((), (ball,), {'camera': (0.0, 0.0, 0.0)}), (320, 240)) as physics:
@@ -206,3 +205,18 @@ def test_feed_reports_a_missing_robot_or_an_invalid_model(ros_environment, tmp_p
     (tmp_path / 'm.onnx').write_text('not a model')
     code, _, error = run_swarm('feed', video, '--model', str(tmp_path / 'm.onnx'))
     assert code == 1 and 'inference_node has ended' in error and 'm.onnx' in error
+
+
+def test_images_that_a_detector_drops_as_blind_are_reported_and_written(processes, tmp_path):
+    """A video may fade to black, also for long enough that the robot reports a blind camera."""
+    start_swarm(processes, tmp_path, 'blind_camera: drop')
+    bright = np.random.default_rng(1).integers(100, 200, (2, SIZE, SIZE, 3), np.uint8)
+    black = np.zeros((SIZE, SIZE, 3), np.uint8)
+    frames = [bright[0], *[black] * 30, bright[1], black]
+    video = str(write_video(tmp_path / 'in.mp4', frames, fps=10))
+    output = tmp_path / 'out.mp4'
+    code, out, error = run_swarm('feed', video, '--robots', 'r1', '-o', str(output), *PATIENT)
+    assert code == 0, error
+    assert 'answered 2 of 33 images, and found ball in 2' in out
+    assert 'dropped 31 images as dark, covered, saturated or frozen' in out
+    assert len(read_video(output)[1]) == 33
