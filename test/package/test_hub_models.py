@@ -7,15 +7,18 @@ SWARM_CONSENSUS_TORCH_PYTHON names an interpreter that already has `TOOLS`.
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 import json
 import os
 from pathlib import Path
 import re
+import shlex
 import shutil
 
 import numpy as np
 from PIL import Image
 import pytest
+from swarm_testing.manual import examples, shell_commands
 from swarm_testing.scratch_environment import run, scratch_python
 
 from swarm_consensus.cli.main import main
@@ -24,19 +27,25 @@ from swarm_consensus.core.settings.swarm_file import load_swarm
 pytestmark = [pytest.mark.download, pytest.mark.network, pytest.mark.timeout(3600)]
 
 # torchvision can be imported only with the torch version that it was built for.
-TOOLS = ('torch==2.14.1', 'torchvision==0.29.1', 'transformers', 'timm', 'onnx', 'scikit-image')
+TORCH = ('torch==2.14.1', 'torchvision==0.29.1')
+TOOLS = (*TORCH, 'transformers', 'timm', 'onnx', 'onnxscript', 'scikit-image')
 DETECTION = re.compile(r'sees (\S+) (.+), pixels (\d+), (\d+) to (\d+), (\d+)')
 SCORE_TOLERANCE, BOX_TOLERANCE_PX = 0.03, 2.0
 
 
 @pytest.fixture(scope='module')
-def exports(tmp_path_factory: pytest.TempPathFactory, repository: Path) -> Path:
-    directory, tools = tmp_path_factory.mktemp('exports'), tmp_path_factory.mktemp('torch')
+def torch_python(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path | str]:
+    tools = tmp_path_factory.mktemp('torch')
     try:
-        python = os.environ.get('SWARM_CONSENSUS_TORCH_PYTHON') or scratch_python(tools, *TOOLS)
-        run(python, repository / 'test' / 'support' / 'export_hub_models.py', directory)
+        yield os.environ.get('SWARM_CONSENSUS_TORCH_PYTHON') or scratch_python(tools, *TOOLS)
     finally:
         shutil.rmtree(tools)
+
+
+@pytest.fixture(scope='module')
+def exports(tmp_path_factory: pytest.TempPathFactory, repository: Path, torch_python) -> Path:
+    directory = tmp_path_factory.mktemp('exports')
+    run(torch_python, repository / 'test' / 'support' / 'export_hub_models.py', directory)
     return directory
 
 
@@ -89,3 +98,17 @@ def test_a_classifier_agrees_with_its_library(exports, model, capsys, figure):
         differences += [abs(float(share) - expected[labels.index(label)]) for share, label in ours]
     assert max(differences) <= SCORE_TOLERANCE
     figure(f'{model}: probabilities within {max(differences):.3f}')
+
+
+def test_the_export_of_getting_started_recognises_a_photograph(
+    torch_python, repository, tmp_path, monkeypatch, capsys
+):
+    page = repository / 'docs' / 'getting-started.md'
+    monkeypatch.chdir(tmp_path)
+    run(torch_python, '-c', examples(page, 'python')[0])
+    init = next(line for line in shell_commands(page) if line.startswith('swarm init'))
+    # scikit-image has no photograph of fruit, so the subject gets one more label.
+    assert main(shlex.split(init.replace('--select ', '--select espresso,'))[1:]) == 0
+    photos = run(torch_python, '-c', 'import skimage.data; print(skimage.data.__path__[0])')
+    output = check(Path('swarm.yaml'), Path(photos.strip(), 'coffee.png'), capsys)
+    assert re.findall(r'sees \S+ (.+)', output)[0] == 'espresso'

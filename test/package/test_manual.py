@@ -165,7 +165,8 @@ def test_identifiers_in_the_manual_exist_in_the_source(pytestconfig: pytest.Conf
 
 
 def python_examples(page: Path) -> list[str]:
-    return examples(page, 'python')
+    # The export needs PyTorch, so test_hub_models.py runs it.
+    return [text for text in examples(page, 'python') if not text.startswith('# export_model.py')]
 
 
 def check_python(text: str) -> None:
