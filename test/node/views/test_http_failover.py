@@ -5,6 +5,7 @@ from contextlib import suppress
 from itertools import cycle
 import subprocess
 import sys
+import time
 
 import httpx
 import pytest
@@ -15,6 +16,8 @@ from swarm_testing.polling import wait_until
 from swarm_testing.released import FIFTH_RELEASE, sources_of
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.smoke_swarms import run_command, wait_until_ready
+
+from swarm_consensus.views.http.backend import VIEW_AGE_MAX_S
 
 SWARM = """
 swarm: failover
@@ -148,6 +151,9 @@ def test_robot_of_release_0_5_takes_orders_without_absolute_times(processes, tmp
     server = Served(processes, tmp_path / 'token', patient=True)
     api = Api(server.url, server.token)
     wait_until(lambda: api.put('tasks/a', json={'at': POINT, 'opens_at': None}).status_code < 300)
+    # Until the server has seen the quorum in a status, it takes a refusal for the lack of one.
+    wait_until(lambda: httpx.get(f'{server.url}/api/picture', trust_env=False).json()['has_quorum'])
+    time.sleep(VIEW_AGE_MAX_S)
     refused = api.put('tasks/b', json={'at': POINT, 'deadline_at': '2040-01-05T06:00:00Z'})
     assert problem(refused) == '422 refused'
     assert '`deadline_at` needs release 0.6' in refused.json()['detail']
