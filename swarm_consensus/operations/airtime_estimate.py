@@ -72,9 +72,10 @@ class AirtimeEstimate:
         if not self.changes_hz:
             return text
         steady = self.heartbeats + self.renewals + self.reports
+        rounded_hz = float(f'{self.changes_hz:.2g}')
         return (
             f'{text}, and {steady:.0%} in a steady scene;\n'
-            f'    if all beliefs change, each is sent about {self.changes_hz:.2g} times a second'
+            f'    if all beliefs change, each is sent about {rounded_hz:g} times a second'
         )
 
     def warnings(self) -> Iterator[str]:
