@@ -14,6 +14,7 @@ import time
 from typing import Any
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.event_log.protocol.records import Reason
 
 PUBLIC_STREAMS = frozenset(
@@ -38,6 +39,10 @@ ReadPage = Callable[..., Awaitable[Any]]
 
 class EventLogError(Exception):
     """A stream cannot be read; the message gives the reason."""
+
+
+class StreamRefusedError(EventLogError):
+    """The robot lacks the stream, or this station the right to read it; a retry does not help."""
 
 
 @value
@@ -114,9 +119,11 @@ class EventLogReader:
         page = await self._read(robot, stream, timeout=ANSWER_S, **arguments)
         if page.reason.startswith(_NO_STREAM):
             # The robot's own words list all of its streams, including the private ones.
-            raise EventLogError(
+            raise StreamRefusedError(
                 'the robot does not keep this stream (`event_streams: false`, or an older release)'
             )
+        if page.status is Status.REFUSED:
+            raise StreamRefusedError(page.reason)
         if not page.status.answered:
             raise EventLogError(page.reason)
         return page

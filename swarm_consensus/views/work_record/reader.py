@@ -12,7 +12,7 @@ from typing import TypeVar
 
 from swarm_consensus.features.missions.protocol.events import MissionStatus
 from swarm_consensus.features.work_record.entries import MissionStatusEntry, OrderEntry, StopEntry
-from swarm_consensus.views.history.reader import EventLogError, EventLogReader
+from swarm_consensus.views.history.reader import EventLogError, EventLogReader, StreamRefusedError
 from swarm_consensus.views.text import NO_ROBOT
 from swarm_consensus.views.values import RobotRow, SwarmView
 from swarm_consensus.views.work_record.documents import HistoryRow, OrderTotals, WorkHistory
@@ -30,6 +30,8 @@ ROBOTS_MAX = 7
 LOOKUP_S = 2.0
 # After a failure, lookups skip the robot for this time.
 RETRY_S = 10.0
+# After a refusal, they wait longer or until the robot restarts, since it logs each one.
+REFUSED_RETRY_S = 600.0
 # Long loops let other requests, such as a stop, run after this many items.
 _SLICE_ITEMS = 1_000
 _CLOSED = frozenset(status.name for status in MissionStatus if status.closed)
@@ -50,7 +52,8 @@ class WorkRecordReader:
     def __init__(self, log: EventLogReader) -> None:
         self._log = log
         self._cache = _Cache()
-        self._retry_s: dict[str, float] = {}
+        # By robot: the boot in which a lookup has failed, and when to try again.
+        self._retries: dict[str, tuple[int, float]] = {}
 
     async def history(
         self, view: SwarmView, since_s: float, until_s: float | None = None
@@ -116,7 +119,8 @@ class WorkRecordReader:
         table = cache.table
         deadline_s = asyncio.get_running_loop().time() + LOOKUP_S
         for row in _sources(view)[:ROBOTS_MAX]:
-            if time.monotonic() < self._retry_s.get(row.robot, 0.0):
+            incarnation, retry_s = self._retries.get(row.robot, (0, 0.0))
+            if incarnation == row.incarnation and time.monotonic() < retry_s:
                 continue
             stream = self._stream(cache, row)
             try:
@@ -124,7 +128,8 @@ class WorkRecordReader:
                     is_complete = await _read_missing(table, stream, indexes, with_earlier)
             except (EventLogError, TimeoutError) as error:
                 # The times stay unknown; a read of a period reports the reason.
-                self._retry_s[row.robot] = time.monotonic() + RETRY_S
+                wait_s = REFUSED_RETRY_S if isinstance(error, StreamRefusedError) else RETRY_S
+                self._retries[row.robot] = row.incarnation, time.monotonic() + wait_s
                 is_complete = isinstance(error, TimeoutError)
             if is_complete:
                 break

@@ -34,12 +34,14 @@ class WorkRecords(Observer):
     Starts a recorder in each robot of a world, and writes its stream. It does not alter the run.
 
     :ivar ahead_s: the error of each robot's wall clock.
+    :ivar refusing: the robots that refuse every read.
     :ivar reads: the number of pages that were read.
     """
 
     def __init__(self, world, settings=StreamSettings()):  # noqa: B008
         self.ahead_s = {}
         self.reads = 0
+        self.refusing = set()
         self.reader = self.new_reader()
         self._world = world
         self._settings = settings
@@ -106,6 +108,8 @@ class WorkRecords(Observer):
         if not self._world.up(robot):
             raise EventLogError('no answer')
         self.reads += 1
+        if robot in self.refusing:
+            return LogPage(Status.REFUSED, 'the role lacks the right read_events')
         stream = self.streams[robot]
         if since is not None:
             offset = stream.find(round(since * SECOND))

@@ -21,7 +21,7 @@ from swarm_consensus.features.tasks.protocol.control_values import OrderRobot, P
 from swarm_consensus.features.tasks.protocol.itinerary import AddTaskWithPlaces, TaskPlace
 from swarm_consensus.features.tasks.protocol.operations import AddTask, CancelTask
 from swarm_consensus.views.history.reader import EventLogError
-from swarm_consensus.views.work_record import gaps, stream
+from swarm_consensus.views.work_record import gaps, reader, stream
 from swarm_consensus.views.work_record.documents import OrderTotals
 
 PLACES = TaskPlace(1.0, 2.0, location='kitchen'), TaskPlace(3.0, 4.0)
@@ -155,6 +155,19 @@ def test_lookup_asks_no_robot_for_a_change_that_it_has_read(site_of):
     site.record.reads = 0
     assert site.record.order('a', index) and not site.record.reads
     assert site.record.order('a', index + 1000) is None
+
+
+def test_lookup_asks_a_robot_that_has_refused_again_only_after_its_restart(site_of, monkeypatch):
+    monkeypatch.setattr(reader, 'RETRY_S', 0)
+    site = site_of(1)
+    site.add('a')
+    index = site.swarm.runtime('r1').state.tasks.record('a').changed_index
+    site.record.refusing.add('r1')
+    assert [site.record.order('a', index) for _ in range(3)] == [None] * 3
+    assert site.record.reads == 1
+    site.record.refusing.clear()
+    site.restart('r1')
+    assert site.record.order('a', index).ordered_at
 
 
 @pytest.mark.parametrize('changes', [{}, SNAPSHOTS], ids=['log', 'snapshot'])
