@@ -85,7 +85,7 @@ def test_schedule_occurs_once_through_a_kill_of_the_leader(processes, tmp_path):
 
     served = Served(processes, tmp_path / 'token')
     with console_page(served.url, 'schedules', served.token) as page:
-        press_until(page, 'Trigger round', 'a:has-text("round@trigger-")')
+        press_until(page, 'Trigger round', '.page-schedules a:has-text("round@trigger-")')
         press_until(page, 'Resume round', '[aria-label="Pause round"]')
         assert_accessible(page)
         keep_screenshot(page, 'schedules')
