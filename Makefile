@@ -188,7 +188,7 @@ fuzz:  ## fuzz each decoder with atheris for DURATION seconds (ONLY=name for one
 	@PYTHONPATH='$(CURDIR)/tools' $(BIN)/python -m fuzz --seconds $(DURATION) $(if $(ONLY),--only $(ONLY))
 
 # mypy leaves a core free. Otherwise each worker of pytest would compile the same modules. The test
-# run reports their errors.
+# run reports their errors. A background job of the shell ignores Ctrl-C, so a trap ends it.
 COMPILE_TESTS = $(BIN)/pytest --collect-only -qq $(WITHOUT_ROBOTS) >/dev/null 2>&1
 
 lint:  ## ruff (rules and format), and mypy --strict on the source
@@ -196,7 +196,7 @@ lint:  ## ruff (rules and format), and mypy --strict on the source
 	@$(BIN)/ruff check .
 	@$(BIN)/ruff format --check --quiet .
 	@echo 'mypy: checking types; the first run takes about two minutes'
-	@$(if $(filter test,$(MAKECMDGOALS)),$(COMPILE_TESTS) &) $(BIN)/mypy; status=$$?; wait; exit $$status
+	@$(if $(filter test,$(MAKECMDGOALS)),$(COMPILE_TESTS) & trap "kill $$!" INT;) $(BIN)/mypy; status=$$?; wait; exit $$status
 
 generate:  ## write the files that are generated from declarations in the source
 	@$(SET_UP) demo sim view test
