@@ -209,11 +209,11 @@ docs:  ## build the manual as a site in build/docs; a warning is an error
 	@echo 'open build/docs/docs/index.html'
 
 bench:  ## figures as a table and in build/bench.json (ONLY=name for one of them)
-	@$(SET_UP) demo sim view bench $(if $(DATA),scores)
+	@$(SET_UP) demo sim view test bench $(if $(DATA),scores)
 	@$(BIN)/python -m bench
 
 evaluation:  ## measure, and write the tables of docs/performance.md (ONLY=name, SHORT=1, MEASURE=0)
-	@$(SET_UP) demo sim view bench
+	@$(SET_UP) demo sim view test bench
 	@$(BIN)/python -m bench.evaluation $(if $(filter-out 0,$(SHORT)),--short) \
 		$(if $(filter 0,$(MEASURE)),--page-only)
 
