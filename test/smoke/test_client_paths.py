@@ -159,6 +159,9 @@ def request_calls(directory: Path) -> list[Call]:
         call('fleet.stop', timeout=0.3),
         call('fleet.motion', timeout=0.3),
         call('fleet.release', ['invalid']),
+        # A release avoids the channel while the name for the previous call is unanswered there.
+        # The robot answers in order, so this read ends that.
+        call('get', 'missing'),
         call('fleet.release'),
         call('keys.read'),
         call('keys.read', 10**9),
