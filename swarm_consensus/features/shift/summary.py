@@ -171,7 +171,7 @@ def summarize_shift(
         return ShiftSummary(notes=tuple(sums.notes()))
 
     period = _Period(sums.start_s, sums.by_robot, now_s)
-    # The record also has the time since the workers' last write.
+    # Orders may have ended after the workers last stored their figures.
     end_s = period.end_s if orders is None else max(period.end_s, sums.orders_end_s)
     names = sorted(sums.by_robot, key=_natural)
     robot_time_s = period.robot_time_s(names)

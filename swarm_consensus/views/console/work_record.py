@@ -24,7 +24,7 @@ class _Observer(Protocol):
 
 
 class ServedWorkRecord:
-    """The methods of `WorkRecordReader`. The in-process simulation has only the ends of orders."""
+    """Reads the record from the robots. An in-process simulation gives only its ended orders."""
 
     def __init__(self, context: _Observer, log: EventLogReader) -> None:
         self._context = context

@@ -83,7 +83,7 @@ def _hole(previous: StoredEntry | None, high: float, until_s: float, reason: str
 
 
 def common_gaps(holes_by_robot: Iterable[Sequence[Hole]]) -> list[HistoryGap]:
-    """Return the holes that all robots have; there must be at least one robot."""
+    """Return the ranges that are missing on every robot; give at least one robot."""
     return [
         _gap(hole.since_s, hole.until_s, hole.reason) for hole in reduce(_overlaps, holes_by_robot)
     ]

@@ -30,7 +30,7 @@ ROBOTS_MAX = 7
 LOOKUP_S = 2.0
 # After a failure, lookups skip the robot for this time.
 RETRY_S = 10.0
-# After a refusal, they wait longer or until the robot restarts, since it logs each one.
+# A robot logs each refusal, so lookups then skip it for longer, or until it restarts.
 REFUSED_RETRY_S = 600.0
 # Long loops let other requests, such as a stop, run after this many items.
 _SLICE_ITEMS = 1_000
@@ -72,7 +72,8 @@ class WorkRecordReader:
         entries: dict[MergedEntry, None] = {}
         while unread and len(spans) < ROBOTS_MAX:
             count = max(1, ROBOTS_MIN - len(spans))
-            robots, unread = unread[:count], unread[count:]
+            robots = unread[:count]
+            del unread[:count]
             streams = [self._stream(cache, row) for row in robots]
             reads = (_read_period(each, since_s, until_s, problems) for each in streams)
             for row, stream, span in zip(

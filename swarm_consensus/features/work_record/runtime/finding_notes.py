@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 
 from msgspec.structs import replace
 
-from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.features.work_record.entries import FindingEntry
 from swarm_consensus.features.work_record.messages import FindingsUpdate
 from swarm_consensus.features.work_record.runtime.open_findings import (
@@ -125,7 +125,7 @@ class FindingNotes:
 
     def _wall_ms(self, now_ns: int) -> int:
         assert self._update is not None
-        return self._update.wall_ms + (now_ns - self._updated_ns) * 1000 // SECOND
+        return self._update.wall_ms + (now_ns - self._updated_ns) // MILLISECOND
 
     def advance(self, now_ns: int) -> None:
         """Run the timers of the occurrences."""
@@ -147,11 +147,15 @@ class FindingNotes:
         for key, entry in self.noted.entries.items():
             if entry.robot not in ('', self._robot):
                 continue
-            first = next((each for each in self._occurrences if each.key == key), None)
+            first = self._first_with(key)
             if first is None:
                 first = _Occurrence(key, entry, now_ns, self._wall_ms(now_ns), now_ns)
                 self._occurrences.append(first)
-            first.counts = first.was_noted = True
+            first.counts = True
+            first.was_noted = True
+
+    def _first_with(self, key: FindingKey) -> _Occurrence | None:
+        return next((each for each in self._occurrences if each.key == key), None)
 
     def _is_finished(self, occurrence: _Occurrence) -> bool:
         if not occurrence.has_cleared:
@@ -168,7 +172,7 @@ class FindingNotes:
             if entry.seen_ms >= self._dropped_ms:
                 self._dropped = 0
         elif entry.robot in ('', self._robot):
-            first = next((each for each in self._occurrences if each.key == key), None)
+            first = self._first_with(key)
             if first is not None:
                 first.was_noted = True
                 if entry.cleared and first.absent_ms:

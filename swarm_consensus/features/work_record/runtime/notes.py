@@ -221,7 +221,7 @@ class WorkNotes(Feature):
             findings.forget_cleared(own=not has_work)
         self._compare_ns = findings.due_ns
         if findings.is_active:
-            # The leader, the live robots and the swarm's work change without a notification.
+            # Poll each second: no input reports a new leader, a lost robot or a first task.
             self._compare_ns = min(self._compare_ns or now_ns + SECOND, now_ns + SECOND)
         if has_work and self._findings_ns is None:
             if self._needs_checkpoint or next(self._missing(now_ns), None) is not None:

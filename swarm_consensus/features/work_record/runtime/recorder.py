@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
 # An entry is late if the robot was not up to date with a leader within this time.
 LATE_NS = 5 * SECOND
-# More than the entries that one log index can cause.
+# Each log index gets this many record numbers, which is more than any command needs.
 NUMBERS_PER_INDEX = 1 << 20
 
 _NOTES = msgspec.json.Decoder(list[Note])
