@@ -134,7 +134,16 @@ def _set_up_fork(request: dict[str, Any], output: int, go: int) -> Callable[[], 
     _set_process_title(arguments)
     sys.orig_argv = arguments
     sys.argv = arguments[2:]
-    return lambda: runpy.run_module(arguments[2], run_name='__main__', alter_sys=True)
+    return lambda: _run_module(arguments[2])
+
+
+def _run_module(name: str) -> None:
+    """Run a module as `python -m` does, but without a traceback if it is stopped."""
+    try:
+        runpy.run_module(name, run_name='__main__', alter_sys=True)
+    except KeyboardInterrupt:
+        # The supervisor stops programs with SIGINT, also those that are still importing.
+        sys.exit(128 + signal.SIGINT)
 
 
 def _unbuffered_stream(descriptor: int, like: TextIO) -> TextIO:

@@ -78,6 +78,19 @@ def test_forked_program_behaves_like_ordinary_process(
     process.stdout.close()
 
 
+@pytest.mark.slow
+def test_program_without_signal_handler_stops_without_traceback(
+    server: ForkServer, program: str
+) -> None:
+    process = server.start((sys.executable, '-m', program, 'wait'), {})
+    with process.stdout as output:
+        output.readline()
+        assert output.readline() == b'last words\n'
+        os.kill(process.pid, signal.SIGINT)
+        assert output.read() == b''
+    assert process.wait() == 130
+
+
 def test_program_starts_normally_without_fork_server(program: str) -> None:
     command = ProcessCommand('a/told', 'a', (sys.executable, '-m', program, 'a'))
     with ForkServer() as server:
