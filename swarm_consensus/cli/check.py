@@ -7,7 +7,7 @@ import os
 from pathlib import Path
 import sys
 
-from swarm_consensus.cli._support.models import try_models
+from swarm_consensus.cli._support.models import slow_model_warnings, try_models
 from swarm_consensus.cli._support.running_policies import compare_with_running, robot_running_here
 from swarm_consensus.cli._support.validation import validate_nodes
 from swarm_consensus.core.base.node_spec import NodeSpec
@@ -82,6 +82,7 @@ def run(arguments: argparse.Namespace) -> int:
     nodes = validate_nodes(swarm, [*specs, *world])
     models = try_models(nodes.valid, picture)
     doubts = [_shown(swarm, each) for each in nodes.warnings] + models.doubtful + models.assumed
+    doubts += slow_model_warnings(swarm, nodes.valid, models.run_times_s)
     for doubt in doubts:
         print(doubt, file=sys.stderr)
     wrong = [_shown(swarm, each) for each in nodes.errors] + models.wrong

@@ -2,21 +2,28 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from dataclasses import replace
 import functools
+import math
 from pathlib import Path
 from typing import Any
 
 from swarm_consensus.cli._support.validation import named_nodes
 from swarm_consensus.core.base.node_spec import NodeSpec
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.policy import evidence_age_limit_ns
+from swarm_consensus.core.decisions.settings import SubjectSettings, serving
+from swarm_consensus.core.decisions.types import Gossip
+from swarm_consensus.core.settings.swarm import Swarm
+from swarm_consensus.core.subjects.belief_timing import MARGIN
 from swarm_consensus.inference.accelerators.providers import CPU
 from swarm_consensus.inference.labels import abridged
 from swarm_consensus.inference.manifest import INFERENCE_NODE
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
-from swarm_consensus.inference.subjects.questions import grouped
+from swarm_consensus.inference.subjects.questions import answered_subjects, grouped
 
 
 @value
@@ -28,12 +35,14 @@ class ModelFindings:
     :param doubtful: warnings about suspicious models.
     :param assumed: warnings about models whose normalisation is not stated.
     :param told: descriptions of the models and of what they detect in an image.
+    :param run_times_s: the time for one run of each node's model, by the node's label.
     """
 
     wrong: list[str]
     doubtful: list[str]
     assumed: list[str]
     told: list[str]
+    run_times_s: dict[str, float]
 
 
 def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> ModelFindings:
@@ -44,7 +53,7 @@ def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> Model
     """
     nodes = [spec for spec in specs if spec.executable == INFERENCE_NODE]
     if not nodes:
-        return ModelFindings([], [], [], [])
+        return ModelFindings([], [], [], [], {})
     try:
         from swarm_consensus.inference.detection.detector import Detector, Thresholds
         from swarm_consensus.inference.dry_run import (
@@ -66,12 +75,13 @@ def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> Model
         if error.name != 'onnxruntime':
             raise
         missing = 'the models were not tried, as onnxruntime is missing: pip install onnxruntime'
-        return ModelFindings([], [missing], [], [])
+        return ModelFindings([], [missing], [], [], {})
 
     @functools.cache
     def tried(spec: Spec) -> tuple[bool, str, Network | None]:
         try:
-            network = load(replace(spec, warm_up_runs=1))
+            # The first run is slower than the others, so the time needs a second.
+            network = load(replace(spec, warm_up_runs=2))
             doubt = '' if isinstance(network, Detector) else dry_run(network)
         except ModelError as error:
             return True, with_model(error, spec.model), None
@@ -104,8 +114,11 @@ def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> Model
                 lines.append(f'sees nothing: {error}')
         return '\n    '.join(lines)
 
-    findings: tuple[dict[str, list[str]], ...] = ({}, {}, {}, {})
-    wrong, doubtful, assumed, about = findings
+    wrong: dict[str, list[str]] = {}
+    doubtful: dict[str, list[str]] = {}
+    assumed: dict[str, list[str]] = {}
+    about: dict[str, list[str]] = {}
+    run_times_s: dict[str, float] = {}
     defaults = {each.name: each.default for each in INFERENCE_PARAMETERS}
     for node in nodes:
         values: dict[str, Any] = {**defaults, **node.parameters}
@@ -124,7 +137,54 @@ def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> Model
         if assumption := assumed_normalisation(network):
             assumed.setdefault(f'model {spec.model}: {assumption}', []).append(node.label)
         about.setdefault(told(spec, values['temperature'], limits), []).append(node.label)
-    return ModelFindings(*map(_listed, findings))
+        run_times_s[node.label] = network.info.run_time
+    return ModelFindings(
+        wrong=_listed(wrong),
+        doubtful=_listed(doubtful),
+        assumed=_listed(assumed),
+        told=_listed(about),
+        run_times_s=run_times_s,
+    )
+
+
+def slow_model_warnings(
+    swarm: Swarm, specs: Iterable[NodeSpec], run_times_s: Mapping[str, float]
+) -> list[str]:
+    """Return a warning for each model that is too slow on this computer for a subject."""
+    warnings: dict[str, list[str]] = {}
+    for node in specs:
+        if node.label not in run_times_s:
+            continue
+        for answered in answered_subjects(node.parameters):
+            subject = serving(swarm.subjects, answered)
+            if not subject:
+                continue
+            policy = SubjectSettings.from_values(swarm.subjects[subject])
+            if text := _too_slow(subject, policy, run_times_s[node.label]):
+                warnings.setdefault(text, []).append(node.label)
+    return _listed(warnings)
+
+
+def _too_slow(subject: str, policy: SubjectSettings, run_time_s: float) -> str:
+    """Return why the beliefs of a model would expire too early, or ''."""
+    limit_ns = evidence_age_limit_ns(
+        policy.evidence_age_max_ns, policy.expires_after_ns, Gossip(policy.gossip)
+    )
+    limit_s = limit_ns / SECOND
+    # A belief is one run old when it arrives. For a changing answer it must last until the next.
+    is_final = policy.revise == 'never' and policy.level != 'fused'
+    needed_s = run_time_s if is_final else 2 * run_time_s
+    if not limit_ns or needed_s <= limit_s:
+        return ''
+    counts = 'never count' if run_time_s > limit_s else 'count only part of the time'
+    keys = f'`subjects.{subject}.evidence_age_max`'
+    if policy.expires_after_ns:
+        keys += ' (and `expires_after` above it)'
+    return (
+        f'the model takes {run_time_s:.2g} s on this computer, but beliefs about {subject!r} '
+        f'expire after {limit_s:g} s, so they would {counts}. Unless the robot is faster, set '
+        f'{keys} to at least {math.ceil(MARGIN * needed_s)} s, or use a smaller model or input'
+    )
 
 
 def _listed(found: dict[str, list[str]]) -> list[str]:

@@ -1,6 +1,7 @@
 """Subjects with `detect` and `select`, from swarm.yaml to the beliefs of `swarm check`."""
 
 from pathlib import Path
+import re
 
 import numpy as np
 from PIL import Image
@@ -8,6 +9,7 @@ import pytest
 from swarm_testing.onnx_models import answering_model
 from swarm_testing.presence import colour_detector, scene
 
+from swarm_consensus.cli._support.models import slow_model_warnings
 from swarm_consensus.cli.main import main
 from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.swarm_file import load_swarm
@@ -110,6 +112,41 @@ def test_check_names_the_mistake(nodes, subject, message, capsys):
     errors = capsys.readouterr().err
     assert message in errors
     assert errors.endswith('1 problem\n')
+
+
+@pytest.mark.parametrize(
+    ('nodes', 'subject'),
+    [
+        (DETECTOR, 'detect: person'),
+        ('{model: pets.onnx, subject: s/left}', 'select: pug, correlation: 0.9'),
+    ],
+)
+def test_check_warns_of_a_model_that_is_slower_than_its_beliefs_last(nodes, subject, capsys):
+    assert main(['check', str(write(nodes, f's: {{{subject}, evidence_age_max: 1.0e-7}}'))]) == 0
+    (warning,) = (line for line in capsys.readouterr().err.splitlines() if 'model takes' in line)
+    assert warning.startswith('robot_1/inference_node, robot_2/inference_node')
+    assert "beliefs about 's' expire after 1e-07 s, so they would never count" in warning
+
+
+@pytest.mark.parametrize(
+    ('keys', 'run_time_s', 'expected'),
+    [
+        ('', 1.5, ''),
+        ('', 1.6, 'only part of the time.*`expires_after` above it. to at least 4 s'),
+        ('', 3.1, 'never count.*at least 8 s'),
+        ('evidence_age_max: 8', 2.6, 'expire after 5 s'),
+        ('revise: never', 2.9, ''),
+        ('revise: never', 3.1, 'never count.*evidence_age_max` to at least 4 s'),
+        ('revise: never, level: fused', 1.6, 'only part of the time'),
+        ('revise: never, evidence_age_max: 0', 99.0, ''),
+    ],
+)
+def test_belief_must_last_until_the_next_unless_the_decision_is_final(keys, run_time_s, expected):
+    swarm = load_swarm(write(DETECTOR, f's: {{detect: person, {keys}}}'))
+    run_times_s = {'robot_2/inference_node': run_time_s}
+    warnings = slow_model_warnings(swarm, compose(swarm), run_times_s)
+    assert len(warnings) == bool(expected)
+    assert re.search(expected, ''.join(warnings))
 
 
 def test_select_sums_probabilities_after_temperature_and_prior_and_before_the_floor():
