@@ -18,6 +18,7 @@ from swarm_testing.sized_fleets import ACROSS_THE_DOOR, WORLDS, deliveries, size
 
 from bench.rows import row
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
+from swarm_consensus.simulation.fleet.shift import TransportShift
 
 DOOR_S = 300.0
 WAREHOUSE_S = 600.0
@@ -34,6 +35,10 @@ WAREHOUSE = {
 }
 
 
+def _contacts(shift: TransportShift) -> int:
+    return shift.fleet.floor.robot_contacts + shift.fleet.floor.wall_contacts
+
+
 def door_rows(
     name: str, map_file: Path, locations: Mapping[str, tuple[float, float]], seeds: int
 ) -> list[dict[str, Any]]:
@@ -44,7 +49,7 @@ def door_rows(
         shift = sized_shift(map_file, locations, large=3, seed=seed)
         shift.swarm.run(DOOR_S)
         done.append(shift.done)
-        contacts += shift.fleet.floor.robot_contacts + shift.fleet.floor.wall_contacts
+        contacts += _contacts(shift)
     return [
         row(f'{name}: deliveries in the worst seed', min(done), 'tasks', 'higher', goal=1),
         row(f'{name}: deliveries in all seeds', sum(done), 'tasks', 'higher'),
@@ -61,7 +66,10 @@ def mixed_rows() -> list[dict[str, Any]]:
         shift.swarm.run(WAREHOUSE_S)
     fewest = min(deliveries(mixed).values())
     return [
+        row('large robots: deliveries', large.done, 'tasks', 'higher'),
+        row('large robots: contacts', _contacts(large), 'count', goal=0),
         row('two sizes: deliveries', mixed.done, 'tasks', 'higher'),
+        row('two sizes: contacts', _contacts(mixed), 'count', goal=0),
         row(
             'two sizes: against large robots', mixed.done / large.done, 'times', 'higher', goal=1.2
         ),
