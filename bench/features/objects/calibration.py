@@ -1,5 +1,5 @@
 """
-Calibration of the object map's probabilities, in this release and the second release.
+Calibration of the object map's probabilities.
 
     python -m bench.features.objects.calibration [bench/results/calibration.png]
 
@@ -9,23 +9,19 @@ calibration_world.py describes the simulation. The reliability diagram goes to t
 from __future__ import annotations
 
 from dataclasses import dataclass
-import json
-import os
 from pathlib import Path
-import subprocess
 import sys
-import tempfile
 from typing import Any
 
 import numpy as np
 
-from bench.features.objects.calibration_world import QUALITIES, Floats
+from bench.features.objects.calibration_world import QUALITIES, Floats, run
 from bench.rows import row
 
-REPOSITORY = Path(__file__).resolve().parents[3]
 PLOT = Path('build/calibration.png')
 SURE, RIGHT_GOAL, ERROR_GOAL = 0.9, 85.0, 0.1
 BINS = 10
+SEEDS = 6
 # The map cannot correct a detector whose scores are wrong; its rows only show the effect.
 WITHOUT_GOALS = 'overconfident'
 
@@ -62,61 +58,44 @@ class Sample:
         )
 
 
-def _sample(quality: str, sources: Path) -> Sample:
-    path = os.pathsep.join(map(str, (sources, REPOSITORY)))
-    output = subprocess.check_output(
-        [sys.executable, '-P', '-m', 'bench.features.objects.calibration_world', quality],
-        env=os.environ | {'PYTHONPATH': path},
-    )
-    result = json.loads(output)
-    probabilities, right = np.array(result['judged'], np.float64).T
-    return Sample(probabilities, right, result['real'])
+def _sample(quality: str) -> Sample:
+    print(f'calibration: {quality} detector ...', file=sys.stderr)
+    runs = [run(quality, seed) for seed in range(SEEDS)]
+    judged = [each for objects, _ in runs for each in objects]
+    probabilities, right = np.array(judged, np.float64).T
+    return Sample(probabilities, right, sum(real for _, real in runs))
 
 
 def rows(plot: Path = PLOT) -> list[dict[str, Any]]:
     """Return the figures for each detector, and draw the reliability diagram."""
-    from swarm_testing.released import SECOND_RELEASE, sources_of
-
-    samples = {}
-    with tempfile.TemporaryDirectory() as released:
-        sources_of(SECOND_RELEASE, REPOSITORY, Path(released))
-        for quality in QUALITIES:
-            print(f'calibration: {quality} detector ...', file=sys.stderr)
-            samples[quality] = {
-                'this release': _sample(quality, REPOSITORY),
-                SECOND_RELEASE: _sample(quality, Path(released)),
-            }
+    samples = {quality: _sample(quality) for quality in QUALITIES}
     _draw(samples, plot)
     columns = (
         (f'objects of {SURE} or more that are right', '%', 'higher', RIGHT_GOAL),
         ('expected calibration error', '', 'lower', ERROR_GOAL),
         ('real objects on the map with their label', '%', 'higher', None),
     )
-    return [
-        row(f'{quality} detector, {name}', ours, unit, better,
-            None if quality == WITHOUT_GOALS else goal, peer=SECOND_RELEASE, peer_value=theirs)
-        for quality, pair in samples.items()
-        for (name, unit, better, goal), ours, theirs in zip(
-            columns, *(each.figures() for each in pair.values()), strict=True
-        )
-    ]  # fmt: skip
+    result = []
+    for quality, sample in samples.items():
+        for (name, unit, better, goal), value in zip(columns, sample.figures(), strict=True):
+            applied_goal = None if quality == WITHOUT_GOALS else goal
+            result.append(row(f'{quality} detector, {name}', value, unit, better, applied_goal))
+    return result
 
 
-def _draw(samples: dict[str, dict[str, Sample]], plot: Path) -> None:
+def _draw(samples: dict[str, Sample], plot: Path) -> None:
     from matplotlib.figure import Figure
 
     figure = Figure(figsize=(11, 3.6), layout='constrained')
     figure.suptitle('Reliability of the map of objects (the area of a dot is its share of objects)')
     panels = figure.subplots(1, len(samples), sharey=True)
-    for axes, (quality, pair) in zip(panels, samples.items(), strict=True):
+    for axes, (quality, sample) in zip(panels, samples.items(), strict=True):
         axes.plot((0, 1), (0, 1), '--', color='gray', linewidth=1)
-        for name, sample in pair.items():
-            counts, stated, right = sample.bins()
-            axes.scatter(stated, right, 400 * counts / counts.sum(), label=name, alpha=0.7)
+        counts, stated, right = sample.bins()
+        axes.scatter(stated, right, 400 * counts / counts.sum(), alpha=0.7)
         axes.set(title=f'{quality} detector', xlabel='probability on the map')
         axes.set(xlim=(0, 1.08), ylim=(-0.05, 1.08))
     panels[0].set(ylabel='share that is real and rightly labelled')
-    panels[0].legend(loc='upper left', markerscale=0.5)
     plot.parent.mkdir(parents=True, exist_ok=True)
     figure.savefig(plot, dpi=100)
     print(f'plot written to {plot}', file=sys.stderr)
@@ -124,4 +103,4 @@ def _draw(samples: dict[str, dict[str, Sample]], plot: Path) -> None:
 
 if __name__ == '__main__':
     for each in rows(*map(Path, sys.argv[1:2])):
-        print(f'{each["name"]}: {each["value"]:.3g} ({each["peer"]}: {each["peer_value"]:.3g})')
+        print(f'{each["name"]}: {each["value"]:.3g}')

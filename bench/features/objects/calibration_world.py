@@ -1,11 +1,6 @@
 """
 Three robots map a room with a simulated detector whose mistakes repeat.
 
-    python -m bench.features.objects.calibration_world QUALITY
-
-The command prints, as JSON, the probability of each mapped object and whether it is correct. It
-uses only APIs that the second release also has, so that it runs on both.
-
 The room has spots that are an object of one of four labels, or nothing. The detector sees each
 spot as a feature vector: the spot's class, plus Gaussian noise. Of the noise's variance, 30 % is
 the same from everywhere, 55 % depends on the direction of view, and 15 % changes with each image.
@@ -17,9 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 import itertools
-import json
 import math
-import sys
 
 import numpy as np
 from numpy.typing import NDArray
@@ -48,7 +41,6 @@ VIEW_RAD, RANGE_M, NEAR_M, DEVIATION_M = 1.2, 5.0, 0.7, 0.05
 # The defaults of inference_node and consensus_node.
 SCORE_MIN, PERSISTENCE_MIN = 0.25, 0.8
 SPEED, STEP_S, STEPS, SCORED_EVERY = 0.5, 0.5, 240, 40
-SEEDS = 6
 FOUND_M = 0.4
 
 
@@ -140,9 +132,3 @@ def run(quality: str, seed: int) -> tuple[list[tuple[float, bool]], int]:
             judged += room.judge(objects) if objects else []
             real += int((room.classes < len(LABELS)).sum())
     return judged, real
-
-
-if __name__ == '__main__':
-    runs = [run(sys.argv[1], seed) for seed in range(SEEDS)]
-    judged = [each for objects, _ in runs for each in objects]
-    print(json.dumps({'judged': judged, 'real': sum(real for _, real in runs)}))
