@@ -14,6 +14,8 @@ import sys
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
 from swarm_consensus.core.decisions.types import ANY_REVISION
 from swarm_consensus.core.settings.swarm_file import parse_swarm
+from swarm_consensus.core.transport import budget
+from swarm_consensus.simulation import world as world_module
 from swarm_consensus.simulation.in_process import CachingCodec
 from swarm_consensus.simulation.network import Faults
 from swarm_consensus.simulation.robot_settings import settings_of
@@ -28,6 +30,19 @@ SECOND = 10**9
 OVERLOAD = 1.2
 SUBJECT_HZ = 10
 START_S, UNLIMITED_S, FULL_S = 15, 2, 6
+FAST_DDS_BYTES = 76
+
+
+def count_fast_dds_headers() -> None:
+    """Make the release's simulated radio count today's headers, or its packets would cost less."""
+    if hasattr(budget, 'least_wire_bytes'):
+        return
+
+    def wire_bytes(sender_bytes: int, to_bytes: int, batch_bytes: int, signature_bytes: int) -> int:
+        padded_bytes = batch_bytes + FAST_DDS_BYTES
+        return budget.wire_bytes(sender_bytes, to_bytes, padded_bytes, signature_bytes)
+
+    vars(world_module)['wire_bytes'] = wire_bytes
 
 
 def run(robots: int, loss_percent: int, queue: int, seed: int, capacity: int) -> dict[str, float]:
@@ -69,5 +84,6 @@ def run(robots: int, loss_percent: int, queue: int, seed: int, capacity: int) ->
 
 
 if __name__ == '__main__':
+    count_fast_dds_headers()
     with tamed_garbage_collector():
         print(json.dumps(run(*map(int, sys.argv[1:]))))
