@@ -4,13 +4,14 @@ Decisions on cameras that run all the time: the time to follow a change, and a s
 The robots run on virtual time with the policy that `swarm init` writes. Their cameras are not
 synchronized, and each model runs without a pause, at most at 30 Hz. A change lasts until the first
 robot has decided it, or for the whole scene if it is missed. Its floor is the time until a majority
-has a belief about the new scene.
+has a belief about the new scene. With `correlation`, a majority may be too unsure while the others
+still see the old scene, so the changes are also timed without it.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from statistics import mean
 from typing import Any
 
@@ -31,26 +32,28 @@ SUBJECT = 'thing'
 ELECTION_S = 5
 SCENE_S = 8
 CHANGES = 3
-SEEDS = 4
+SEEDS = 12
 # Longer than `expires_after`, so that robots which send too little lose their decision.
 STEADY_S = 10
 CAMERA_DELAY_S = 0.04
 CAMERA_PERIOD_S = 1 / 30
 # The time of each robot's model, for each swarm.
 MODELS_S = ((0.13,) * 3, (0.3,) * 3, (0.9,) * 3, (1.2,) * 3, (0.03, 0.03, 0.3))
+FLOOR_RATIO_GOAL = 1.1
+# Numbers of labels and of dissenters among five robots.
+STEADY_SCENES = ((10, 0), (1000, 0), (1000, 1), (1000, 2))
 
 
 def rows() -> list[dict[str, Any]]:
     """Measure and return the rows."""
     result = []
     for models_s in MODELS_S:
-        changes = [change for seed in range(SEEDS) for change in _changes(models_s, seed)]
-        time_s, floor_s = map(mean, zip(*changes, strict=True))
         name = f'time to follow a change, models of {", ".join(map(str, models_s))} s'
-        result.append(row(name, time_s, 's', floor=floor_s))
-    worst = max(measured['ratio'] for measured in result)
-    result.append(row('time to follow a change, over its floor', worst, 'times', goal=1.1))
-    for labels, dissenters in ((10, 0), (1000, 0), (1000, 2)):
+        for suffix, overrides in (('', {}), (', without correlation', {'correlation': 0})):
+            time_s, floor_s = time_and_floor_s(models_s, overrides, SEEDS)
+            goal_s = FLOOR_RATIO_GOAL * floor_s
+            result.append(row(name + suffix, time_s, 's', goal=goal_s, floor=floor_s))
+    for labels, dissenters in STEADY_SCENES:
         traffic, entries = _steady_cost(labels, dissenters)
         scene = f'a steady scene with {labels:,} labels and {dissenters} dissenters'
         result.append(row(f'traffic of {scene}, over idle traffic', traffic, 'times', goal=5))
@@ -58,10 +61,21 @@ def rows() -> list[dict[str, Any]]:
     return result
 
 
-def _changes(models_s: Sequence[float], seed: int) -> list[tuple[float, float]]:
+def time_and_floor_s(
+    models_s: Sequence[float], overrides: Mapping[str, float], seeds: int
+) -> tuple[float, float]:
+    """Return the mean time and the mean floor of a change, with these keys of the policy set."""
+    changes = [change for seed in range(seeds) for change in _changes(models_s, overrides, seed)]
+    times_s, floors_s = zip(*changes, strict=True)
+    return mean(times_s), mean(floors_s)
+
+
+def _changes(
+    models_s: Sequence[float], overrides: Mapping[str, float], seed: int
+) -> list[tuple[float, float]]:
     """Return the time and the floor of each change, in seconds."""
     scene_ns = SCENE_S * SECOND
-    swarm = _CameraSwarm(robots=len(models_s), labels=10, seed=seed)
+    swarm = _CameraSwarm(robots=len(models_s), labels=10, seed=seed, overrides=overrides)
     for robot, model_s in zip(swarm.world.robots, models_s, strict=True):
         swarm.start_camera(robot, model_s, lambda image_ns: image_ns // scene_ns)
     swarm.world.run((CHANGES + 1) * scene_ns)
@@ -76,7 +90,7 @@ def _changes(models_s: Sequence[float], seed: int) -> list[tuple[float, float]]:
 
 def _steady_cost(labels: int, dissenters: int) -> tuple[float, int]:
     """Return the traffic of five robots at 30 Hz over their idle traffic, and their log entries."""
-    swarm = _CameraSwarm(robots=5, labels=labels, seed=1)
+    swarm = _CameraSwarm(robots=5, labels=labels, seed=1, overrides={})
     idle_bytes = swarm.run(STEADY_S)
     for robot in swarm.world.robots[:dissenters]:
         swarm.start_camera(robot, CAMERA_PERIOD_S, lambda _image_ns: 2)
@@ -85,8 +99,11 @@ def _steady_cost(labels: int, dissenters: int) -> tuple[float, int]:
     swarm.run(2)
     index = swarm.applied_index
     steady_bytes = swarm.run(STEADY_S)
-    if 'label_1' not in swarm.decided_ns or swarm.expiries:
-        raise RuntimeError(f'the steady scene was not decided throughout: {swarm.expiries}')
+    # Two dissenters leave the answer at `LOW_CONFIDENCE`.
+    if swarm.choice != 'label_1' or swarm.expiries:
+        raise RuntimeError(
+            f'the answer is {swarm.choice!r}, and expired {len(swarm.expiries)} times'
+        )
     return steady_bytes / idle_bytes, swarm.applied_index - index
 
 
@@ -94,11 +111,14 @@ class _CameraSwarm:
     """
     Robots that have had time to elect a leader.
 
+    :param overrides: keys that replace those of the subject's policy.
+    :ivar choice: the newest answer of any robot, whatever its confidence.
     :ivar decided_ns: time of the first decision, by choice.
     :ivar believed_ns: time of the first belief, by the index of its best label and by robot.
     """
 
-    def __init__(self, robots: int, labels: int, seed: int) -> None:
+    def __init__(self, robots: int, labels: int, seed: int, overrides: Mapping[str, float]) -> None:
+        self.choice = ''
         self.decided_ns: dict[str, int] = {}
         self.believed_ns: dict[int, dict[str, int]] = defaultdict(dict)
         self.expiries: list[Decision] = []
@@ -113,6 +133,7 @@ class _CameraSwarm:
         )
         content = yaml.safe_load(swarm_yaml(new))
         del content['inference']
+        content['subjects'][SUBJECT].update(overrides)
         swarm = parse_swarm(yaml.safe_dump(content), 'bench.yaml')
         configs = [settings.config for settings in settings_of(swarm)]
         self.world = World(seed, configs, listener=self._listen, overhear=False)
@@ -158,6 +179,8 @@ class _CameraSwarm:
     def _listen(self, now_ns: int, _robot: str, output: Output) -> None:
         if not isinstance(output, DecisionMade):
             return
+        if output.decision.status.answered:
+            self.choice = output.decision.choice
         if output.decision.status is Status.DECIDED:
             self.decided_ns.setdefault(output.decision.choice, now_ns)
         elif output.decision.expired:

@@ -1,4 +1,4 @@
-"""build/bench.json keeps the results of earlier runs."""
+"""build/bench.json keeps the results of earlier runs, and the README's figure is current."""
 
 import importlib
 import json
@@ -65,3 +65,13 @@ def test_recorded_commit_marks_a_dirty_working_tree(bench, tmp_path, monkeypatch
     assert re.fullmatch('[0-9a-f]{12}', clean)
     (tmp_path / 'code').write_text('other')
     assert bench.commit() == f'{clean}+'
+
+
+@pytest.mark.slow
+def test_readme_gives_the_present_time_to_follow_a_change(bench):
+    """The figure depends on the policy that `swarm init` writes. It is taken in virtual time."""
+    live = importlib.import_module(bench.MODULES['live_decision'])
+    # The row of bench/results/network.md with the largest ratio among equal models.
+    time_s, floor_s = live.time_and_floor_s((0.3,) * 3, {}, live.SEEDS)
+    (published,) = re.findall(r'up to (\d+) % later', (ROOT / 'README.md').read_text())
+    assert 100 * (time_s / floor_s - 1) == pytest.approx(int(published), abs=2)
