@@ -217,6 +217,8 @@ def rows(recording: Recording, seed: int) -> list[dict[str, Any]]:
         row('own frames, ghosts', ghosts, 'objects', goal=GHOSTS_GOAL),
         row('own frames, ghosts that are DECIDED', false_decided, 'objects', goal=DECIDED_GOAL),
         row('own frames, aligned after common sight', late, 's', goal=ALIGNED_GOAL_S),
+        # For these robots, the row above counts only until the end of the recording.
+        row('own frames, never aligned', len(common.keys() - aligned.keys()), 'robots', goal=0),
     ]
 
 
