@@ -430,7 +430,7 @@ consensus:
   # Entries before a snapshot that stay in memory for robots that lag slightly. Between 0 and
   # 1000000 entries.
   #trailing_entries: 1000
-  # Time between two presence messages to all robots. Between 0.05 and 60 s.
+  # Time between two presence messages to a robot's neighbours. Between 0.05 and 60 s.
   #presence_period: 0.5
   # Silence after which a robot no longer counts as alive, unless other robots can reach it. Between
   # 0.1 and 600 s.

@@ -80,7 +80,7 @@ def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> Model
     @functools.cache
     def tried(spec: Spec) -> tuple[bool, str, Network | None]:
         try:
-            # The first run is slower than the others, so the time needs a second.
+            # The first run is slower than the others, so the second is timed.
             network = load(replace(spec, warm_up_runs=2))
             doubt = '' if isinstance(network, Detector) else dry_run(network)
         except ModelError as error:

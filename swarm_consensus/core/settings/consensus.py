@@ -90,7 +90,7 @@ class ConsensusSettings(SettingsGroup):
     trailing_entries: Annotated[int, Option(0, 1_000_000, 'entries')] = 1000
     """Entries before a snapshot that stay in memory for robots that lag slightly."""
     presence_period_ns: Annotated[int, Option(0.05, 60.0, 's')] = 500 * MILLISECOND
-    """Time between two presence messages to all robots."""
+    """Time between two presence messages to a robot's neighbours."""
     peer_timeout_ns: Annotated[int, Option(0.1, 600.0, 's')] = 2 * SECOND
     """Silence after which a robot no longer counts as alive, unless other robots can reach it."""
     open_membership: Annotated[
