@@ -23,6 +23,8 @@ from bench.wifi.runs import run_all
 
 SEEDS = 3
 STOP_GOAL_MS = 250
+# A swarm in use has negotiated its format long ago, and sends differently from one just started.
+SHARED = '--settled --stop'
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,7 +104,7 @@ def rows() -> list[dict[str, Any]]:
     if radio == 'ns3':
         built_library()
     runs = {
-        f'{name}-{radio}-{seed}': f'{CASES[name].options} --stop --radio {radio} --seed {seed}'
+        f'{name}-{radio}-{seed}': f'{CASES[name].options} {SHARED} --radio {radio} --seed {seed}'
         for name in names
         for seed in seeds
     }
