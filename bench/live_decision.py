@@ -40,7 +40,7 @@ CAMERA_PERIOD_S = 1 / 30
 # The time of each robot's model, for each swarm.
 MODELS_S = ((0.13,) * 3, (0.3,) * 3, (0.9,) * 3, (1.2,) * 3, (0.03, 0.03, 0.3))
 FLOOR_RATIO_GOAL = 1.1
-# Numbers of labels and of dissenters among five robots.
+# Each scene is (number of labels, number of the five robots that see a different label).
 STEADY_SCENES = ((10, 0), (1000, 0), (1000, 1), (1000, 2))
 
 
@@ -64,7 +64,11 @@ def rows() -> list[dict[str, Any]]:
 def time_and_floor_s(
     models_s: Sequence[float], overrides: Mapping[str, float], seeds: int
 ) -> tuple[float, float]:
-    """Return the mean time and the mean floor of a change, with these keys of the policy set."""
+    """
+    Return the mean time to decide a scene change, and the mean time until a majority sees it.
+
+    :param overrides: keys that replace those of the subject's policy.
+    """
     changes = [change for seed in range(seeds) for change in _changes(models_s, overrides, seed)]
     times_s, floors_s = zip(*changes, strict=True)
     return mean(times_s), mean(floors_s)

@@ -217,7 +217,7 @@ def rows(recording: Recording, seed: int) -> list[dict[str, Any]]:
         row('own frames, ghosts', ghosts, 'objects', goal=GHOSTS_GOAL),
         row('own frames, ghosts that are DECIDED', false_decided, 'objects', goal=DECIDED_GOAL),
         row('own frames, aligned after common sight', late, 's', goal=ALIGNED_GOAL_S),
-        # For these robots, the row above counts only until the end of the recording.
+        # The delay above ends with the recording, so it can hide a robot that never aligns.
         row('own frames, never aligned', len(common.keys() - aligned.keys()), 'robots', goal=0),
     ]
 
