@@ -32,9 +32,10 @@ from swarm_consensus.core.runtime.sender import Sender
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.request_ids import RequestIds
-from swarm_consensus.core.state.commands import COMMANDS, AnyCommand
+from swarm_consensus.core.state.commands import COMMANDS, AnyCommand, format_command
 from swarm_consensus.core.state.replicated import new_state
 from swarm_consensus.core.state.snapshots import restore_state
+from swarm_consensus.core.state.storage_format import STORAGE_FORMAT
 from swarm_consensus.core.storage.port import Storage
 from swarm_consensus.core.subjects.coordinator import DecisionCoordinator
 from swarm_consensus.core.transport.allowances import Allowances
@@ -289,10 +290,15 @@ class CoreBuilder:
             lossy=links.lossy,
             continues=self.decoder.is_continuation,
             objection=self.limits.objection,
-            skips_repeated_replies=self._behaviour.skips_repeated_replies,
-            spares_radio=self._behaviour.spares_crowded_radio,
+            opening_command=self._opening_command,
         )
         return Raft(raft_config(self._config), self.restored, self._options.random, host)
+
+    def _opening_command(self, last_index: int) -> bytes:
+        """Return the entry that raises the log's format, unless this robot has applied one."""
+        if self._state.format >= STORAGE_FORMAT:
+            return b''
+        return self._options.commands.encode(format_command(STORAGE_FORMAT, last_index))
 
 
 def _load_generation(records: Sequence[Record]) -> GenerationRecord | None:

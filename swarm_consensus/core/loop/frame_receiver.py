@@ -14,7 +14,7 @@ from swarm_consensus.core.fusion.protocol.messages import Items
 from swarm_consensus.core.loop.feature_loader import FeatureSet
 from swarm_consensus.core.loop.message_dispatcher import MessageDispatcher
 from swarm_consensus.core.loop.roaming import Roaming
-from swarm_consensus.core.membership.admission import Admission, NotNamed
+from swarm_consensus.core.membership.admission import Admission
 from swarm_consensus.core.membership.name_claim import NameInUse, Presence
 from swarm_consensus.core.membership.past import BootHistory, history_report
 from swarm_consensus.core.membership.reach import LeaderReachability
@@ -22,7 +22,6 @@ from swarm_consensus.core.raft.messages import AppendReply, HeartbeatReply
 from swarm_consensus.core.runtime.agreed_level import AgreedLevel
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.membership_service import MembershipService
-from swarm_consensus.core.runtime.wire import KINDS
 from swarm_consensus.core.runtime_types.events import (
     FrameArrived,
     FramesOutOfReach,
@@ -98,9 +97,6 @@ class FrameReceiver:
         self._boot_history = boot_history
         self._swim = swim
         self._roaming = roaming
-        self._routine_direct_types = (
-            _ROUTINE_DIRECT if core.behaviour.skips_steps_for_replies else ()
-        )
         self._admission = admission
         self._recovery_hash = recovery_hash(core.config.swarm)
         self._dispatcher = MessageDispatcher(
@@ -156,17 +152,17 @@ class FrameReceiver:
             for batch in self._reassemble_batches(frame.header, receipt, now_ns):
                 for message in batch.messages:
                     self._dispatcher.dispatch(batch, message, now_ns, outputs)
-        routine_types = self._routine_direct_types if receipt.direct else _ROUTINE_BROADCAST
+        routine_types = _ROUTINE_DIRECT if receipt.direct else _ROUTINE_BROADCAST
         for message in receipt.messages:
             is_routine = is_routine and type(message) in routine_types
             self._dispatcher.dispatch(receipt, message, now_ns, outputs)
         if not is_routine:
             return True
         if not receipt.direct:
-            return not self._core.behaviour.skips_idle_work
+            return False
         # On a lossy link, any frame may make a retransmission due.
         is_lossy = receipt.sender in self._sender.links.lossy
-        return not self._routine_direct_types or is_lossy or self._core.raft.has_effects
+        return is_lossy or self._core.raft.has_effects
 
     def _on_peer_boot(self, header: FrameHeader, receipt: Receipt[object], now_ns: int) -> None:
         if receipt.contact is _REBOOTED:
@@ -244,7 +240,7 @@ class FrameReceiver:
             # frame.
             return
         self._admission.on_unlisted_robot(robot)
-        if self._name_claim.probing or not self._formats.allows(KINDS[NotNamed].format):
+        if self._name_claim.probing:
             return
         message = self._admission.due_notification(robot, now_ns)
         if message is not None:

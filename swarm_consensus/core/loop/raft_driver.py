@@ -101,8 +101,7 @@ class RaftDriver:
         """Return whether only followers wait for a commit, and no append will carry it soon."""
         if self._sender.commit_notice is None or effects.proposals:
             return False
-        is_last = effects.committed[-1].index == self._raft.last_index
-        return is_last and self._core.behaviour.sends_commit_before_apply
+        return effects.committed[-1].index == self._raft.last_index
 
     def _apply_and_notify(self, effects: Effects, now_ns: int, outputs: list[Output]) -> None:
         """Apply the committed entries, and report the requests that have ended."""
@@ -143,14 +142,9 @@ class RaftDriver:
 
         The leader does not wait. If that voter fails, the others elect when they see it leave.
         """
-        if not self._core.behaviour.hands_over_leadership:
-            return
         if self._raft.role is not _LEADER or self._unwritten is not None:
             return
-        if self._core.behaviour.elects_early:
-            self._raft.resign()
-        else:
-            self._raft.transfer_leadership()
+        self._raft.resign()
         effects = self._raft.take_effects()
         for send in effects.send_now if effects else ():
             self._sender.offer_raft(send)
@@ -169,7 +163,6 @@ class RaftDriver:
         if self._unwritten is not None:
             self._missed_ticks += ticks
             return
-        self._raft.set_unicast(self._core.members.direct)
         self._sender.links.voters = self._raft.membership.voters
         self._raft.pass_time(min(ticks, self._lease_ticks_max if self._uses_leases else ticks_max))
 

@@ -22,7 +22,6 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.loop.builder import build_robot
 from swarm_consensus.core.loop.core_builder import BootOptions
-from swarm_consensus.core.raft.status import Role
 from swarm_consensus.core.runtime.features import Feature
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import FrameArrived, Input, Outdated, Output
@@ -186,8 +185,6 @@ class RobotRuntime:
         for feature in parts.hooks.on_tick:
             if not feature.dormant:
                 feature.on_tick(now_ns, outputs)
-        if core.raft.role is Role.LEADER:
-            self._propose_format_upgrade(now_ns, outputs)
 
     def _join_swarm(self, now_ns: int, outputs: list[Output]) -> None:
         """Start to serve requests, unless the peers remember more of this robot than its disk."""
@@ -198,14 +195,6 @@ class RobotRuntime:
         if not self._core.members.name_claim.has_heard_all:
             self._core.raft.randomize_next_term()
         self._parts.request_dispatcher.dispatch_queued(now_ns, outputs)
-
-    def _propose_format_upgrade(self, now_ns: int, outputs: list[Output]) -> None:
-        """Propose a newer format once all members support it."""
-        core = self._core
-        newer = core.formats.upgrade_to_propose(core.raft.membership, core.members, now_ns)
-        if newer is not None:
-            for feature in self.features.all:
-                feature.propose_format(newer, now_ns, outputs)
 
     # -- between steps -----------------------------------------------------------------------------
 

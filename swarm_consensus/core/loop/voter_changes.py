@@ -6,7 +6,6 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.membership.log_members import GUESTS_IN_LOG_FORMAT
 from swarm_consensus.core.membership.messages import VoterChangeRequest, VoterChangeResponse
 from swarm_consensus.core.raft.effects import ChangeEnd, ChangeResult, Persist
 from swarm_consensus.core.raft.entry import Membership, Restored, Snapshot, SnapshotMark
@@ -70,7 +69,6 @@ class VoterChanges(Feature):
 
     def __init__(self, core: Core) -> None:
         self._config = core.config
-        self._state = core.state
         self._members = core.members
         self._log_members = core.log_members
         self._tick_ns = core.config.tick_ns
@@ -117,11 +115,6 @@ class VoterChanges(Feature):
             return (
                 f"'{absent[0]}' is not running, and not among the robots of swarm.yaml "
                 f'({robots}): start it first, as a guest: `swarm up FILE --guests {absent[0]}`'
-            )
-        if self._state.format < GUESTS_IN_LOG_FORMAT:
-            return (
-                f"'{strangers[0]}' is a guest, and the swarm does not know yet that all robots run "
-                'a release that can let guests into the log: update them, or try again in 10 s'
             )
         return ''
 

@@ -14,9 +14,6 @@ from swarm_consensus.core.raft.messages import MESSAGE_TYPES, VoteRequest
 from swarm_consensus.core.raft.raft import Raft
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 
-# First format in which an unlisted robot may replicate the log.
-GUESTS_IN_LOG_FORMAT = 10
-
 _OF_RAFT = frozenset(MESSAGE_TYPES)
 
 

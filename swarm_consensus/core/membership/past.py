@@ -13,17 +13,16 @@ restarts with a higher number.
 Peers keep this information only in memory. If they were off too, the robot trusts its disk, and a
 fork is detected when the logs meet (`ForkNotices`).
 
-For compatibility with every release, no new message type is used. A probing robot ignores all
-messages except `NameInUse`, and ignores that too if its name is empty. So a `NameInUse` with the
-prober's nonce and an empty name carries the newest boot, and the rest of the frame echoes the
-robot's own earlier messages.
+A report is a `BootReport`, followed in its frame by the robot's own earlier Raft messages.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable
+from typing import Annotated
 
-from swarm_consensus.core.membership.name_claim import NameInUse
+from swarm_consensus.core.base.bounds import UNSIGNED_64
+from swarm_consensus.core.base.values import value
 from swarm_consensus.core.raft.entry import Restored
 from swarm_consensus.core.raft.messages import AppendReply, Message, VoteReply, VoteRequest
 from swarm_consensus.core.raft.promises import Promise, is_kept
@@ -33,18 +32,30 @@ from swarm_consensus.core.runtime_types.events import Notice, Output, RestartReq
 INCARNATION_MAX = 2**62
 
 
+@value
+class BootReport:
+    """
+    A peer's response to a name probe.
+
+    :param incarnation: newest boot that the peer has seen of the probing robot; 0 if none.
+    :param nonce: nonce of the probing boot, which prevents the replay of earlier reports.
+    """
+
+    # These must hold any value that a frame header can carry.
+    incarnation: Annotated[int, UNSIGNED_64]
+    nonce: Annotated[int, UNSIGNED_64]
+
+
 def history_report(
     robot: str, nonce: int, incarnation: int, promise: Promise
-) -> tuple[NameInUse | Message, ...]:
+) -> tuple[BootReport | Message, ...]:
     """
     Return the messages that remind a probing robot of its earlier state.
 
-    :param nonce: nonce of the probing boot, which prevents replay of earlier answers.
-    :param incarnation: newest boot seen from the robot; 0 if none was seen.
     :param promise: result of `Raft.required_disk_state`, so any vote is for the robot itself or
         for the sender.
     """
-    newest = NameInUse('', incarnation, nonce)
+    newest = BootReport(incarnation, nonce)
     if not promise.term:
         return (newest,)
     term = promise.term
@@ -84,8 +95,8 @@ class BootHistory:
         """Process a peer's frame, which may contain a report about this robot."""
         fresh = False
         for message in messages:
-            if isinstance(message, NameInUse):
-                fresh = not message.robot and message.nonce == self._nonce
+            if isinstance(message, BootReport):
+                fresh = message.nonce == self._nonce
                 if fresh and message.incarnation <= INCARNATION_MAX:
                     self.reporters.add(sender)
                     self._newest_boot = max(self._newest_boot, message.incarnation)

@@ -57,7 +57,7 @@ class ConflictTracker:
         if leader_term > state.term or leader == state.leader:
             state.become_follower(leader_term)
         if state.now >= self._report_at:
-            # Broadcast, and only rarely: a first-release leader would mistake this for a response.
+            # The report is a broadcast, so it is sent rarely.
             self._report_at = state.now + state.config.election_ticks
             # If the entry was compacted, report the snapshot's last index instead.
             place = max(index, log.base_index)

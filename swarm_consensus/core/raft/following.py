@@ -179,7 +179,7 @@ class LogFollower:
             if memberships is not None or 0 < first <= state.memberships.latest_index:
                 self._merge_memberships(first, memberships or {})
         # The leader does not wait for a learner that keeps up with the committed entries.
-        in_step = self._host.direct and 0 < self.matched == prev < index == message.commit
+        in_step = 0 < self.matched == prev < index == message.commit
         self._unacked += 1
         if not in_step or state.is_voter or self._unacked >= ACK_APPENDS:
             self._ack_due = True
@@ -239,7 +239,7 @@ class LogFollower:
             return
         if not self.accept_leader(message.term, message.leader, 0):
             return
-        if self._host.direct and message.commit > self.matched > 0 and not state.is_voter:
+        if message.commit > self.matched > 0 and not state.is_voter:
             self._gap_at = message.commit
             state.dirty = True
         if message.round > self._round_to_answer:

@@ -61,16 +61,12 @@ class Learners:
         """Temporarily skip batching for a learner that is waiting on a proposal or read."""
         self._eager_until[robot] = now + self._config.heartbeat_ticks
 
-    def release_batch(self, commit: int, now: int, *, spares_radio: bool) -> None:
-        """
-        Release the committed entries as a batch, if one is due.
-
-        :param spares_radio: False only in the replay of an earlier release.
-        """
+    def release_batch(self, commit: int, now: int) -> None:
+        """Release the committed entries as a batch, if one is due."""
         if commit > self._batch_end and now >= self._batch_at:
             self._batch_end = commit
             self._batch_at = now + max(1, len(self.names) // APPENDS_PER_TICK)
-            if spares_radio and answer_stretch(len(self.names)) > 1:
+            if answer_stretch(len(self.names)) > 1:
                 room = room_factor(len(self.names))
                 batch_ticks = int(len(self.names) / (CROWDED_APPENDS_PER_TICK * room))
                 self._paid_at = max(self._paid_at, now) + batch_ticks
@@ -83,24 +79,14 @@ class Learners:
         return commit if now < self._eager_until.get(robot, 0) else self._batch_end
 
     def due_heartbeats(
-        self,
-        followers: Iterable[FollowerProgress],
-        commit: int,
-        lossy: Container[str],
-        now: int,
-        *,
-        spares_radio: bool,
+        self, followers: Iterable[FollowerProgress], commit: int, lossy: Container[str], now: int
     ) -> dict[tuple[int, bool], list[str]]:
-        """
-        Return the learners that are due a heartbeat, by (commit index, answer wanted).
-
-        :param spares_radio: False only in the replay of an earlier release.
-        """
+        """Return the learners that are due a heartbeat, by (commit index, answer wanted)."""
         beat = self._config.heartbeat_ticks
         election = self._config.election_ticks
         quiet_period = QUIET_ROUNDS * beat
         groups: dict[tuple[int, bool], list[str]] = {}
-        stretch = answer_stretch(len(self.names)) if spares_radio else 1
+        stretch = answer_stretch(len(self.names))
         answer_ticks = stretch * election // 2
         turns = max(1, answer_ticks // beat)
         for place, peer in enumerate(followers):

@@ -7,7 +7,7 @@ majority of their own membership, start a second log and overwrite the first.
 
 A candidate with an empty log therefore queries all configured robots and waits up to founding_ticks
 for their responses. A robot whose log excludes the candidate responds even while it has a leader.
-It uses an append rejection, the only response that carries a log position; older releases drop it.
+It uses an append rejection, the only response that carries a log position.
 The candidate then neither starts a log nor votes for a robot that would, until a leader sends it
 the log. Non-voters without a log query a few peers.
 """

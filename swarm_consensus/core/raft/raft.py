@@ -324,7 +324,7 @@ class Raft:
         resumed = host.appends_paused and not appends
         host.appends_paused = appends
         host.chunks_paused = chunks
-        self._intake.set_sending_paused(appends and host.skips_repeated_replies)
+        self._intake.set_sending_paused(appends)
         if resumed:
             self._proposals.on_resumed()
             self._replicator.on_resumed()
@@ -341,12 +341,6 @@ class Raft:
         :param has_left: whether it has certainly stopped, and so serves no reads from its lease.
         """
         self._elector.suspect_leader(has_left)
-
-    def set_unicast(self, direct: bool) -> None:
-        """Set whether each recipient of a message costs a packet; see learners.py."""
-        if direct != self.host.direct:
-            self.host.direct = direct
-            self._replicator.on_unicast_changed()
 
     def add_known_robot(self, robot: str) -> None:
         """Accept messages from a robot that is in neither the configuration nor the log."""

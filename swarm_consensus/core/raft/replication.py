@@ -93,19 +93,13 @@ class LogReplicator:
         self.track_members()
         self.heartbeat_at = state.now + self._config.heartbeat_ticks
         self.uncommitted_bytes = _size(log.slice(log.commit + 1, log.last_index))
-        # A no-op entry lets the leader commit entries of older terms immediately (thesis 6.4).
-        self.term_start = self.append(EntryKind.NOOP, b'')
+        # This entry lets the leader commit entries of older terms immediately (thesis 6.4).
+        command = self._host.opening_command(log.last_index)
+        self.term_start = self.append(EntryKind.COMMAND if command else EntryKind.NOOP, command)
         # Vote requests are sent only after the term is durable. A robot that is a quorum by itself
         # sent none, so its messages must wait for the disk.
         alone = tally(state.membership, {state.robot: True}) is Tally.WON
         self._send_queue = state.effects.send_after if alone else state.effects.send_now
-
-    def on_unicast_changed(self) -> None:
-        """Move the learners to or from their own send schedule."""
-        if self._state.role is _LEADER:
-            self.track_members()
-            self._appends_due = True
-            self._state.dirty = True
 
     def on_resumed(self) -> None:
         """Resume sending, because appends are no longer queued locally."""
@@ -130,7 +124,7 @@ class LogReplicator:
         }
         self.followers = tuple(self.progress.values())
         self.names = tuple(names)
-        learners = state.membership.learners if self._host.direct else ()
+        learners = state.membership.learners
         self.learners.names = frozenset(learners).difference(state.membership.outgoing)
         self._group_voters()
 
@@ -279,7 +273,7 @@ class LogReplicator:
             self._send_learner_heartbeats()
         if self._appends_due and not self._host.appends_paused:
             self._appends_due = False
-            if self.heartbeat_due and (self._host.direct or self._config.append_target_bytes):
+            if self.heartbeat_due:
                 # The upcoming heartbeat round may overtake these appends.
                 self._mark_send_positions(self.round + 1)
             return self._send_appends()
@@ -314,9 +308,7 @@ class LogReplicator:
         """Send the upcoming round's heartbeats to the learners."""
         lossy = self._host.lossy
         now = self._state.now
-        groups = self.learners.due_heartbeats(
-            self.followers, self._log.commit, lossy, now, spares_radio=self._host.spares_radio
-        )
+        groups = self.learners.due_heartbeats(self.followers, self._log.commit, lossy, now)
         for (commit, ask), names in groups.items():
             self._send_heartbeat(tuple(names), commit, self.round + 1 if ask else 0)
 
@@ -358,7 +350,7 @@ class LogReplicator:
         learners = self.learners
         commit = self._log.commit
         if learners.names:
-            learners.release_batch(commit, self._state.now, spares_radio=self._host.spares_radio)
+            learners.release_batch(commit, self._state.now)
         # Followers grouped by the first and last entry that they may receive.
         groups: dict[tuple[int, int], list[FollowerProgress]] = {}
         for peer in self.followers:

@@ -25,7 +25,7 @@ _Listeners = Sequence[Callable[[], None]]
 @dataclass(slots=True, eq=False, repr=False)
 class RaftHost:
     """
-    What Raft asks its caller, and the values of `set_sending_paused` and `set_unicast`.
+    What Raft asks its caller, and the values of `set_sending_paused`.
 
     :ivar in_transit: returns whether the link to a robot is still delivering appends (or, with
         True, snapshot chunks). These are not resent.
@@ -34,8 +34,8 @@ class RaftHost:
         whether the snapshot can continue the same log, or None if its data is invalid.
     :ivar may_succeed: returns whether a voter with higher priority may take over now; if not, it is
         called again at the next heartbeat.
-    :ivar skips_repeated_replies: False only in the replay of an earlier release.
-    :ivar spares_radio: likewise.
+    :ivar opening_command: takes the last index of a new leader's log, and returns the command with
+        which its term begins, or b'' for a no-op entry.
     :ivar leaving: the voters that must be replaced at once, and the learners that cannot do that.
     :ivar out_of_service: the robots that vote only if no other robot can.
     :ivar usual_voters: the robots that get their votes back once they are stable.
@@ -49,9 +49,7 @@ class RaftHost:
     may_succeed: Callable[[str], bool] = lambda robot: True
     appends_paused: bool = False
     chunks_paused: bool = False
-    skips_repeated_replies: bool = True
-    spares_radio: bool = True
-    direct: bool = False
+    opening_command: Callable[[int], bytes] = lambda last_index: b''
     leaving: Container[str] = ()
     out_of_service: Container[str] = ()
     usual_voters: Collection[str] = ()

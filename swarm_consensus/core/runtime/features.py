@@ -81,9 +81,6 @@ class Feature:
         :param ticked: whether time has passed since the last step.
         """
 
-    def propose_format(self, format_: int, now_ns: int, outputs: list[Output]) -> None:
-        """Propose a format that all members support, if this feature stores the format in use."""
-
     def put_reserved(self, key: str, value: bytes) -> None:
         """Propose a reserved key for the core, if this feature stores keys; it may be lost."""
 

@@ -18,75 +18,12 @@ from typing import Annotated
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import GATHER_FORMAT, LIVE_FORMAT
-from swarm_consensus.core.manifest import Manifest, manifests
-from swarm_consensus.core.membership.messages import PLACEMENT_FORMAT, RESYNC_FORMAT, VOTES_FORMAT
 from swarm_consensus.core.membership.peer_tracker import PeerTracker
-from swarm_consensus.core.raft.entry import Membership
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.state.replicated import ReplicatedState
-from swarm_consensus.core.transport.frame import MAC_FORMAT
+from swarm_consensus.core.state.storage_format import STORAGE_FORMAT
 
-# The first release has format 1. Later types declare their format in wire.py or a manifest; only a
-# change that no manifest declares raises CORE_FORMAT.
-CORE_FORMAT = 18
-# The numbers of the features' messages and commands in each format up to CORE_FORMAT. Robots that
-# announce such a format know exactly these, so nothing can be added to it.
-_CLOSED = {
-    ('message', 1): (*range(64, 71), 79, *range(96, 101), *range(104, 108), *range(112, 116)),
-    ('message', 7): (80,),
-    ('command', 7): (16,),
-    ('message', 11): range(120, 127),
-    ('message', 12): (88, 89, 90),
-    ('message', 13): (81,),
-    ('message', 16): (82, *range(91, 96)),
-}
-# Owners of the formats that no single feature's manifest declares.
-_SHARED = {
-    22: ('schedules', 'tasks', 'routes'),
-    RESYNC_FORMAT: ('core',),
-    VOTES_FORMAT: ('core',),
-    LIVE_FORMAT: ('core', 'agreed'),
-    GATHER_FORMAT: ('core',),
-    PLACEMENT_FORMAT: ('core',),
-    # Adds fields to a command of format 28.
-    33: ('rollout',),
-    # Adds fields to a command of format 27.
-    34: ('dispatch',),
-}
-
-
-def newest_format(features: Iterable[Manifest]) -> int:
-    """
-    Return the newest format that the core or a feature declares.
-
-    :raises ValueError: a new message or command has the format of the core or of another feature.
-        Robots that do not know it would receive it, and skip a committed entry.
-    """
-    new = [
-        (feature.name, what, kind)
-        for feature in features
-        for what, kinds in (('message', feature.messages), ('command', feature.commands))
-        for kind in kinds
-        if kind.number not in _CLOSED.get((what, kind.format), ())
-    ]
-    newest = max([CORE_FORMAT, *_SHARED, *(kind.format for _, _, kind in new)])
-    owners = {number: names[0] for number, names in _SHARED.items()}
-    for name, what, kind in new:
-        if name in _SHARED.get(kind.format, ()):
-            continue
-        owner = owners.setdefault(kind.format, name)
-        if kind.format <= CORE_FORMAT or owner != name:
-            raise ValueError(
-                f'feature {name}: {what} {kind.number} has format {kind.format}, which '
-                f'{"robots without it already announce" if owner == name else f"{owner} has too"}. '
-                f'Give a new {what} the format {newest + 1} in its manifest.py; list a released '
-                'one in _CLOSED in core/runtime/formats.py'
-            )
-    return newest
-
-
-NEWEST_FORMAT = newest_format(manifests())
+NEWEST_FORMAT = STORAGE_FORMAT
 
 # Rate limit: a new peer is notified immediately, but peers that join together share one
 # announcement.
@@ -97,7 +34,6 @@ REPEAT_NS = 5 * SECOND
 REMIND_NS = 30 * SECOND
 # A robot that has not announced its format for this long runs a release without announcements.
 SILENT_NS = 3 * REMIND_NS
-PROPOSAL_TIMEOUT_NS = 2 * SECOND
 
 
 @value
@@ -134,7 +70,6 @@ class Formats:
         self._lagging: dict[str, tuple[int, int]] = {}
         self.due_ns = now_ns
         self._announce_from_ns = now_ns
-        self._proposed_ns = -PROPOSAL_TIMEOUT_NS
 
     @property
     def in_force(self) -> int:
@@ -154,7 +89,7 @@ class Formats:
 
     def allows(self, format_: int) -> bool:
         """Return whether the types added by a format may be used."""
-        return format_ <= self._state.format
+        return True
 
     # -- peer formats ------------------------------------------------------------------------------
 
@@ -174,9 +109,7 @@ class Formats:
 
     def is_known_to(self, robot: str, format_: int, peers: PeerTracker) -> bool:
         """Return whether this robot may use a format, and the present boot of a peer knows it."""
-        incarnation = peers.silence(robot, 0)[1]
-        announced = self.announced_by(robot, incarnation)
-        return format_ <= min(self.known, announced or self.in_force)
+        return True
 
     def is_known_to_all(self, format_: int, peers: PeerTracker, now_ns: int) -> bool:
         """Return whether a format is in use, or known to all live robots while others are off."""
@@ -207,10 +140,7 @@ class Formats:
 
     def reads_macs(self, robot: str) -> bool:
         """Return whether direct frames to a robot may have a MAC instead of a signature."""
-        return (
-            self._state.format >= MAC_FORMAT
-            and self._peer_formats.get(robot, (0, 1))[1] >= MAC_FORMAT
-        )
+        return True
 
     def take_announcement(self, now_ns: int) -> KnownFormat | None:
         """Return the announcement to broadcast, if one is due."""
@@ -246,18 +176,3 @@ class Formats:
         self._lagging = since
         self.behind = tuple(r for r, (_, at_ns) in since.items() if now_ns - at_ns > SILENT_NS)
         return self.behind
-
-    def upgrade_to_propose(
-        self, membership: Membership, peers: PeerTracker, now_ns: int
-    ) -> int | None:
-        """Return the format that the leader should propose, if all members support a newer one."""
-        if self.allows(self.known) or now_ns - self._proposed_ns < PROPOSAL_TIMEOUT_NS:
-            return None
-        members = {*membership.voters, *membership.learners, *self._robots}
-        newest = min(
-            self._newest_format_of(robot, peers.silence(robot, now_ns)[1]) for robot in members
-        )
-        if newest <= self.in_force:
-            return None
-        self._proposed_ns = now_ns
-        return newest

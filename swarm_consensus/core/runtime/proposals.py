@@ -17,11 +17,10 @@ from typing import Any, Protocol
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.raft.raft import Raft
-from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.runtime_types.request_ids import RequestIds
-from swarm_consensus.core.state.commands import AnyCommand, format_of
+from swarm_consensus.core.state.commands import AnyCommand
 from swarm_consensus.core.state.replicated import Outcome, ReplicatedState
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.errors import EncodeError
@@ -269,15 +268,12 @@ class Proposals:
         keys: list[Any],
         ended: Ended | None,
     ) -> AnyCommand:
-        if request_id:
-            acked = self._state.acked_for(request_id)
-        else:
+        acked = 0
+        if not request_id:
             request_id = self._request_ids.new_proposal()
             acked = self._request_ids.acked
         command = kind.command(request_id, operation, acked, self._state.index)
         try:
-            if self._state.format < NEWEST_FORMAT and self._state.format < format_of(command):
-                raise EncodeError(NOT_ALL_KNOW)
             data = self._codec.encode(command)
         except EncodeError:
             self._request_ids.release(request_id)

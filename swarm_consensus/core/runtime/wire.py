@@ -36,6 +36,7 @@ from swarm_consensus.core.membership.messages import (
 )
 from swarm_consensus.core.membership.name_claim import NameInUse, Presence
 from swarm_consensus.core.membership.overlay import Reachability
+from swarm_consensus.core.membership.past import BootReport
 from swarm_consensus.core.membership.protocol import messages as swim
 from swarm_consensus.core.raft import messages as raft
 from swarm_consensus.core.runtime.formats import KnownFormat
@@ -135,6 +136,7 @@ _CORE: tuple[tuple[int, type, MessageRules], ...] = (
     (60, NotNamed, MessageRules(_ELECTION, format=6)),
     (61, Reachability, MessageRules(_ELECTION, format=DIRECT_FORMAT, any_time=True)),
     (62, Resync, MessageRules(_ELECTION, format=RESYNC_FORMAT)),
+    (63, BootReport, MessageRules(_ELECTION)),
     (46, Leaving, MessageRules(_ELECTION, format=VOTES_FORMAT)),
     (47, KnownVoters, MessageRules(_ELECTION, format=VOTES_FORMAT, any_time=True)),
     *[

@@ -16,6 +16,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import LIVE_FORMAT, Command
 from swarm_consensus.core.manifest import Manifest, check_unique, manifests, state_adapter
 from swarm_consensus.core.state.replicated_type import OperationCommand, ReplicatedType
+from swarm_consensus.core.state.storage_format import FORMAT_KEY
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.features.keyvalue.protocol.operations import ELAPSED_MS_MAX as ELAPSED_MS_MAX
 from swarm_consensus.features.keyvalue.protocol.operations import (
@@ -171,6 +172,18 @@ def format_of(command: AnyCommand) -> int:
     if isinstance(command, OperationCommand):
         return max(first_format, command.operation_format())
     return first_format
+
+
+def format_command(storage_format: int, last_index: int) -> KeyValueCommand:
+    """
+    Return the command that raises the format of a log; it never lowers it.
+
+    It is an ordinary write of a key, so that every release can read it and refuse a newer log. It
+    is the only command without a request id.
+
+    :param last_index: index of the preceding entry.
+    """
+    return KeyValueCommand('', 0, last_index, Put(FORMAT_KEY, b'%d' % storage_format))
 
 
 def keyvalue_command(

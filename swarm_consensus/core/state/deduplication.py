@@ -86,18 +86,6 @@ class Deduplication(Generic[OutcomeT]):
             or (self._seen is not None and position_in(*key) in self._seen)
         )
 
-    def acked_for(self, request_id: str) -> int:
-        """
-        Return `acked` for a client's command that is proposed now.
-
-        Before format 18, only number 1 or an `acked` above 0 opens a session. The latter is safe if
-        the session has never existed; `base_index` covers what happens after the proposal.
-        """
-        if self._seen is not None or self.sessions.evicted_index:
-            return 0
-        name, number = parse_request_id(request_id)
-        return int(number > 1 and name not in self.sessions and not _ROBOT_SESSION(name))
-
     def admit(
         self, index: int, format_: int, request_id: str, acked: int, base_index: int
     ) -> tuple[SessionAdmission, OutcomeT | None]:

@@ -51,6 +51,7 @@ from swarm_consensus.core.state.image import (
 from swarm_consensus.core.state.image import Outcome as Outcome
 from swarm_consensus.core.state.replicated_type import OperationCommand, ReplicatedType
 from swarm_consensus.core.state.sessions import SessionAdmission
+from swarm_consensus.core.state.storage_format import FORMAT_KEY, parse_format
 from swarm_consensus.features.keyvalue.protocol.operations import (
     RESERVED_PREFIX,
     Put,
@@ -59,10 +60,6 @@ from swarm_consensus.features.keyvalue.protocol.operations import (
 )
 from swarm_consensus.features.keyvalue.protocol.operations import Event as Event
 from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore as KeyValueStore
-
-# Key that stores the active format; the format is 1 if the key is missing.
-FORMAT_KEY = 'swarm_consensus/format'
-DIGITS_MAX = 9
 
 # Index and term of an entry in the digest.
 _INDEX_AND_TERM = struct.Struct('>QQ')
@@ -112,7 +109,7 @@ class ReplicatedState(ABC):
     :ivar keyvalue: the key-value store.
     :ivar index: index of the last applied entry.
     :ivar term: term of the last applied entry.
-    :ivar format: newest format that all members support (docs/wire.md).
+    :ivar format: storage format of the log at that entry (storage_format.py).
     """
 
     image_types: ClassVar[Mapping[int, type[AdapterImage]]]
@@ -152,10 +149,6 @@ class ReplicatedState(ABC):
         """Return whether a request is a duplicate, even if its outcome has expired."""
         return self._requests.is_duplicate(request_id)
 
-    def acked_for(self, request_id: str) -> int:
-        """Return `acked` for a command with a client's request id."""
-        return self._requests.acked_for(request_id)
-
     def is_addition(self, command: AnyCommand) -> bool:
         """Return whether a command adds data or work, so that a full state must refuse it."""
         match command:
@@ -186,7 +179,7 @@ class ReplicatedState(ABC):
 
         :param data: entry data, which is added to the digest.
         :param command: decoded command, or None if the entry has none.
-        :returns: the result of the command, or None if there is no command.
+        :returns: the result of the command, or None if there is none or it only sets the format.
         :raises ValueError: the entry is out of order, which violates a log invariant.
         """
         if index != self.index + 1:
@@ -202,6 +195,10 @@ class ReplicatedState(ABC):
             return self._finish_entry(self._advance_time(command))
         if type(command) is ForgetCommand:
             return self._forget_decisions(command)
+        if not command.request_id and type(command) is KeyValueCommand:
+            if command.put is not None and command.put.key == FORMAT_KEY:
+                self._raise_format(parse_format(command.put.value))
+                return None
         admission, outcome = self._requests.admit(
             index, self.format, command.request_id, command.acked, command.base_index
         )
@@ -223,8 +220,11 @@ class ReplicatedState(ABC):
         """Advance the index and the term without entries, and raise the format if it is lower."""
         self.index += entries
         self.term += terms
+        self._raise_format(format_min)
+
+    def _raise_format(self, format_min: int) -> None:
         if self.format < format_min:
-            self.keyvalue.apply(self.index, Put(FORMAT_KEY, str(format_min).encode()))
+            self.keyvalue.apply(self.index, Put(FORMAT_KEY, b'%d' % format_min))
             self._read_format()
 
     def new_generation(self) -> None:
@@ -234,7 +234,8 @@ class ReplicatedState(ABC):
 
     def _read_format(self) -> None:
         """Read the active format from its key."""
-        self.format = _format_of(self.keyvalue)
+        item = self.keyvalue.get(FORMAT_KEY)
+        self.format = 1 if item is None else parse_format(item.value)
         self.ledger.is_limited = self.format >= LIVE_FORMAT
 
     def _forget_decisions(self, command: ForgetCommand) -> Applied:
@@ -407,14 +408,6 @@ def state_class() -> type[ReplicatedState]:
 def new_state() -> ReplicatedState:
     """Return the state before the first entry."""
     return state_class()()
-
-
-def _format_of(keyvalue: KeyValueStore) -> int:
-    item = keyvalue.get(FORMAT_KEY)
-    # The value may be invalid: the first release lets users write this key.
-    if item is None or not item.value.isdigit() or len(item.value) > DIGITS_MAX:
-        return 1
-    return int(item.value)
 
 
 def _outcome_bytes(outcome: Outcome) -> int:

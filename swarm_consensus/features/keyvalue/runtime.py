@@ -9,7 +9,6 @@ from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import NEVER, Feature
-from swarm_consensus.core.runtime.formats import PROPOSAL_TIMEOUT_NS
 from swarm_consensus.core.runtime.proposals import (
     TIMEOUT_NEEDED,
     TOO_MANY_WAIT,
@@ -18,7 +17,6 @@ from swarm_consensus.core.runtime.proposals import (
 )
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.state.commands import TransactionCommand, keyvalue_command
-from swarm_consensus.core.state.replicated import FORMAT_KEY
 from swarm_consensus.features.keyvalue.messages import (
     KeyValueInput,
     KeyValueRequest,
@@ -35,7 +33,6 @@ from swarm_consensus.features.keyvalue.protocol.operations import (
     RESERVED_PREFIX,
     Delete,
     Event,
-    Expected,
     KeyOperation,
     Operation,
     Put,
@@ -48,8 +45,6 @@ from swarm_consensus.features.keyvalue.protocol.watch import Watches
 # Limits of one range response; the reader continues after the last key.
 RANGE_COUNT_MAX = 10_000
 RANGE_VALUE_BYTES_MAX = 1_000_000
-# Request key of this robot's format proposal; user request keys are never negative.
-FORMAT_PROPOSAL = -2
 
 REASONS = {
     ResultStatus.CONFLICT: 'precondition failed: the version, index or value of the key differs',
@@ -138,14 +133,6 @@ class KeyValueRequests(Feature):
             self._tell(outputs)
         else:
             self._watches.cancel(request.key)
-
-    def propose_format(self, format_: int, now_ns: int, outputs: list[Output]) -> None:
-        """Propose the new value of the key that holds the format in use."""
-        item = self._state.keyvalue.get(FORMAT_KEY)
-        expected = Expected(version=0 if item is None else item.version)
-        put = Put(FORMAT_KEY, str(format_).encode(), expected=expected)
-        request = KeyValueRequest(FORMAT_PROPOSAL, put, '', PROPOSAL_TIMEOUT_NS)
-        self._proposals.request(KEY_VALUE, request, now_ns, outputs)
 
     def put_reserved(self, key: str, value: bytes) -> None:
         """See `Feature`."""

@@ -38,16 +38,18 @@ def test_learner_replicates_and_applies_log() -> None:
     swarm.run(3)
     assert swarm.applied('d') == swarm.applied('e') == swarm.applied('a')
     assert len(swarm.applied('a')) == 20
-    assert swarm['a'].status().match['d'] == 21
     assert swarm['d'].status().has_quorum and swarm['d'].leader == 'a'
+    swarm.run(10)
+    assert swarm['a'].status().match['d'] == 21
 
 
-def test_learners_and_voters_share_one_append_message() -> None:
+def test_learners_share_one_append_after_the_commit() -> None:
     swarm = elected()
     sent = len(swarm.trace)
     swarm.propose('a')
-    appends = [to for _, to, m in swarm.trace[sent:] if isinstance(m, AppendEntries)]
-    assert appends == ['b,c,d,e']
+    swarm.run(2)
+    appends = [(to, m.commit) for _, to, m in swarm.trace[sent:] if isinstance(m, AppendEntries)]
+    assert appends == [('b,c', 1), ('d,e', 2)]
 
 
 def test_learners_do_not_count_for_commits() -> None:
@@ -56,7 +58,7 @@ def test_learners_do_not_count_for_commits() -> None:
         request = swarm.propose('a')
         swarm.run(6)
         status = swarm['a'].status()
-        assert status.match['d'] == status.match['e'] == 2 and status.commit_index == 1
+        assert status.match['d'] == status.match['e'] == 1 and status.commit_index == 1
         assert swarm.result(request) is None
     swarm.run(4)
     assert swarm.committed(request)

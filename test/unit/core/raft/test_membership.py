@@ -12,6 +12,7 @@ from swarm_consensus.core.raft.config import RaftConfig
 from swarm_consensus.core.raft.effects import ChangeEnd, ChangeResult, TransferEnd, TransferResult
 from swarm_consensus.core.raft.entry import Entry, EntryKind, HardState, Membership, Restored
 from swarm_consensus.core.raft.errors import InvariantError
+from swarm_consensus.core.raft.learners import PATIENCE
 from swarm_consensus.core.raft.messages import (
     AppendEntries,
     ChangeReply,
@@ -116,7 +117,7 @@ def test_change_to_unreachable_voters_is_refused() -> None:
     swarm = elected()
     swarm.crash('d')
     swarm.crash('e')
-    swarm.run(12)
+    swarm.run(12 * PATIENCE)
     change = swarm.change('a', 'ade', 'bc')
     swarm.run(1)
     result = swarm.change_result(change)
