@@ -7,7 +7,7 @@ differ in what else they keep, which splits the total into log, built-in streams
 The count is the kernel's `write_bytes` of the process: the pages that it dirtied. It includes one
 snapshot and the shutdown, so deferred work is counted. It omits the file system's own journal and
 the write amplification of the device. It is too high if the kernel caches a file in units larger
-than a page, as it can for the log of release 0.2. `python -m bench.disk_writes 10` runs for 10 s.
+than a page. `python -m bench.disk_writes 10` runs for 10 s.
 """
 
 from __future__ import annotations

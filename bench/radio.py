@@ -1,5 +1,5 @@
 """
-Traffic by fleet size, and progress on bad links. `format_max: 13` is the baseline.
+Traffic by fleet size, and progress on bad links.
 
     python -m bench.radio [PART ...] [--small] [--plot FILE] [--link LINK]
 
@@ -22,8 +22,6 @@ from bench import radio_simulated
 from bench.rows import percentile, row
 
 Rows = list[dict[str, Any]]
-DIRECT, BROADCAST = 0, 13
-NAMES = {BROADCAST: 'format 13', DIRECT: 'direct'}
 PLOT = Path('build/traffic.png')
 REAL = ('fleet', 'beliefs', 'links')
 PARTS = (*REAL, 'channel', 'curve', 'plot')
@@ -77,14 +75,10 @@ def require_namespaces() -> None:
         )
 
 
-def _compared(name: str, new: float, old: float, unit: str, goal: float | None = None) -> Any:
-    return row(name, new, unit, goal=goal, peer=NAMES[BROADCAST], peer_value=old)
-
-
-def _idle_rows(name: str, new: Sequence[float], old: Sequence[float], goals: bool) -> Rows:
+def _idle_rows(name: str, traffic: Sequence[float], goals: bool) -> Rows:
     return [
-        _compared(f'{name}: packets', new[0], old[0], '1/s', 500 if goals else None),
-        _compared(f'{name}: bytes', new[1] / 1e3, old[1] / 1e3, 'kB/s', 150 if goals else None),
+        row(f'{name}: packets', traffic[0], '1/s', goal=500 if goals else None),
+        row(f'{name}: bytes', traffic[1] / 1e3, 'kB/s', goal=150 if goals else None),
     ]
 
 
@@ -95,31 +89,25 @@ def _fleet(sizes: Sizes) -> Iterator[dict[str, Any]]:
     shared = sizes.link['link'] == 'shared'
     idle, puts = {}, {}
     for robots in (few, some, many) if shared else (few, many):
-        for kind in NAMES:
-            idle[kind, robots], puts[kind, robots] = without_subjects(
-                sizes.link, robots, kind, robots != some
-            )
-        pair = idle[DIRECT, robots], idle[BROADCAST, robots]
-        yield from _idle_rows(f'{robots} robots idle', *pair, goals=robots == many)
-    new, old, name = puts[DIRECT, many], puts[BROADCAST, many], f'one put among {many} robots'
-    yield _compared(f'{name}: packets', new.packets, old.packets, 'packets', 45)
-    yield _compared(f'{name}: bytes', new.size / 1e3, old.size / 1e3, 'kB')
-    yield _compared(f'{name}: p50', new.p50_ms, old.p50_ms, 'ms')
-    slower = new.p50_ms / puts[DIRECT, few].p50_ms, old.p50_ms / puts[BROADCAST, few].p50_ms
-    yield _compared(f'{name}: p50 against {few} robots', *slower, 'times', 3)
+        idle[robots], puts[robots] = without_subjects(sizes.link, robots, robots != some)
+        yield from _idle_rows(f'{robots} robots idle', idle[robots], goals=robots == many)
+    put, name = puts[many], f'one put among {many} robots'
+    yield row(f'{name}: packets', put.packets, 'packets', goal=45)
+    yield row(f'{name}: bytes', put.size / 1e3, 'kB')
+    yield row(f'{name}: p50', put.p50_ms, 'ms')
+    yield row(f'{name}: p50 against {few} robots', put.p50_ms / puts[few].p50_ms, 'times', goal=3)
     if not shared:
         return
     _save(sizes.points, 'measured', idle)
-    # No goal needs format 13 at this size, where it sends about 20,000 packets a second.
-    largest = idle[DIRECT, most] = without_subjects(sizes.link, most, DIRECT, False)[0]
+    largest = idle[most] = without_subjects(sizes.link, most, False)[0]
     _save(sizes.points, 'measured', idle)
     yield row(f'{most} robots idle: packets', largest.packets, '1/s')
     yield row(f'{most} robots idle: bytes', largest.size / 1e3, 'kB/s')
-    own = {n: (idle[DIRECT, n].packets - idle[DIRECT, n].dds_packets) / n for n in (some, most)}
+    own = {n: (idle[n].packets - idle[n].dds_packets) / n for n in (some, most)}
     name = f'idle packets per robot without DDS announcements, {most} against {some} robots'
     yield row(name, own[most] / own[some], 'times', goal=1.5)
     for robots in (some, many, most):
-        name, traffic = f'DDS announcements of {robots} robots', idle[DIRECT, robots]
+        name, traffic = f'DDS announcements of {robots} robots', idle[robots]
         yield row(f'{name}: packets', traffic.dds_packets, '1/s')
         yield row(f'{name}: bytes', traffic.dds_size / 1e3, 'kB/s')
     # Each participant announces itself to every other, and the simulation omits that traffic.
@@ -133,14 +121,12 @@ def _beliefs(sizes: Sizes) -> Rows:
     from bench.radio_fleet import BELIEF_HZ, with_subject
 
     robots = sizes.real[2]
-    (idle, new), (old_idle, old) = (
-        with_subject(sizes.link, robots, x) for x in (DIRECT, BROADCAST)
-    )
+    idle, busy = with_subject(sizes.link, robots)
     name = f'{robots} robots, each with {BELIEF_HZ} beliefs a second'
     return [
-        *_idle_rows(f'{robots} robots idle with a committed subject', idle, old_idle, goals=True),
-        _compared(f'{name}: packets', new.packets, old.packets, '1/s', old.packets / 5),
-        _compared(f'{name}: bytes', new.size / 1e3, old.size / 1e3, 'kB/s'),
+        *_idle_rows(f'{robots} robots idle with a committed subject', idle, goals=True),
+        row(f'{name}: packets', busy.packets, '1/s', goal=1_500),
+        row(f'{name}: bytes', busy.size / 1e3, 'kB/s'),
     ]
 
 
@@ -169,17 +155,15 @@ def _channel(sizes: Sizes) -> Iterator[dict[str, Any]]:
 def _curve(sizes: Sizes) -> Iterator[dict[str, Any]]:
     idle = {}
     for robots in sizes.simulated:
-        for kind in NAMES:
-            idle[kind, robots] = radio_simulated.idle(robots, kind)
-        pair = idle[DIRECT, robots], idle[BROADCAST, robots]
-        yield from _idle_rows(f'{robots} simulated robots idle', *pair, goals=False)
+        idle[robots] = radio_simulated.idle(robots)
+        yield from _idle_rows(f'{robots} simulated robots idle', idle[robots], goals=False)
     _save(sizes.points, 'simulated', idle)
 
 
-def _save(file: Path, source: str, idle: dict[tuple[int, int], Any]) -> None:
-    """Save (format_max, robots, packets/s, kB/s) of one source, keeping the other's."""
+def _save(file: Path, source: str, idle: dict[int, Any]) -> None:
+    """Save (robots, packets/s, kB/s) of one source, keeping the other's."""
     points = json.loads(file.read_text()) if file.exists() else {}
-    points[source] = [(*key, traffic[0], traffic[1] / 1e3) for key, traffic in idle.items()]
+    points[source] = [(robots, traffic[0], traffic[1] / 1e3) for robots, traffic in idle.items()]
     file.parent.mkdir(parents=True, exist_ok=True)
     file.write_text(json.dumps(points))
 
@@ -191,15 +175,14 @@ def _draw(file: Path, plot: Path) -> None:
         sys.exit(f'{file} is missing: run the part `fleet` or `curve` first')
     sources = json.loads(file.read_text())
     styles = {'measured': ('o', 'measured'), 'simulated': ('-', 'simulated (no DDS announcements)')}
-    ticks = sorted({point[1] for points in sources.values() for point in points})
+    ticks = sorted({point[0] for points in sources.values() for point in points})
     figure = Figure(figsize=(9, 4), layout='constrained')
     figure.suptitle('Traffic of a whole idle swarm')
-    for axes, column, unit in zip(figure.subplots(1, 2), (2, 3), ('packets', 'kB'), strict=True):
-        for kind, color in ((BROADCAST, 'tab:orange'), (DIRECT, 'tab:blue')):
-            for source, points in sources.items():
-                x, y = ([each[at] for each in points if each[0] == kind] for at in (1, column))
-                style, label = styles[source]
-                axes.loglog(x, y, style, color=color, label=f'{NAMES[kind]}, {label}')
+    for axes, column, unit in zip(figure.subplots(1, 2), (1, 2), ('packets', 'kB'), strict=True):
+        for source, points in sources.items():
+            x, y = ([each[at] for each in points] for at in (0, column))
+            style, label = styles[source]
+            axes.loglog(x, y, style, color='tab:blue', label=label)
         axes.set(xlabel='robots', ylabel=f'{unit} per second')
         axes.set_xticks(ticks, map(str, ticks))
         axes.set_xticks([], minor=True)

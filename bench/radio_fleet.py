@@ -48,11 +48,9 @@ class Put(NamedTuple):
     p50_ms: float
 
 
-def without_subjects(
-    link: Link, robots: int, format_max: int, write: bool
-) -> tuple[Traffic, Put | None]:
+def without_subjects(link: Link, robots: int, write: bool) -> tuple[Traffic, Put | None]:
     """Measure an idle swarm, and then its writes if `write` is set."""
-    with _fleet(link, robots, format_max) as (hosts, leader):
+    with _fleet(link, robots) as (hosts, leader):
         idle = _traffic(hosts)
         if not write:
             return idle, None
@@ -68,23 +66,21 @@ def without_subjects(
     return idle, Put(packets, size, percentile(times, 50) * 1e3)
 
 
-def with_subject(link: Link, robots: int, format_max: int) -> tuple[Traffic, Traffic]:
+def with_subject(link: Link, robots: int) -> tuple[Traffic, Traffic]:
     """Measure a swarm with one committed subject: idle, and while every robot has beliefs."""
     # With `revise: never` the evidence would be obsolete after the first decision.
     sign = {'labels': ['stop', 'yield', 'go'], 'level': 'committed', 'revise': 'on_change'}
-    with _fleet(link, robots, format_max, subjects={'sign': sign}) as (hosts, leader):
+    with _fleet(link, robots, subjects={'sign': sign}) as (hosts, leader):
         idle = _traffic(hosts)
         with client_on(hosts, 0, leader) as call:
             return idle, call(_believe, robots, hosts.names)
 
 
 @contextmanager
-def _fleet(
-    link: Link, robots: int, format_max: int, **sections: Any
-) -> Iterator[tuple[Loopback, str]]:
-    print(f'  {robots} robots, format_max {format_max}', *sections, file=sys.stderr)
+def _fleet(link: Link, robots: int, **sections: Any) -> Iterator[tuple[Loopback, str]]:
+    print(f'  {robots} robots', *sections, file=sys.stderr)
     hosts = Loopback()
-    with swarm_up(hosts, link, robots=robots, consensus={'format_max': format_max}, **sections):
+    with swarm_up(hosts, link, robots=robots, **sections):
         with client_on(hosts, 0, 'robot_1') as call:
             leader = call(leader_of, robots)
         graph_domain = int(os.environ.get('ROS_DOMAIN_ID') or 0)

@@ -40,9 +40,9 @@ class Loaded(NamedTuple):
     missing: int
 
 
-def idle(robots: int, format_max: int) -> tuple[float, float]:
+def idle(robots: int) -> tuple[float, float]:
     """Return packets and bytes per second of an idle swarm on a perfect radio."""
-    swarm = InProcessSwarm(_settings(robots, format_max))
+    swarm = InProcessSwarm(_settings(robots))
     with tamed_garbage_collector():
         swarm.run_until_led()
         swarm.run(SETTLE_S)
@@ -61,7 +61,7 @@ def loaded(robots: int, seconds: int, seed: int = 1) -> Loaded:
         if isinstance(output, DecisionMade) and output.decision.status.answered:
             decided.setdefault((robot, output.decision.choice), now_ns)
 
-    configs = [each.config for each in _settings(robots, 0)]
+    configs = [each.config for each in _settings(robots)]
     # Do not use time slots, which would add up to 10 ms to each hop.
     world = World(seed, configs, Faults(loss=LOSS), listen, codec=CachingCodec())
     network = world.network
@@ -92,6 +92,6 @@ def loaded(robots: int, seconds: int, seed: int = 1) -> Loaded:
     return Loaded(packets / seconds, size / seconds, voters_ms, learners_ms, missing)
 
 
-def _settings(robots: int, format_max: int) -> list[BootSettings]:
-    text = f'swarm: radio\nrobots: {robots}\nconsensus: {{format_max: {format_max}}}\n'
+def _settings(robots: int) -> list[BootSettings]:
+    text = f'swarm: radio\nrobots: {robots}\n'
     return list(settings_of(parse_swarm(text, 'radio.yaml')))

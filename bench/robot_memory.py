@@ -1,5 +1,5 @@
 """
-Memory of a whole robot under `swarm up`, against release 84d5733 in the same run.
+Memory of a whole robot under `swarm up`.
 
 The robot is one of three. It classifies camera images with models/objects.onnx, and is measured
 after it has decided on a number of objects. All descendants of `swarm up` count.
@@ -27,14 +27,13 @@ import time
 from typing import Any
 
 import numpy as np
-from swarm_testing.released import SECOND_RELEASE, sources_of
 
 from bench.rows import percentile, row
 from swarm_consensus.core.processes.domains import reserve_domain_id
 
 ROOT = Path(__file__).resolve().parents[1]
 ROUNDS = 3
-GOAL_PERCENT = 60.0
+GOAL_MB = 148.0
 OBJECTS = 20
 IMAGE_PERIOD_S = 0.05
 WIDTH, HEIGHT = 160, 120
@@ -59,36 +58,28 @@ def rows(rounds: int = ROUNDS) -> list[dict[str, Any]]:
     """Measure and return the rows."""
     with tempfile.TemporaryDirectory(prefix='swarm_bench_') as name:
         folder = Path(name)
-        variants = {
-            SECOND_RELEASE: (FILE, sources_of(SECOND_RELEASE, ROOT, folder)),
-            SEPARATE: (FILE, {}),
-            SHARED: (FILE + 'processes: {shared: true}\n', {}),
-        }
+        variants = {SEPARATE: FILE, SHARED: FILE + 'processes: {shared: true}\n'}
         # An installed release has bytecode; compiling at the start would add to its memory.
-        compileall.compile_dir(folder, quiet=1)
         compileall.compile_dir(ROOT / 'swarm_consensus', quiet=1)
         found = [
-            {key: _measure(folder / f'{key} {number}', *each) for key, each in variants.items()}
+            {key: _measure(folder / f'{key} {number}', text) for key, text in variants.items()}
             for number in range(rounds)
         ]
     name = 'whole robot under swarm up, proportional set size'
-    result = [
-        row(f'{name}, {key}{part}', percentile([each[key][index] for each in found], 50), 'MB')
+    parts = (('', GOAL_MB), (', of that swarm up', None), (', beside other ROS processes', None))
+    return [
+        row(f'{name}, {key}{part}', percentile([x[key][index] for x in found], 50), 'MB', goal=goal)
         for key in variants
-        for index, part in enumerate(('', ', of that swarm up', ', beside other ROS processes'))
+        for index, (part, goal) in enumerate(parts)
     ]
-    for key in (SEPARATE, SHARED):
-        share = percentile([100 * x[key][0] / x[SECOND_RELEASE][0] for x in found], 50)
-        result.append(row(f'{name} against {SECOND_RELEASE}, {key}', share, '%', goal=GOAL_PERCENT))
-    return result
 
 
-def _measure(folder: Path, text: str, release: Mapping[str, str]) -> tuple[float, float, float]:
+def _measure(folder: Path, text: str) -> tuple[float, float, float]:
     """Return the size of the robot, the part of `swarm up` in it, and the kernel's PSS, in MB."""
     folder.mkdir()
     (folder / 'swarm.yaml').write_text(text)
     with reserve_domain_id() as domain:
-        variables = {**release, 'ROS_DOMAIN_ID': str(domain), 'ROS_LOG_DIR': str(folder / 'log')}
+        variables = {'ROS_DOMAIN_ID': str(domain), 'ROS_LOG_DIR': str(folder / 'log')}
         with _up(folder, 'peer_1,peer_2', variables), _up(folder, 'measured', variables) as pid:
             _show_objects(domain)
             processes = _family(pid)

@@ -48,7 +48,6 @@ class Figure(NamedTuple):
 
 _AETCD, _HAND_BUILT = 'etcd with aetcd', 'etcd with a hand-built client'
 _DECISION = 'belief to committed decision on all of {} robots, p50, in DDS ping-pongs'
-_MEMORY = 'whole robot under swarm up, proportional set size against 84d5733, '
 _DISK = 'written to disk per robot at 7 entries a second'
 # Goals that are ratios to a peer in the same run.
 RELATIVE = (
@@ -73,11 +72,6 @@ RELATIVE = (
         Figure(f'decision on {robots} robots, against a DDS ping-pong',
                'decision', _DECISION.format(robots))
         for robots in (3, 5)
-    ),
-    *(
-        Figure(f'memory of a whole robot against 0.2.0, {mode}', 'robot_memory',
-               _MEMORY + mode)
-        for mode in ('one process', 'separate processes')
     ),
 )  # fmt: skip
 DECISIONS = (

@@ -57,7 +57,6 @@ def _parser() -> argparse.ArgumentParser:
     add('--stop-timeout', type=float, help='seconds for which they poll the others')
     add('--stop-without-leader', action='store_true', help='crash the leader at that moment')
     add('--video', type=float, help='Mbit/s to a distant laptop; 36 fills the access point')
-    add('--settled', action='store_true', help='begin only when the newest format is in use')
     add('--keys', action='store_true', help='give the robots keys')
     add('--marks', type=_marks, help='DSCP of all classes, or of each: 0, or 40,40,0,0,0')
     add('--consensus', type=yaml.safe_load, help='that section of swarm.yaml')

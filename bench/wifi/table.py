@@ -23,8 +23,6 @@ from bench.wifi.runs import run_all
 
 SEEDS = 3
 STOP_GOAL_MS = 250
-# `--settled` waits for the wire format negotiation, so that the traffic is that of steady state.
-COMMON_OPTIONS = '--settled --stop'
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,9 +102,7 @@ def rows() -> list[dict[str, Any]]:
     if radio == 'ns3':
         built_library()
     runs = {
-        f'{name}-{radio}-{seed}': (
-            f'{CASES[name].options} {COMMON_OPTIONS} --radio {radio} --seed {seed}'
-        )
+        f'{name}-{radio}-{seed}': (f'{CASES[name].options} --stop --radio {radio} --seed {seed}')
         for name in names
         for seed in seeds
     }

@@ -8,7 +8,6 @@ import math
 from random import Random
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 from swarm_consensus.core.subjects.messages import BeliefSeen
 from swarm_consensus.core.transport.frame import TrafficClass
 from swarm_consensus.core.transport.marks import dscp_by_class
@@ -130,8 +129,7 @@ class Run:
             statuses = self.witness.statuses.values()
             ready = sum(status.has_quorum and len(status.alive) == robots for status in statuses)
             complete_s = complete_s + 1 if ready == robots else 0
-            has_format = all(status.format == NEWEST_FORMAT for status in statuses)
-            if complete_s >= FORMED_S and (has_format or not self._workload.settled):
+            if complete_s >= FORMED_S:
                 return
         raise RuntimeError(f'the swarm did not form within {FORMING_S_MAX} s')
 

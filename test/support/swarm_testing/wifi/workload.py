@@ -38,8 +38,6 @@ class Workload:
     :param stop_timeout: seconds for which they wait for the motions of all robots.
     :param stop_without_leader: whether the leader crashes at the moment of the stop.
     :param video: Mbit/s of an unmarked stream from the wired network to a distant laptop.
-    :param settled: whether the run waits until the newest format is in use. Otherwise it depends
-        on the seed whether a large swarm still sends as the first release did.
     :param keys: whether the robots have keys.
     :param marks: DSCP of each traffic class, or one for all; empty uses the robots' default.
     :param consensus: that section of swarm.yaml.
@@ -60,7 +58,6 @@ class Workload:
     stop_timeout: float = 0
     stop_without_leader: bool = False
     video: float = 0
-    settled: bool = False
     keys: bool = False
     marks: tuple[int, ...] = ()
     consensus: Mapping[str, Any] = field(default_factory=dict)
