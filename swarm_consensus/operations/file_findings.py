@@ -47,7 +47,7 @@ def start_warnings(swarm: Swarm, nodes: int) -> list[str]:
     """Return the lines to print before so many nodes of a swarm start on this machine."""
     findings = start_findings(swarm, nodes, len(swarm.robots), kernel_limits())
     lines = [warning_line(swarm, each) for each in findings]
-    # These are no findings, which would change the doctor's exit code for a released file.
+    # These are no findings, which would make the doctor fail for a valid file.
     return lines + [file_warning(swarm, text) for text in _independence_warnings(swarm)]
 
 

@@ -23,7 +23,7 @@ def heard_peers(status: RobotStatus, deaf_ns: int) -> set[str]:
 
 def quiet_peers(status: RobotStatus) -> set[str]:
     """Return the live peers from which a robot expects no frames, because frames are direct."""
-    if status.radio is None or not status.radio.direct:
+    if status.radio is None:
         return set()
     linked = {link.robot for link in status.radio.links}
     return {peer.robot for peer in status.peers if peer.alive} - linked

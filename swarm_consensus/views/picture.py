@@ -212,7 +212,6 @@ class Picture:
             other_swarms=tuple(other_swarms),
             objects=self._objects,
             link_rows=link_rows(heard, hears),
-            legacy=_legacy_robots(heard.values()),
             detectors=tuple(detectors),
         )
 
@@ -324,11 +323,6 @@ def _newest(statuses: Iterable[RobotStatus]) -> RobotStatus | None:
         key=lambda status: (status.term, bool(status.leader), status.has_quorum),
         default=None,
     )
-
-
-def _legacy_robots(statuses: Iterable[RobotStatus]) -> tuple[str, ...]:
-    """Return the robots that any radio status lists as legacy."""
-    return tuple(sorted({name for each in statuses if each.radio for name in each.radio.legacy}))
 
 
 def _subjects_apart(subjects: Iterable[SubjectView]) -> dict[str, list[str]]:

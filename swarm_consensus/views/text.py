@@ -86,7 +86,7 @@ def budget(row: RobotRow) -> str:
     sends = row.sends
     if sends is None:
         return ''
-    text = f'{"~" if sends.estimated else ""}{_amount(sends.bytes_per_second)}'
+    text = _amount(sends.bytes_per_second)
     if sends.budget:
         text += f' of {_amount(sends.budget)}'
     if row.bytes_per_second:

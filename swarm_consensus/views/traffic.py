@@ -57,15 +57,9 @@ class Rates:
     def sends(self, status: RobotStatus) -> SendRate | None:
         """Return the total rates for the newest status, or None if they are not known yet."""
         one_copy = self._frames.rates.get('one copy')
-        if one_copy is None:
+        if one_copy is None or status.radio is None or not self._radio.rates:
             return None
-        if status.radio is None:
-            # Older releases send every frame to all, and Fast DDS sends one copy per receiver.
-            copies = max(1, sum(peer.alive for peer in status.peers))
-            return SendRate(one_copy * copies, True, 0, one_copy)
-        if not self._radio.rates:
-            return None
-        return SendRate(self._radio.rates['sent'], False, status.radio.bytes_per_second, one_copy)
+        return SendRate(self._radio.rates['sent'], status.radio.bytes_per_second, one_copy)
 
     def uses(self, traffic: Sequence[ClassTraffic]) -> tuple[ClassUse, ...]:
         """Return the robot's traffic per class, given its newest counters."""

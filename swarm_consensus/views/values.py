@@ -63,15 +63,12 @@ class SendRate:
     The traffic of a robot over the last seconds, with all headers from IP upwards.
 
     :param bytes_per_second: send rate, counting every copy of a frame.
-    :param estimated: whether that rate is derived from frame counts because the robot does not
-        report it.
     :param budget: `radio_bytes_per_second`, which limits that rate; 0 means no limit.
     :param one_copy_bytes_per_second: an estimate, without signatures, that counts each frame once.
         `RobotRow.bytes_per_second` limits this figure.
     """
 
     bytes_per_second: float
-    estimated: bool
     budget: int
     one_copy_bytes_per_second: float
 
@@ -426,7 +423,6 @@ class SwarmView:
     :param places: positions of the robots that report one, in m.
     :param stops: names of the active stops on robots with a fresh status.
     :param link_rows: the links that robots measure, worst first.
-    :param legacy: robots that keep the swarm from using direct frames.
     :param duties: by robot; `activities.py` puts them into words.
     :param right_of_way: the routes and closed areas; None without right of way.
     :param simulated_time: whether /clock is published; stamps and ages may then be simulated time.
@@ -450,7 +446,6 @@ class SwarmView:
     places: Mapping[str, tuple[float, float, float]] = field(default_factory=dict)
     stops: tuple[str, ...] = ()
     link_rows: tuple[LinkRow, ...] = ()
-    legacy: tuple[str, ...] = ()
     detectors: tuple[DetectorRow, ...] = ()
     findings: tuple[Finding, ...] = ()
     duties: Mapping[str, DutyRow] = field(default_factory=dict)

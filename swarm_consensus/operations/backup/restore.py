@@ -20,11 +20,7 @@ from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.loop.voter_changes import first_membership
 from swarm_consensus.core.raft.entry import Membership
 from swarm_consensus.core.recovery.founding import found_generation
-from swarm_consensus.core.recovery.generation import (
-    GENERATION_FORMAT,
-    Generation,
-    restored_generation,
-)
+from swarm_consensus.core.recovery.generation import Generation, restored_generation
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.storage.errors import StorageDamaged, StorageError
@@ -160,12 +156,6 @@ def _check_settings(archive: Archive, swarm: Swarm, merged: MergedRecords) -> No
             f'the archive has admitted or revoked keys, which are signed for the swarm '
             f'{archive.index.swarm}; keep that name, or revoked keys would be valid again'
         )
-    for robot in swarm.robots:
-        if robot.consensus.get('format_max', 0) in range(1, GENERATION_FORMAT):
-            raise BackupError(
-                f'a restored swarm needs format {GENERATION_FORMAT}; remove `format_max` from '
-                f'{swarm.file}'
-            )
 
 
 def _membership(swarm: Swarm) -> Membership:

@@ -19,8 +19,8 @@ from swarm_consensus.features.tasks.manifest import NAV_WORKER
 from swarm_consensus.operations.doctor.examination import Examination
 from swarm_consensus.operations.doctor.statuses import NodeStatus
 
-_NO_REPORT = "Nav2's parameters: route_driver does not report them; its release may be older"
-_NO_CHECK = "Nav2's inputs: no report has arrived; the robot's release may be older"
+_NO_REPORT = "Nav2's parameters: route_driver does not report them"
+_NO_CHECK = "Nav2's inputs: no report has arrived"
 # route_driver may be discovered later than nav_worker, which reports twice a second.
 _REPORTS_MAX = 16
 

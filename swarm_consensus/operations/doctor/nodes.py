@@ -52,7 +52,7 @@ def examine_nodes(
     :param statuses: the diagnostic statuses of each robot that is heard.
     """
     gaps = {
-        'the findings of {}: its release is older, or its diagnostics do not arrive': [
+        'the findings of {}: its diagnostics do not arrive': [
             row.robot for row in view.robots if row.robot in statuses and not row.diagnosed
         ],
         'the sensors of {}: a node still waits for its first input': waiting_robots(statuses),

@@ -16,8 +16,8 @@ from swarm_consensus.core.subjects.belief_health import listed
 from swarm_consensus.features.tuning.client import listing_of
 from swarm_consensus.features.tuning.differences import policy_findings
 from swarm_consensus.features.tuning.listing import PolicyListing
-from swarm_consensus.features.tuning.manifest import FORMAT
 from swarm_consensus.operations.doctor.examination import Examination
+from swarm_consensus.operations.doctor.nodes import is_of_swarm
 from swarm_consensus.operations.doctor.statuses import NodeStatus
 from swarm_consensus.srv import Range
 from swarm_consensus.views.live.listener import Listener
@@ -89,12 +89,7 @@ def examine_policies(
 
 
 def _to_ask(swarm: Swarm | None, statuses: Mapping[str, Sequence[NodeStatus]]) -> list[str]:
-    """Return the robots whose format shows that they have the service."""
+    """Return the robots whose consensus_node reports, if the file has policies."""
     if swarm is None or not swarm.subjects:
         return []
-    return [robot for robot, reported in statuses.items() if any(map(_has_format, reported))]
-
-
-def _has_format(status: NodeStatus) -> bool:
-    number = status.values.get('format', '')
-    return number.isdecimal() and float(number) >= FORMAT
+    return [robot for robot, reported in statuses.items() if any(map(is_of_swarm, reported))]

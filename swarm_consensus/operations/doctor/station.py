@@ -14,7 +14,7 @@ from swarm_consensus.operations.doctor.statuses import NodeStatus
 from swarm_consensus.operations.finding_kinds import KEY_REFUSED, ROBOT_ABSENT, ROBOT_UNLISTED
 from swarm_consensus.views.values import SwarmView
 
-# Robots of all releases give their reason only as text.
+# Robots give their reason only as text.
 _ABOUT_KEYS = re.compile(r'\bkeys?\b')
 _KEY_FIX = (
     'compare `members` and the keys of both machines; an operator admits a new key with '

@@ -32,7 +32,7 @@ _LIBRARIES = re.compile(
 # The fields of the view that say nothing about what the robots see, decide or do.
 _OF_VIEW = (
     *('swarm', 'leader', 'term', 'has_quorum', 'quorum_size', 'robots', 'links', 'parts'),
-    *('out_of_reach', 'other_swarms', 'stops', 'link_rows', 'legacy'),
+    *('out_of_reach', 'other_swarms', 'stops', 'link_rows'),
 )
 # This diagnostic value says what a robot sees.
 _DETECTIONS = 'last_detections'

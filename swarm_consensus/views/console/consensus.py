@@ -8,7 +8,7 @@ from swarm_consensus.views.console.panel import Collections
 from swarm_consensus.views.values import SwarmView
 
 SUMMARY_FIELDS = (
-    'swarm', 'leader', 'term', 'has_quorum', 'quorum_size', 'parts', 'out_of_reach', 'legacy',
+    'swarm', 'leader', 'term', 'has_quorum', 'quorum_size', 'parts', 'out_of_reach',
 )  # fmt: skip
 LISTS = ('robots', 'links', 'link_rows', 'detectors', 'decisions', 'subjects')
 

@@ -332,9 +332,6 @@ def work_problem(view: SwarmView) -> list[str]:
 def notes(view: SwarmView) -> list[str]:
     """Return lines about conditions that are no faults."""
     lines = []
-    if view.legacy:
-        cause = f'older release or format_max: {listed(view.legacy)}'
-        lines.append(f'every frame goes to all robots ({cause})')
     if view.other_swarms:
         lines.append(f'also on this domain: {", ".join(view.other_swarms)} (--swarm)')
     return lines

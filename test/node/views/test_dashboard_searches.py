@@ -4,7 +4,6 @@ import pytest
 from swarm_testing.browser import PHONE, assert_accessible, console_page, keep_screenshot
 from swarm_testing.dashboard import EVIL, Served
 from swarm_testing.doctor_fleet import Fleet
-from swarm_testing.released import THIRD_RELEASE, sources_of
 from swarm_testing.simulations.search import Searchers, scripted
 
 from swarm_consensus.cli._support.simulation_dashboard import fleet_survey, watched_simulation
@@ -81,15 +80,6 @@ def test_operator_sees_the_images_and_answers(processes, tmp_path):
         page.route('**/api/searches', lambda route: route.abort())
         page.wait_for_selector('.page-searches > .stack > .notice')
         assert page.is_visible('.card:has-text("66 %")')
-
-
-@pytest.mark.every_third_run
-def test_page_explains_a_robot_without_the_service(processes, tmp_path, repository):
-    fleet = Fleet(processes, tmp_path)
-    fleet.write(1)
-    fleet.start(1, environment=sources_of(THIRD_RELEASE, repository, tmp_path / 'release'))
-    with console_page(Served(processes, None).url, 'searches') as page:
-        page.wait_for_selector('.page-searches .notice:has-text("an older release")')
 
 
 @pytest.mark.every_third_run

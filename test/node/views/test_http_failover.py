@@ -5,19 +5,14 @@ from contextlib import suppress
 from itertools import cycle
 import subprocess
 import sys
-import time
 
 import httpx
 import pytest
-from swarm_testing.dashboard import Served
 from swarm_testing.http_api import POINT, Api, instant_workers, problem
 from swarm_testing.monitoring import free_ports
 from swarm_testing.polling import wait_until
-from swarm_testing.released import FIFTH_RELEASE, sources_of
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.smoke_swarms import run_command, wait_until_ready
-
-from swarm_consensus.views.http.backend import VIEW_AGE_MAX_S
 
 SWARM = """
 swarm: failover
@@ -133,29 +128,3 @@ def test_each_order_is_done_once_and_each_end_is_seen_once(processes, tmp_path, 
     next(each for each in events if each['event'] == 'current')
     assert problem(second.get('tasks/late')) == '404 not-found'
     assert swarm['robot_2/http_node'].interrupt() == 0
-
-
-def test_robot_of_release_0_4_is_named_as_the_cause(processes, tmp_path, repository):
-    swarm = RobotProcesses(processes, 1)
-    swarm.start('robot_1', environment=sources_of('e225d49', repository, tmp_path / 'old'))
-    server = Served(processes, tmp_path / 'token', patient=True)
-    api = Api(server.url, server.token)
-    swarm.wait_for_quorum()
-    wait_until(lambda: problem(api.put('tasks/a', json={'at': POINT})) == '503 update-needed')
-    assert api.change('decisions/mode', choice='day')['level'] == 'committed'
-
-
-def test_robot_of_release_0_5_takes_orders_without_absolute_times(processes, tmp_path, repository):
-    swarm = RobotProcesses(processes, 1)
-    swarm.start('robot_1', environment=sources_of(FIFTH_RELEASE, repository, tmp_path / 'old'))
-    server = Served(processes, tmp_path / 'token', patient=True)
-    api = Api(server.url, server.token)
-    wait_until(lambda: api.put('tasks/a', json={'at': POINT, 'opens_at': None}).status_code < 300)
-    # Until the server has seen the quorum in a status, it takes a refusal for the lack of one.
-    wait_until(lambda: httpx.get(f'{server.url}/api/picture', trust_env=False).json()['has_quorum'])
-    time.sleep(VIEW_AGE_MAX_S)
-    refused = api.put('tasks/b', json={'at': POINT, 'deadline_at': '2040-01-05T06:00:00Z'})
-    assert problem(refused) == '422 refused'
-    assert '`deadline_at` needs release 0.6' in refused.json()['detail']
-    # This release has no record of work either.
-    assert 'count of the workers' in api.get(f'{server.url}/api/shift').json()['notes'][-1]

@@ -10,7 +10,6 @@ import pytest
 from swarm_testing.mission_robots import PARAMETERS, begun, ended
 from swarm_testing.patience import WAIT_S
 from swarm_testing.polling import wait_until
-from swarm_testing.released import FIRST_RELEASE, sources_of
 from swarm_testing.robot_processes import RobotProcesses
 
 from swarm_consensus.client import SwarmClient
@@ -83,13 +82,3 @@ def test_follower_reads_all_pages_follows_events_and_survives_a_reboot(
         robots.start('robot_1')
         # The robot is heard again a moment before the follower starts to read.
         work_when(listener, lambda w: reads and not w.problem and len(w.tasks) == 1201)
-
-
-def test_missions_of_the_first_release_are_followed_without_events(processes, repository, tmp_path):
-    old = sources_of(FIRST_RELEASE, repository, tmp_path / 'old')
-    RobotProcesses(processes, 1).start('robot_1', environment=old)
-    with Listener() as listener:
-        work_when(listener, lambda w: w.robot and not w.problem)
-        with_client(lambda client: begun(client, 'm', 'missing_code'))
-        (mission,) = work_when(listener, lambda w: w.missions).missions
-    assert (mission.status, mission.added_s) == ('RUNNING', None)

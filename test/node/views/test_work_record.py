@@ -1,4 +1,4 @@
-"""Yesterday is on record: real robots, one of release 0.5, through a restart and a lost robot."""
+"""Yesterday is on record: real robots, through a restart and a lost robot."""
 
 import csv
 from datetime import datetime
@@ -9,7 +9,6 @@ import httpx
 from swarm_testing.dashboard import Served
 from swarm_testing.http_api import POINT, Api, instant_workers, problem
 from swarm_testing.polling import wait_until
-from swarm_testing.released import FIFTH_RELEASE, sources_of
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.smoke_swarms import run_command
 
@@ -43,18 +42,13 @@ def work_a_shift(api):
     api.change('fleet/stop/release', stops=api.change('fleet/stop')['stops'])
 
 
-def test_export_lists_each_order_once_and_agrees_with_the_shift(processes, tmp_path, repository):
+def test_export_lists_each_order_once_and_agrees_with_the_shift(processes, tmp_path):
     began_s = time.time()
-    old = sources_of(FIFTH_RELEASE, repository, tmp_path / 'old')
     swarm = RobotProcesses.from_text(processes, tmp_path, SWARM)
-    swarm.start_all(['robot_1', 'robot_2'])
-    swarm.start('robot_3', environment=old)
+    swarm.start_all()
     server = Served(processes, tmp_path / 'token', patient=True)
     api = Api(server.url, server.token)
     swarm.wait_for_quorum()
-    # Orders go to the leader, and one of the old release would not record who has asked.
-    run_command('swarm transfer robot_1 --robot robot_1')
-    wait_until(lambda: page(server, 'picture')['leader'] == 'robot_1')
     work_a_shift(api)
     wait_until(lambda: all(row['asked_by'] for row in api.read('history', kind='order')['items']))
     before = api.read('history', kind='order')['items']
@@ -62,9 +56,8 @@ def test_export_lists_each_order_once_and_agrees_with_the_shift(processes, tmp_p
 
     swarm.kill(swarm.names)
     assert server.process.interrupt() == 0
-    # The robot that comes back with the old release has no record, and the other one is lost.
-    swarm.start('robot_2')
-    swarm.start('robot_3', environment=old)
+    # robot_1 is lost.
+    swarm.start_all(['robot_2', 'robot_3'])
     swarm.wait_for_quorum()
     server = Served(processes, tmp_path / 'token', patient=True)
     api = Api(server.url, server.token)

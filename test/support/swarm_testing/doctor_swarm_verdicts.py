@@ -181,18 +181,6 @@ def differing_versions(output: DoctorOutput) -> None:
     assert 'the version of robot_2 (0.0.1' in only(output, 'versions-differ').text
 
 
-@verdict()
-def older_release(output: DoctorOutput) -> None:
-    only(output, 'settings-not-compared')
-    for what in ('the findings of robot_2', 'the clock of robot_2'):
-        assert any(line.startswith(what) for line in output.unexamined)
-
-
-@verdict()
-def release_below_format(output: DoctorOutput) -> None:
-    assert only(output, 'release-too-old').text.startswith('robot_2 ')
-
-
 # -- the file --------------------------------------------------------------------------------------
 
 

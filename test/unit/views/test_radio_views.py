@@ -1,4 +1,4 @@
-"""Traffic, link figures and partitions in the views, with and without direct frames."""
+"""Traffic, link figures and partitions in the views."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def status():
     return swarm.status('r1').status
 
 
-def ring(status, deaf=(), heard=RING, dead='', direct=True):
+def ring(status, deaf=(), heard=RING, dead=''):
     """Return the snapshot of a ring of robots; 'ab' in `deaf` means that a cannot hear b."""
     picture = Picture()
     for robot in heard:
@@ -39,7 +39,7 @@ def ring(status, deaf=(), heard=RING, dead='', direct=True):
             Peer(peer, peer not in dead, 0 if peer in fresh else 60 * SECOND, 1, 0)
             for peer in RING.replace(robot, '')
         )
-        radio = RadioStatus(direct=direct, links=tuple(PeerLink(p, 0.0, 0.0, 1, 0) for p in near))
+        radio = RadioStatus(links=tuple(PeerLink(p, 0.0, 0.0, 1, 0) for p in near))
         picture.tell_status(replace(status, robot=robot, peers=peers, radio=radio), 0)
     return picture.look(0)
 
@@ -55,7 +55,6 @@ def ring(status, deaf=(), heard=RING, dead='', direct=True):
         # Both faults are visible before membership detects them.
         ({'deaf': ['af', 'fa', 'cd', 'dc']}, ['2 parts: a b c | d e f']),
         ({'heard': 'abcde', 'deaf': ['af', 'ef']}, ['out of reach: f']),
-        ({'heard': 'a', 'direct': False}, ['out of reach: c d e']),
     ],
 )
 def test_silence_is_a_fault_only_where_frames_are_expected(status, faults, lines):
@@ -83,10 +82,6 @@ def test_each_budget_is_shown_next_to_the_rate_it_limits(status):
     assert budget(row).startswith('7.0 kB/s of 50.0 kB/s, one copy ~3.0 kB/s of 20.0 kB/s (')
 
 
-def test_the_traffic_of_an_older_release_is_estimated(status):
-    assert budget(sending(status, [None, None])).startswith('~6.0 kB/s, one copy ~3.0 kB/s of')
-
-
 def test_rates_follow_the_stamps_even_after_the_clock_was_set_back(status):
     picture, rates = Picture(), []
     for now, (stamp, sent) in enumerate([(50, 0), (52, 2_000), (10, 3_000), (11, 8_000)]):
@@ -97,8 +92,9 @@ def test_rates_follow_the_stamps_even_after_the_clock_was_set_back(status):
     assert rates == [None, 1_000, 1_000, 5_000]
 
 
-def test_one_radio_status_gives_no_rate(status):
-    assert sending(status, [None, RadioStatus(0, 8_000)]).sends is None
+@pytest.mark.parametrize('radio', [None, RadioStatus(0, 8_000)])
+def test_fewer_than_two_radio_statuses_give_no_rate(status, radio):
+    assert sending(status, [None, radio]).sends is None
 
 
 def test_radio_status_is_dropped_after_a_reboot(status):
@@ -120,7 +116,7 @@ def test_large_swarm_view_shows_the_worst_links_and_the_stuck_robot(status):
         PeerLink('r100', None, None, None, None, 'stuck'),
     ]
     peers = tuple(Peer(link.robot, True, 0, 1, 0) for link in links)
-    status = replace(status, peers=peers, radio=RadioStatus(links=tuple(links), legacy=('r7',)))
+    status = replace(status, peers=peers, radio=RadioStatus(links=tuple(links)))
     picture, stream = Picture(), io.StringIO()
     picture.tell_status(status, 0)
     Console(file=stream, width=140, color_system=None).print(render(picture.look(0)))
@@ -134,7 +130,6 @@ def test_large_swarm_view_shows_the_worst_links_and_the_stuck_robot(status):
     ]
     assert lines[1].startswith('r100: stuck (reported by r1) [no-progress] fix: ')
     assert [line.split()[0] for line in lines if 'no progress' in line] == ['r100']
-    assert 'every frame goes to all robots (older release or format_max: r7)' in lines
     members = describe(status, problems={'r100': 'stuck'})
     assert [line.split()[0] for line in members if 'WARNING: stuck' in line] == ['r100']
 

@@ -80,7 +80,7 @@ function trafficRow({ robot, sends, classes, bytes_per_second: budget }) {
   const used = classes.filter((use) => use.bytes_per_second >= 0.5 || use.pressure);
   return row(robot, [
     robot,
-    make('td', [sends.estimated && '~', rate(sends.bytes_per_second), sends.budget > 0 && ` of ${rate(sends.budget)}`], 'nowrap'),
+    make('td', [rate(sends.bytes_per_second), sends.budget > 0 && ` of ${rate(sends.budget)}`], 'nowrap'),
     make('td', [`~${rate(sends.one_copy_bytes_per_second)}`, budget > 0 && ` of ${rate(budget)}`], 'nowrap'),
     used.map((use, index) => {
       const text = `${use.name} ${use.bytes_per_second < 0 ? '-' : rate(use.bytes_per_second)}`;
@@ -251,9 +251,7 @@ page('consensus', 'Consensus', (element) => {
   }
 
   function showTraffic(view) {
-    const legacy = view.legacy.length
-      ? ` Every frame goes to all robots (older release or format_max: ${view.legacy.join(', ')}).` : '';
-    traffic.show(view.robots.filter((robot) => robot.heard && robot.sends), `With headers; ~ marks an estimate.${legacy}`);
+    traffic.show(view.robots.filter((robot) => robot.heard && robot.sends), 'With headers.');
   }
 
   // How to draw each card, and the collections that it shows.

@@ -36,7 +36,6 @@ function sample(picture) {
     if (!row.heard || !sends) continue;
     bytes.set(row.robot, {
       total: sends.bytes_per_second,
-      estimated: sends.estimated,
       radioBudget: sends.budget || null,
       oneCopy: row.bytes_per_second ? sends.one_copy_bytes_per_second : null,
       oneCopyBudget: row.bytes_per_second || null,
@@ -120,7 +119,7 @@ function drawBytes(robots) {
   for (const robot of robots) {
     const of = samples.map((each) => each.bytes.get(robot));
     for (const [name, key, style] of [
-      [of.some((each) => each?.estimated) ? `${robot} (estimate)` : robot, 'total', {}],
+      [robot, 'total', {}],
       [`${robot}: radio budget`, 'radioBudget', { dash: 'dash' }],
       [`${robot}: one copy (estimate)`, 'oneCopy', { width: 1 }],
       [`${robot}: one-copy budget`, 'oneCopyBudget', { width: 1, dash: 'dot' }],

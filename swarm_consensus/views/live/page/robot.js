@@ -126,7 +126,7 @@ function consensus({ status }) {
     ['Commit index', `${status.commit_index}`],
     ['Applied index', `${status.applied_index}`],
     ['Log', status.lost && 'lost'],
-    ['Sends', sends && `${sends.estimated ? 'about ' : ''}${rate(sends.bytes_per_second)}`
+    ['Sends', sends && `${rate(sends.bytes_per_second)}`
       + `${sends.budget ? ` of ${rate(sends.budget)}` : ''}`],
     ['Refused frames', `${status.refused_frames}`],
   ];

@@ -17,7 +17,6 @@ from std_msgs.msg import String
 from swarm_testing.bare_channel import BareChannel
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
-from swarm_testing.released import SECOND_RELEASE, sources_of
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.seeds import BASE
 
@@ -336,22 +335,19 @@ def test_a_stop_does_not_wait_behind_other_calls(processes, monkeypatch):
 
 
 @pytest.mark.every_third_run
-def test_client_falls_back_to_services_for_a_remapped_service_or_old_robot(
-    processes, repository, tmp_path
-):
+def test_client_falls_back_to_services_for_a_remapped_service(processes):
     RobotProcesses(processes, 1, QUICK).start('robot_1')
-    old = RobotProcesses(processes, 1, {**QUICK, 'swarm': 'old', 'robots': ['old']})
-    old.start('old', environment=sources_of(SECOND_RELEASE, repository, tmp_path / 'old'))
+    RobotProcesses(processes, 1, {**QUICK, 'swarm': 'other', 'robots': ['other']}).start('other')
 
     async def main():
-        remap = ['-r', '/robot_1/key_value:=/old/key_value']
+        remap = ['-r', '/robot_1/key_value:=/other/key_value']
         async with (
             SwarmClient.connect('robot_1', ros_arguments=remap) as swarm,
-            SwarmClient.connect('old') as at_old,
+            SwarmClient.connect('other') as at_other,
         ):
             await opened(swarm)
             assert (await swarm.put('k', b'v')).done
             assert (await swarm.get('k')).value is None
-            assert (await at_old.get('k')).value == b'v' and not is_open(at_old)
+            assert (await at_other.get('k')).value == b'v'
 
     asyncio.run(main())

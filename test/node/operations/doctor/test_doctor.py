@@ -32,7 +32,6 @@ from swarm_testing.onnx_models import answering_model
 from swarm_testing.patience import WAIT_S
 from swarm_testing.polling import wait_until
 from swarm_testing.processes import ProcessGroup
-from swarm_testing.released import SECOND_RELEASE, sources_of
 from tf2_msgs.msg import TFMessage
 from vision_msgs.msg import Detection3D, Detection3DArray, ObjectHypothesisWithPose
 
@@ -146,15 +145,6 @@ def test_doctor_reports_differing_versions(fleet: Fleet) -> None:
     fleet.start(2, patch=OTHER_VERSION)
     fleet.wait()
     fleet.expect(verdicts.differing_versions)
-
-
-@pytest.mark.every_third_run
-def test_doctor_lists_checks_skipped_for_an_older_release(fleet: Fleet, repository: Path) -> None:
-    fleet.write(2)
-    fleet.start(1)
-    fleet.start(2, environment=sources_of(SECOND_RELEASE, repository, fleet.directory / 'old'))
-    fleet.wait()
-    fleet.expect(verdicts.older_release)
 
 
 # -- machines --------------------------------------------------------------------------------------

@@ -18,16 +18,12 @@ from swarm_testing.doctor_verdict import Verdict
 from swarm_testing.keyed_swarm import OPERATOR, write_keys_section
 from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import Process
-from swarm_testing.released import SECOND_RELEASE, sources_of
 from swarm_testing.robot_processes import LABELS, names
 from swarm_testing.swarm_probe import SwarmProbe
 
-FORMAT_IN_USE = 'it is used from now on'
 NO_ELECTION = 'consensus: {election_ticks: 10000, replace_after: 3600 s}\n'
 AGREED = f'subjects: {{animal: {{labels: [{", ".join(LABELS)}], level: agreed}}}}\n'
 LIAR = "import runpy; runpy.run_module('swarm_testing.byzantine_robot', run_name='__main__')"
-# Robots otherwise wait 90 s for a peer to announce its format.
-IMPATIENT = 'from swarm_consensus.core.runtime import formats; formats.SILENT_NS = 2 * 10**9'
 
 
 def node(fleet: Fleet, number: int) -> Process:
@@ -75,7 +71,7 @@ def test_doctor_reports_split_brain_of_two_swarms_with_one_name(fleet: Fleet) ->
     for number in (1, 2):
         fleet.write(f'[robot_{number}]')
         fleet.start(number)
-        node(fleet, number).wait_for_output(FORMAT_IN_USE)
+        fleet.wait()
     expect(fleet, verdicts.two_leaders)
 
     # A restart begins another term, and writes give both logs the same length.
@@ -98,8 +94,8 @@ def test_doctor_reports_split_brain_of_two_swarms_with_one_name(fleet: Fleet) ->
 def test_doctor_reports_a_disk_restored_from_an_older_copy(fleet: Fleet) -> None:
     fleet.write(3)
     fleet.start(1, 2, 3)
-    for number in (1, 2, 3):
-        node(fleet, number).wait_for_output(FORMAT_IN_USE)
+    fleet.wait()
+    fleet.put()
     kill(fleet, 1, 2, 3)
     disk = next(fleet.storage.glob('**/ward/robot_2'))
     copy = shutil.copytree(disk, fleet.directory / 'copy')
@@ -114,18 +110,6 @@ def test_doctor_reports_a_disk_restored_from_an_older_copy(fleet: Fleet) -> None
     fleet.wait()
     node(fleet, 1).resume()
     expect(fleet, verdicts.older_copy_of_disk)
-
-
-@pytest.mark.soak
-def test_doctor_reports_a_release_too_old_for_the_wire_format(fleet: Fleet) -> None:
-    fleet.write(2)
-    fleet.start(1, 2, patch=IMPATIENT)
-    node(fleet, 2).wait_for_output(FORMAT_IN_USE)
-    kill(fleet, 2)
-    fleet.write(2, SUBJECTS + 'consensus: {format_max: 1}\n')
-    fleet.start(2)
-    node(fleet, 1).wait_for_output('robot_2 runs an older release')
-    expect(fleet, verdicts.release_below_format)
 
 
 # -- members and keys ------------------------------------------------------------------------------
@@ -149,7 +133,7 @@ def test_doctor_reports_a_new_robot_missing_from_a_file_or_the_membership(fleet:
 def test_doctor_reports_a_swarm_file_that_lists_extra_robots(fleet: Fleet) -> None:
     fleet.write(2)
     fleet.start(1, 2)
-    node(fleet, 1).wait_for_output(FORMAT_IN_USE)
+    fleet.wait()
     fleet.put()
     kill(fleet, 1, 2)
     # robot_2 does not campaign, so the robot with the other file leads.
@@ -165,7 +149,7 @@ def test_doctor_reports_a_swarm_file_that_lists_extra_robots(fleet: Fleet) -> No
 def test_doctor_reports_a_revoked_key(fleet: Fleet) -> None:
     fleet.write(2, SUBJECTS + write_keys_section(fleet.directory, 'ward', names(2)))
     fleet.start(1, 2)
-    node(fleet, 1).wait_for_output(FORMAT_IN_USE)
+    fleet.wait()
     revoke = ('--revoke', 'robot_2', '--force', '--as', OPERATOR, '--timeout', str(WAIT_S))
     code, *output = swarm('keys', str(fleet.file), *revoke)
     assert code == 0, output
@@ -211,7 +195,8 @@ def recover_robot_1(fleet: Fleet) -> None:
 def test_doctor_reports_an_old_voter_that_returns_after_recovery(fleet: Fleet) -> None:
     fleet.write(2)
     fleet.start(1, 2)
-    node(fleet, 1).wait_for_output(FORMAT_IN_USE)
+    fleet.wait()
+    fleet.put()
     recover_robot_1(fleet)
     fleet.start(2)
     node(fleet, 2).wait_for_output('the swarm was recovered without')
@@ -219,25 +204,11 @@ def test_doctor_reports_an_old_voter_that_returns_after_recovery(fleet: Fleet) -
 
 
 @pytest.mark.soak
-def test_doctor_reports_a_returning_old_voter_of_an_earlier_release(
-    fleet: Fleet, repository: Path
-) -> None:
-    release = sources_of(SECOND_RELEASE, repository, fleet.directory / 'old')
-    fleet.write(2)
-    fleet.start(1)
-    fleet.start(2, environment=release)
-    node(fleet, 1).wait_for_output(FORMAT_IN_USE)
-    recover_robot_1(fleet)
-    fleet.start(2, environment=release)
-    node(fleet, 1).wait_for_output('robot_2 runs in generation 0')
-    expect(fleet, verdicts.voter_of_other_generation)
-
-
-@pytest.mark.soak
 def test_doctor_reports_a_recovery_claimed_by_one_robot_as_unconfirmed(fleet: Fleet) -> None:
     deal_keys(fleet)
     fleet.start(1, 2, 3, 4)
-    node(fleet, 1).wait_for_output(FORMAT_IN_USE)
+    fleet.wait()
+    fleet.put()
     recover_robot_1(fleet)
     fleet.start(2, 3, 4)
     node(fleet, 1).wait_for_output('robot_4 runs in generation 0')
