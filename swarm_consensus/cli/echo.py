@@ -46,7 +46,7 @@ Lanes = dict[tuple[str, int, str, int], IncomingLane]
 
 
 class _Envelope(msgspec.Struct, array_like=True):
-    """Layout of a message or command, common to all releases (core/transport/codec.py)."""
+    """Layout of every message and command (core/transport/codec.py)."""
 
     kind: int
     fields: msgspec.Raw
@@ -97,7 +97,7 @@ def describe(
     expanded = '' if plain is batch else f' ({len(plain)} before compression)'
     lines = [line + expanded + signed]
     for data in messages:
-        # Decode each message separately, since some may come from a newer release.
+        # Decode each message separately, so that an invalid one does not hide the others.
         try:
             message = MESSAGES.decode(data)
             lines.append(f'    {_message(message, data, header.to)}')

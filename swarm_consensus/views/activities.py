@@ -2,7 +2,7 @@
 What each robot does in a few words, and why it is not working if it is not.
 
 The robots derive that from the log (features/controls/activity.py). This module adds what only an
-observer sees, and covers the swarms of older releases.
+observer sees.
 """
 
 from __future__ import annotations
@@ -17,19 +17,19 @@ from swarm_consensus.views.values import DutyRow, RobotRow, SwarmView, TaskLine,
 
 # By the status of a task that a robot holds, most relevant first.
 _VERBS = {'STOPPING': 'giving up', 'STARTED': 'working on', 'AWARDED': 'assigned to'}
-# nav_worker reports its refusal only as a sentence, in all releases. The first match counts.
-_REFUSALS = (
-    ('it leaves tasks to others', 'pausing after a failure'),
-    ('it must not move', 'must not move'),
-    ('its battery is at', 'battery low'),
-    ('its battery', 'battery unknown'),
-    ('is Nav2 running', 'Nav2 missing'),
-    ('Nav2 is inactive', 'Nav2 inactive'),
-    ('the navigator', 'Nav2 does not answer'),
-    ('nobody publishes where', 'not localized'),
-    ('transform from', 'not localized'),
-    ('it is starting', 'starting'),
-)
+# By the code that nav_worker publishes on `worker_condition`.
+_REFUSAL_WORDS = {
+    'failure': 'pausing after a failure',
+    'stop': 'must not move',
+    'nav2_runaway': 'must not move',
+    'battery_low': 'battery low',
+    'battery_unknown': 'battery unknown',
+    'nav2_missing': 'Nav2 missing',
+    'nav2_inactive': 'Nav2 inactive',
+    'nav2_unresponsive': 'Nav2 does not answer',
+    'not_localized': 'not localized',
+    'starting': 'starting',
+}
 
 
 class ActivityKind(Enum):
@@ -187,7 +187,7 @@ def _charging(duty: DutyRow) -> _Words | None:
 
 def _refusal(duty: DutyRow) -> _Words | None:
     if duty.refusal:
-        text = next((text for words, text in _REFUSALS if words in duty.refusal), 'takes no tasks')
+        text = _REFUSAL_WORDS.get(duty.code, 'takes no tasks')
         return ActivityKind.UNAVAILABLE, text, duty.refusal
     if duty.worker is WorkerDuty.SILENT:
         reason = "the robot's worker no longer reports: the program has ended or hangs"

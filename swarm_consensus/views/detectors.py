@@ -58,7 +58,7 @@ class StageStatus:
     One diagnostic status of a stage of perception.
 
     :param node: full name of the node, with the leading slash.
-    :param values: values by key; nodes of older releases do not report recent results.
+    :param values: values by key; those about recent results are missing before the first one.
     """
 
     node: str

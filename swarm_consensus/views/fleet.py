@@ -12,7 +12,7 @@ class FleetView:
     """
     One robot's listing.
 
-    :param listing: None until a robot has given one; robots of older releases never do.
+    :param listing: None until a robot has given one.
     :param asked_s: the Unix time from which its expected times count.
     :param problem: why the listing is missing or may be out of date; '' if it is current.
     """

@@ -226,7 +226,7 @@ class RobotReports:
         namespace, _, short = node.rpartition('/')
         reports = self._of(namespace)
         reports.end_warnings(name)
-        # The findings of an older consensus_node follow from its swarm status. A worker that takes
+        # The findings of a consensus_node also follow from its swarm status. A worker that takes
         # no tasks during a fleet stop has no problem.
         stopped = part == 'worker' and level == WARN and bool(reports.stops)
         faulty = level != OK and not part.startswith('swarm ') and not stopped

@@ -130,7 +130,7 @@ def _consumer(session: Session, name: str, namespace: str) -> FeedTarget | None:
     topic = values['topic'] or TOPICS[kind]
     others = [Input(SensorRole.ODOMETRY, f'{base}/odom', needed=False)]
     if values.get('places', 'none') != 'none':
-        # Older releases read transforms only from /tf and /tf_static.
+        # The node's subscriptions show whether the transform topics are remapped.
         static = [each for each in taken if each[0].endswith('static')]
         moving = [each for each in taken if each not in static]
         others += [

@@ -15,7 +15,7 @@ from collections.abc import Callable
 from enum import Enum
 from typing import Any, Generic, TypeVar
 
-from swarm_consensus.core.base.reasons import EXPIRED, MAY_BE_DECIDED, OTHER_REVISION
+from swarm_consensus.core.base.reasons import EXPIRED, OTHER_REVISION
 from swarm_consensus.core.decisions.types import Level, Status
 
 T = TypeVar('T')
@@ -93,10 +93,6 @@ class Attempts(Generic[T]):
         self._open -= 1
         answer: Any = getattr(result, 'decision', result)
         status = getattr(answer, 'status', None)
-        if status is Status.NO_QUORUM and answer.reason.endswith(MAY_BE_DECIDED):
-            # Up to release 0.3, the level AGREED gave this status for a ballot that was sent.
-            self._lost = True
-            return self._unknown(answer.reason.removesuffix(MAY_BE_DECIDED).rstrip('; '))
         if status is Status.UNKNOWN:
             self._lost = True
             return result

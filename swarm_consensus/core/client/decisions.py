@@ -134,7 +134,7 @@ class _ProposalFailover:
                 self._level = decision.level
                 resend()
 
-        # Robots of all releases refuse an id of this length, and the refusal names the level.
+        # Robots refuse an id of this length, and the refusal names the level.
         length = TEXT_CHARACTERS_MAX + 1
         probe = Propose.Request(subject=self._subject, request_id='?' * length)
         for client in () if self._level else self._connection.service_clients(Propose, 'propose'):

@@ -119,9 +119,7 @@ class EventLogReader:
         page = await self._read(robot, stream, timeout=ANSWER_S, **arguments)
         if page.reason.startswith(_NO_STREAM):
             # The robot's own words list all of its streams, including the private ones.
-            raise StreamRefusedError(
-                'the robot does not keep this stream (`event_streams: false`, or an older release)'
-            )
+            raise StreamRefusedError('the robot does not keep this stream (`event_streams: false`)')
         if page.status is Status.REFUSED:
             raise StreamRefusedError(page.reason)
         if not page.status.answered:

@@ -36,7 +36,6 @@ class ProblemCode(Enum):
     SWARM_FULL = 429, 'The swarm has no room for more'
     NO_QUORUM = 503, 'The robot reaches no majority; this request has changed nothing'
     UNAVAILABLE = 503, 'No robot can serve this now; this request has changed nothing'
-    UPDATE_NEEDED = 503, 'A robot runs an older release, or has not started yet'
     OUTCOME_UNKNOWN = 504, 'The change may or may not take effect'
 
     def __init__(self, status: int, title: str) -> None:
@@ -88,11 +87,10 @@ _RESULTS = {
     'FULL': ProblemCode.SWARM_FULL,
     'SESSION_EXPIRED': ProblemCode.OUTCOME_UNKNOWN,
 }
-# The released services give the cause of any other refusal only as a text.
+# The services give the cause of any other refusal only as a text.
 _REASONS = {
     ProblemCode.OUTCOME_UNKNOWN: (EXPIRED,),
     ProblemCode.FORBIDDEN: ('lacks the right', 'was revoked', 'is not admitted'),
-    ProblemCode.UPDATE_NEEDED: ('older release',),
     ProblemCode.WRONG_STATE: (
         OTHER_REVISION,
         'duplicate location',

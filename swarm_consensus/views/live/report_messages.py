@@ -39,7 +39,7 @@ def report_status(
     if seen is not None:
         node = status.name.partition(': ')[0]
         reports.add_consensus(node, values.get('version', ''), seen.findings or (), stamp_s, now_s)
-    # Older releases report no findings, only the message.
+    # If the findings are invalid, the message is still shown.
     if seen is None or seen.findings is None:
         reports.add_status(status.name, status.level[0], status.message, values, now_s)
 

@@ -27,7 +27,7 @@ ANSWER_S = 5.0
 # Pause between reads. A line has about 150 bytes, so they cost at most 3 kB/s.
 POLL_S = 2.0
 POLL_PER_LINE_S = 0.05
-# Pause after a robot has not answered, as one of an older release never does.
+# Pause after a robot has not answered.
 RETRY_S = 10.0
 # Pause after the locations could not be read.
 LOCATIONS_RETRY_S = 60.0
@@ -76,7 +76,7 @@ class WorkExplanations:
         try:
             found = await client.site.locations(timeout=ANSWER_S)
         except SwarmClientError:
-            # Older releases lack the service; other causes also show in the list of tasks.
+            # The cause also shows in the list of tasks.
             return
         # A robot without a site refuses.
         if found.status in (Status.DECIDED, Status.REFUSED):

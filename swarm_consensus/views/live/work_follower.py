@@ -45,13 +45,9 @@ SETTLE_S = 3.0
 # Pause between later checks. A line has about 100 bytes, so checks cost at most 0.5 kB/s.
 CHECK_S = 15.0
 CHECK_PER_LINE_S = 0.2
-# Checks are this much more frequent for a topic that is missing: the first release has no
-# `mission_events`.
-WITHOUT_EVENTS = 10
 NOT_HEARD = 'no robot is heard'
 
-# Returns all lines, and a note if the robot cannot list them all.
-_Read = Callable[[SwarmClient], Awaitable[tuple[list[Line], str]]]
+_Read = Callable[[SwarmClient], Awaitable[list[Line]]]
 
 
 class _Feed(Generic[Line]):
@@ -63,7 +59,6 @@ class _Feed(Generic[Line]):
         self._copy: WorkCopy[Line] = copy
         self._read: _Read[Line] = read
         self._convert: Callable[[Any], Line] = convert
-        self.topic = ''
         self.problem = ''
         # The robot of the last read, even if that failed.
         self.robot = ''
@@ -90,8 +85,7 @@ class _Feed(Generic[Line]):
 
     def step(self, node: Node, client: SwarmClient, robot: str, applied_index: int) -> None:
         waited_s = time.monotonic() - self._read_s
-        check_s = self._check_s / (1 if node.count_publishers(self.topic) else WITHOUT_EVENTS)
-        check = applied_index != self._index and waited_s >= check_s
+        check = applied_index != self._index and waited_s >= self._check_s
         if not self._reading and waited_s >= RETRY_S and (check or not self._in_sync):
             self._reading = True
             assert node.executor is not None
@@ -99,10 +93,10 @@ class _Feed(Generic[Line]):
 
     async def _refresh(self, client: SwarmClient, robot: str, applied_index: int) -> None:
         resyncs = self._resyncs
-        lines = None
+        lines, problem = None, ''
         self._copy.begin_read()
         try:
-            lines, problem = await self._read(client)
+            lines = await self._read(client)
         except (SwarmClientError, ValueError) as error:
             problem = str(error)
         # After a resync during the read, its pages may be of another boot, robot or swarm.
@@ -164,11 +158,11 @@ class WorkFollower:
             (TaskStateMessage, 'task_events', self._tasks),
             (MissionState, 'mission_events', self._missions),
         ):
-            feed.topic = renamed.get(kind.__name__, f'{client.namespace.rstrip("/")}/{name}')
+            topic = renamed.get(kind.__name__, f'{client.namespace.rstrip("/")}/{name}')
             self._subscriptions.append(
                 self._node.create_subscription(
                     kind,
-                    feed.topic,
+                    topic,
                     self._receiver(feed),
                     reliable_qos(EVENTS_DEPTH),
                     event_callbacks=NO_EVENTS,
@@ -241,7 +235,7 @@ class WorkFollower:
         self._explanations.restarted()
 
 
-async def _read_tasks(client: SwarmClient) -> tuple[list[TaskLine], str]:
+async def _read_tasks(client: SwarmClient) -> list[TaskLine]:
     lines: list[TaskLine] = []
     while True:
         after = lines[-1].task if lines else ''
@@ -250,18 +244,14 @@ async def _read_tasks(client: SwarmClient) -> tuple[list[TaskLine], str]:
             raise SwarmClientError(page.reason)
         lines += map(task_line, page.tasks)
         if not (page.more and page.tasks):
-            return lines, ''
+            return lines
 
 
-async def _read_missions(client: SwarmClient) -> tuple[list[MissionLine], str]:
-    cut = False
-
+async def _read_missions(client: SwarmClient) -> list[MissionLine]:
     async def ask(first: int) -> MissionList:
-        nonlocal cut
         page = await client.missions(first=first, timeout=ANSWER_S)
         if not page.status.answered:
             raise SwarmClientError(page.reason)
-        cut = page.more
         return page
 
     pages = MissionPages(ask)
@@ -270,7 +260,7 @@ async def _read_missions(client: SwarmClient) -> tuple[list[MissionLine], str]:
     while more:
         reports, more = await pages.read(lines[-1].mission if lines else '') or ((), False)
         lines += map(mission_line, reports)
-    return lines, f'its release lists only the first {len(lines)} missions' if cut else ''
+    return lines
 
 
 def task_line(state: TaskState) -> TaskLine:

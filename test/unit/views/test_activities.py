@@ -94,8 +94,8 @@ def activity(duty: DutyRow = ON, work: WorkView = NO_WORK, **row: object) -> Rob
         (activity(DutyRow(WorkerDuty.SILENT, code='charging')), 'unavailable', 'worker silent'),
         (activity(replace(ON, code='no_charger', reason='x')), 'unavailable', 'reaches no charger'),
         (activity(work=replace(OPEN, suspects={'r1': 'it failed'})), 'unavailable', 'suspect'),
-        (activity(replace(ON, refusal='Nav2 is inactive: why')), 'unavailable', 'Nav2 inactive'),
-        (activity(replace(ON, refusal='new words')), 'unavailable', 'takes no tasks'),
+        (activity(replace(ON, refusal='x', code='nav2_inactive')), 'unavailable', 'Nav2 inactive'),
+        (activity(replace(ON, refusal='x', code='new')), 'unavailable', 'takes no tasks'),
     ],
 )
 def test_each_activity_state_has_a_text_and_a_reason(
@@ -105,12 +105,13 @@ def test_each_activity_state_has_a_text_and_a_reason(
     assert bool(found.reason) == (found.kind is not ActivityKind.WORKING)
 
 
-def test_nav_worker_refusals_and_battery_state_are_parsed() -> None:
+def test_nav_worker_refusals_and_battery_state_are_shown() -> None:
     duty = Duty(BatteryGauge(ChargingSettings()))
 
     def seen(now_ns: int = 0) -> tuple[str, float | None]:
-        text = refusal.text if (refusal := duty.refusal(now_ns)) else ''
-        return activity(replace(ON, refusal=text)).text, duty.battery.level(now_ns)
+        refusal = duty.refusal(now_ns)
+        row = replace(ON, refusal=refusal.text, code=refusal.code) if refusal else ON
+        return activity(row).text, duty.battery.level(now_ns)
 
     assert seen() == ('idle', None)
     duty.battery.read(0, BatteryReading(0.1))

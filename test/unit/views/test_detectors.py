@@ -16,10 +16,10 @@ from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.top.report import render
 
 NODE = '/r1/inference_node'
-OLD_RELEASE = {'model': '/m/yolo.onnx', 'topic': '/r1/image', 'received': '9', 'published': '9'}
-VALUES = OLD_RELEASE | {'rate_hz': '12.5', 'result_age_s': '0.1', 'last_detections': 'cat 0.90'}
+COUNTS = {'model': '/m/yolo.onnx', 'topic': '/r1/image', 'received': '9', 'published': '9'}
+VALUES = COUNTS | {'rate_hz': '12.5', 'result_age_s': '0.1', 'last_detections': 'cat 0.90'}
 WORKING = StageStatus(NODE, 'detection', 'r1', 0, '12 pictures', VALUES)
-UNUSED = OLD_RELEASE | {'published': '0'}
+UNUSED = COUNTS | {'published': '0'}
 
 
 def rows(*statuses: StageStatus, later_s: float = 0.5) -> tuple[DetectorRow, ...]:
@@ -35,8 +35,6 @@ def test_a_working_detector_shows_its_rate_and_detections():
         'r1', 'inference_node', 'yolo.onnx', '/r1/image', state, '', 12.5, 'cat 0.90', None
     )
     assert rows(WORKING) == (row,)
-    (old,) = rows(replace(WORKING, values=OLD_RELEASE))
-    assert old == replace(row, rate_hz=None, detections='')
     assert rows(replace(WORKING, values=VALUES | {'rate_hz': 'nan'}))[0].rate_hz is None
 
 

@@ -21,7 +21,7 @@ from swarm_consensus.views.values import SwarmView
 
 _LOCATION = ('name', 'x', 'y', 'heading')
 _ADAPTERS = (
-    # The orders share the released route /api/robot/{order}.
+    # The orders share the route /api/robot/{order}.
     OperationAdapter(
         '/api/robot/{order:out_of_service}',
         robots.take_out_of_service,

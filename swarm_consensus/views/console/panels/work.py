@@ -127,7 +127,7 @@ class WorkPanel(Panel):
             web.get('/api/missions', self._missions),
             web.get('/api/mission', self._mission),
             *(adapter.route(self.context) for adapter in _ADAPTERS),
-            # Unlike the PUT of /v1/, these two refuse a repeated name, and work with older robots.
+            # Unlike the PUT of /v1/, these two refuse a repeated name.
             web.post('/api/task/add', self._add_task),
             web.post('/api/mission/begin', self._begin_mission),
         ]

@@ -81,7 +81,7 @@ class ResolutionInput(InputDocument):
 @operation('PUT', '/tasks/{name}', 'add_task:{name}')
 async def put_task(call: ApiCall, name: WorkName, body: NewTask) -> AcceptedWork:
     """Add a task or transport. The same body again is a success, at any server."""
-    # A robot of an older release refuses the fields that it does not know, even if they are null.
+    # An omitted field and a null one give the same order.
     fields = {key: item for key, item in msgspec.to_builtins(body).items() if item is not None}
     return await _create(call, name, fields)
 

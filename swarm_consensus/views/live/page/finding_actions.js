@@ -24,13 +24,13 @@ const freeButton = (charger) => changeButton(`Free ${charger}`, () => formDialog
   body: () => ({ charger }),
 }));
 
-// `about` is a task, mission, robot, area or charger. Robots of older releases do not name it.
-const onSubject = (buttons, otherwise = () => null) => ({ about }) => (about ? buttons(about) : otherwise());
+// `about` is a task, mission, robot, area or charger.
+const onSubject = (buttons) => ({ about }) => (about ? buttons(about) : null);
 const onReporter = (buttons) => ({ robots }) => buttons(robots[0]);
 
 // The values of `FindingKind.button`. Each function takes a finding.
 const BUTTONS = {
-  resolveLoad: onSubject((task) => [resolveButton(task), sheetButton('task', task)], () => pageButton('Show the tasks', 'tasks')),
+  resolveLoad: onSubject((task) => [resolveButton(task), sheetButton('task', task)]),
   confirmStep: onSubject((task) => [confirmButton(task), resolveButton(task)]),
   cancelTask: onSubject((task) => cancelButton('task', task)),
   showMission: onSubject((mission) => sheetButton('mission', mission)),

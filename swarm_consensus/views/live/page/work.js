@@ -53,8 +53,7 @@ function expected(task) {
   return `in about ${seconds < 55 ? duration(5 * Math.ceil(seconds / 5)) : `${Math.round(seconds / 60)} min`}`;
 }
 
-// Robots of older releases give no outlook, but name the carrier.
-const mayResolve = (task) => task.status === 'OPEN' && (collection('outlooks').get(task.task)?.unresolved || task.load.includes(' on '));
+const mayResolve = (task) => task.status === 'OPEN' && collection('outlooks').get(task.task)?.unresolved;
 
 function awaited(mission) {
   const names = collection('signals').get(mission.mission)?.awaited ?? [];

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 import pytest
 from rclpy.task import Future
 
-from swarm_consensus.core.base.reasons import EXPIRED, MAY_BE_DECIDED
+from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.client import calls, service_calls
 from swarm_consensus.core.client.attempts import Attempts, Resend
 from swarm_consensus.core.client.channels import Channels
@@ -73,11 +73,6 @@ def test_rejection_after_a_lost_attempt_is_unknown_unless_the_request_is_invalid
         attempts = sent(2)
         attempts.on_lost()
         assert attempts.on_response(DISK_FULL, lambda x=invalid: x).status is status
-
-
-def test_legacy_no_quorum_response_to_sent_vote_becomes_unknown():
-    old = no_answer('door', Level.AGREED, Status.NO_QUORUM, f'2 are heard; {MAY_BE_DECIDED}')
-    assert sent(1).on_response(old) == unknown('2 are heard')
 
 
 class Service:
