@@ -157,16 +157,6 @@ if(SWARM_CONSENSUS_MODULES)
     DESTINATION ${PYTHON_INSTALL_DIR}/${PROJECT_NAME}
     PATTERN __pycache__ EXCLUDE
     PATTERN "*.pyc" EXCLUDE
-    PATTERN _released EXCLUDE
-  )
-  # The stubs of released import paths are installed one level higher.
-  file(GLOB stubs LIST_DIRECTORIES true RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}
-    ${PROJECT_NAME}/_released/[a-z]*)
-  install(
-    DIRECTORY ${stubs}
-    DESTINATION ${PYTHON_INSTALL_DIR}/${PROJECT_NAME}
-    PATTERN __pycache__ EXCLUDE
-    PATTERN "*.pyc" EXCLUDE
   )
   # For `swarm --version`. At install time, because a new commit does not rerun the configuration.
   install(CODE "

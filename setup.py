@@ -199,10 +199,6 @@ class BuildPython(build_py):
             )
         else:
             shutil.copytree(ROOT / PACKAGE, target / PACKAGE, ignore=leave_out, dirs_exist_ok=True)
-            for stubs in (target / PACKAGE / '_released').iterdir():
-                if stubs.is_dir():
-                    stubs.replace(target / PACKAGE / stubs.name)
-            shutil.rmtree(target / PACKAGE / '_released')
             # For `swarm --version`. Not in the staging folder, which is reused across commits.
             script = ROOT / PACKAGE / 'core' / 'base' / 'commit.py'
             commit = subprocess.check_output([sys.executable, '-I', script])

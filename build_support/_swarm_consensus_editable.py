@@ -3,9 +3,9 @@ Completes an editable installation (`pip install -e .`) of swarm_consensus.
 
 Modules load directly from the source tree, which has no generated interfaces; `msg`, `srv`,
 `action` and their extension modules are in site-packages next to this file. The finder searches
-both, and the stubs in `_released`. The repository root is not added to sys.path, because `launch/`
-and `test/` would be imported as packages. A .pth file calls install() at every Python startup, so
-this module must stay small and must not fail.
+both. The repository root is not added to sys.path, because `launch/` and `test/` would be imported
+as packages. A .pth file calls install() at every Python startup, so this module must stay small and
+must not fail.
 """
 
 import os
@@ -36,8 +36,7 @@ class EditableFinder:
         from importlib.machinery import PathFinder
 
         if name:
-            stubs = [os.path.join(each, '_released') for each in path]
-            return PathFinder.find_spec(fullname, [*path, *stubs, GENERATED], target)
+            return PathFinder.find_spec(fullname, [*path, GENERATED], target)
         found = PathFinder.find_spec(fullname, path, target)
         if found is not None and found.origin is not None:
             return found

@@ -130,8 +130,7 @@ def test_generated_interfaces_and_our_modules_come_from_the_workspace(
 ) -> None:
     program = (
         'import swarm_consensus.msg, swarm_consensus.core.ros.convert as convert;'
-        'import swarm_consensus.nodes.consensus_node as stub;'
-        'print(swarm_consensus.msg.__file__, convert.__file__, stub.__file__)'
+        'print(swarm_consensus.msg.__file__, convert.__file__)'
     )
     for line in sourced(workspace, f'python -c "{program}"', environment).split():
         assert workspace / 'install' in Path(line).parents

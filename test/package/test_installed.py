@@ -103,9 +103,9 @@ def test_generated_interfaces_and_our_modules_are_one_package(
     program = (
         'import swarm_consensus.msg, swarm_consensus.srv, swarm_consensus.action\n'
         'import swarm_consensus.client, swarm_consensus.core.ros.convert as convert\n'
-        'import pathlib, swarm_consensus, swarm_consensus.nodes.consensus_node as stub\n'
+        'import pathlib, swarm_consensus\n'
         'home = pathlib.Path(swarm_consensus.__file__).parent\n'
-        'for module in (swarm_consensus.msg, swarm_consensus.action, convert, stub):\n'
+        'for module in (swarm_consensus.msg, swarm_consensus.action, convert):\n'
         '    assert home in pathlib.Path(module.__file__).parents, module.__file__\n'
         'print(home)'
     )
@@ -120,9 +120,7 @@ def test_every_module_and_page_of_the_source_is_installed(prefix: Path, source: 
     missing = [
         str(path.relative_to(modules))
         for path in modules.rglob('*.*')
-        if '__pycache__' not in path.parts
-        and path != modules / '_released' / '__init__.py'
-        and not (site / str(path.relative_to(source)).replace('_released/', '')).exists()
+        if '__pycache__' not in path.parts and not (site / path.relative_to(source)).exists()
     ]
     assert not missing
 

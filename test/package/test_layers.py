@@ -47,7 +47,6 @@ PACKAGES = {
     'operations': 'features inference views client',
     'cli': 'features inference simulation views client examples operations',
 }
-STUBS = '_released'
 # A directory of the core imports only those before it. `manifest.py` belongs to `graph`.
 CORE_ORDER = """
     base raft decisions graph storage health transport settings runtime_types state subjects
@@ -131,7 +130,7 @@ def imports_of(text: str, path: Path) -> Iterator[Import]:
         else:
             base = list(parts[: len(parts) - node.level]) if node.level else []
             module = '.'.join(base + ([node.module] if node.module else []))
-            # In `from swarm_consensus.nodes import convert`, the imported name is a module.
+            # In `from swarm_consensus.core.ros import convert`, the imported name is a module.
             for name in node.names:
                 yield Import(f'{file}:{node.lineno}', f'{module}.{name.name}')
 
@@ -146,9 +145,9 @@ def inner(path: Path) -> str:
 
 @cache
 def sources() -> dict[Path, str]:
-    """Return the text of every module except the stubs."""
+    """Return the text of every module."""
     paths = sorted(SOURCE.glob('*/**/*.py'))
-    return {path: path.read_text() for path in paths if inner(path).split('.')[0] != STUBS}
+    return {path: path.read_text() for path in paths}
 
 
 def is_allowed(importer: str, imported: Import) -> bool:
@@ -218,7 +217,7 @@ def test_every_module_imports_only_what_its_role_allows() -> None:
         ('client', 'import swarm_consensus.cli.main'),
         ('views', 'from swarm_consensus.simulation import world'),
         ('features/stop', 'from swarm_consensus.operations import doctor'),
-        ('views', 'from swarm_consensus.composition import topics'),
+        ('views', 'from swarm_consensus.unknown import topics'),
     ],
 )
 def test_layer_check_detects_a_forbidden_import(directory: str, line: str) -> None:
@@ -296,11 +295,6 @@ def test_every_feature_has_a_manifest_and_a_readme() -> None:
 def test_no_directory_has_more_than_30_modules() -> None:
     counts = Counter(path.parent for path in sources() if path.name != '__init__.py')
     assert [str(directory) for directory, count in counts.items() if count > 30] == []
-
-
-def test_compatibility_stubs_define_no_classes() -> None:
-    for path in (SOURCE / STUBS).rglob('*.py'):
-        assert not re.search(r'^class ', path.read_text(), re.MULTILINE), path
 
 
 def test_a_public_class_name_is_defined_once() -> None:

@@ -40,11 +40,9 @@ PUBLIC = re.compile(
     r'|features\.(event_log\.store\.reading|\w+\.messages)'
 )
 
-# Packages that exist only to keep the import paths of earlier releases working.
-RELEASED = {path.parent.name for path in ROOT.glob('swarm_consensus/_released/*/__init__.py')}
 # The upgrade guide, the specification and the generated references.
 PAGES_WITH_FORMATS = {'upgrading.md', 'wire.md', 'client.md', 'parameters.md'}
-FORMAT_OR_RELEASE = re.compile(r'\b(?:formats?\s+\d+|format_max: [1-9]\d*|releases?\s+0\.\d)', re.I)
+FORMAT_OR_RELEASE = re.compile(r'\b(?:formats?\s+\d+|releases?\s+0\.\d)', re.I)
 
 CONTRIBUTOR_PAGES = [ROOT / 'CONTRIBUTING.md', *sorted((ROOT / 'bench').rglob('*.md'))]
 
@@ -214,16 +212,6 @@ def module_names(text: str) -> set[str]:
 
 def private_names(text: str) -> set[str]:
     return {name for name in module_names(text) if not PUBLIC.fullmatch(name)}
-
-
-def test_examples_import_no_compatibility_stub() -> None:
-    assert RELEASED
-    assert [
-        f'{name_of(path)}: {name}'
-        for path in [*PAGES, *EXAMPLES.rglob('*.py')]
-        for name in module_names(path.read_text())
-        if name.partition('.')[0] in RELEASED
-    ] == []
 
 
 def test_only_upgrade_guide_and_references_name_formats_and_releases() -> None:

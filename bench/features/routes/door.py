@@ -14,9 +14,9 @@ import sys
 from typing import Any
 
 from bench.rows import row
-from swarm_consensus.composition.swarm_file import parse_swarm
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
 from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.features.routes.protocol.agent_tracker import nearest
 from swarm_consensus.features.site.checks import site_settings
 from swarm_consensus.features.tasks.protocol.itinerary import TaskPlace

@@ -18,8 +18,8 @@ from typing import Any, NamedTuple
 import yaml
 
 from bench.rows import row
-from swarm_consensus.composition.swarm_file import parse_swarm
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
+from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.examples.demo.shift.run import ShiftResult, UnattendedShift
 from swarm_consensus.simulation.fleet.time_use import TimeUse
 

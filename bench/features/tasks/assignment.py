@@ -18,8 +18,8 @@ from scipy.optimize import linear_sum_assignment
 import yaml
 
 from bench.rows import row
-from swarm_consensus.composition.swarm_file import parse_swarm
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
+from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.features.site.checks import site_settings
 from swarm_consensus.simulation.fleet.shift import TransportShift
 

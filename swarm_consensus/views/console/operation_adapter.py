@@ -1,7 +1,7 @@
 """
 Serves an operation of /v1/ at a route of /api/.
 
-The operation declares the arguments and makes the request. The route keeps its released form: one
+The operation declares the arguments and makes the request. The route has the page's form: one
 flat JSON object, the operator's token, failover between robots, and HTTP 200 with the swarm's
 status. A value past a limit is therefore refused by the client or the robot, not by the server.
 """

@@ -22,7 +22,7 @@ def main() -> None:
     OutgoingLane.on_ack = announce
     # Busy cores must not count as a full channel.
     links.CONGESTED_NS = repair.CONGESTED_NS = 10**10
-    runpy.run_module('swarm_consensus.nodes.consensus_node', run_name='__main__')
+    runpy.run_module('swarm_consensus.core.node.consensus_node', run_name='__main__')
 
 
 if __name__ == '__main__':

@@ -38,8 +38,7 @@ STEADY: Mapping[str, Any] = {
 LONG_DUTY: Mapping[str, Any] = {'tasks_duty': 600.0, 'tasks_silence': 600.0}
 # A consensus_node logs this once it can commit.
 IN_CONTACT = 'in contact with a quorum'
-# The released path, which also exists where a test runs an older release.
-CONSENSUS_MODULE = 'swarm_consensus.nodes.consensus_node'
+CONSENSUS_MODULE = 'swarm_consensus.core.node.consensus_node'
 # With this directory in PYTHONPATH, a robot can import swarm_testing.
 SUPPORT = Path(__file__).parents[1]
 

@@ -8,7 +8,7 @@ import statistics
 import pytest
 from swarm_testing.floors import roadmap_of
 
-from swarm_consensus.composition.swarm_file import parse_swarm
+from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.features.tasks.messages import TaskRequest
 from swarm_consensus.features.tasks.protocol.allocation.values import Task
 from swarm_consensus.features.tasks.protocol.operations import AddTask

@@ -7,7 +7,7 @@ import math
 import pytest
 from swarm_testing.floors import roadmap_of
 
-from swarm_consensus.composition.swarm_file import parse_swarm
+from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.simulation.fleet.fleet import KinematicFleet
 from swarm_consensus.simulation.in_process import InProcessSwarm
 from swarm_consensus.simulation.node.parameters import SimulationSettings

@@ -13,12 +13,12 @@ import threading
 import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
-from swarm_consensus.composition.swarm_file import parse_swarm
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.raft.entry import Membership
 from swarm_consensus.core.recovery.founding import found_generation
 from swarm_consensus.core.recovery.generation import restored_generation
+from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
 from swarm_consensus.features.driving.protocol.calls import CallEnd
 from swarm_consensus.features.fleet_state.state import FleetState

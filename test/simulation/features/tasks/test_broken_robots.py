@@ -11,8 +11,8 @@ from swarm_testing.floors import roadmap_of
 from swarm_testing.seeds import BASE
 from swarm_testing.virtual_swarm import VirtualSwarm
 
-from swarm_consensus.composition.swarm_file import parse_swarm
 from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.features.tasks.messages import TaskChanged, TaskRequest
 from swarm_consensus.features.tasks.protocol.allocation.values import Task
 from swarm_consensus.features.tasks.protocol.operations import AddTask

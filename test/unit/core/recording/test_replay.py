@@ -24,7 +24,6 @@ from swarm_testing.virtual_stations import StationDriver
 from swarm_testing.virtual_swarm import VirtualSwarm, names, policy
 
 from swarm_consensus.cli.main import main
-from swarm_consensus.composition.swarm_file import parse_swarm
 from swarm_consensus.core.base.blobs import HASH_BYTES, Blob
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Level
@@ -60,6 +59,7 @@ from swarm_consensus.core.runtime_types.events import (
     StatusReport,
 )
 from swarm_consensus.core.settings.consensus_parameters import CONSENSUS_PARAMETERS
+from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.core.storage.memory import DurabilityPoint, MemoryStorage
 from swarm_consensus.core.storage.recovery import Opened
 from swarm_consensus.core.subjects.messages import DecisionMade
@@ -77,7 +77,6 @@ from swarm_consensus.features.tasks.messages import TaskRequest, WorkerUpdate
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
 from swarm_consensus.features.tasks.protocol.operations import AddTask
 from swarm_consensus.missions import Mission, Registry
-from swarm_consensus.runtime import events
 from swarm_consensus.simulation import world as world_module
 from swarm_consensus.simulation.fleet.fleet import KinematicFleet
 from swarm_consensus.simulation.network import Faults
@@ -596,15 +595,6 @@ def test_every_recorded_type_name_is_still_known() -> None:
     former = FORMER_NAMES | FORMER_QUALIFIED_NAMES
     current = {former.get(name, name.rpartition(':')[2]) for name in listed}
     assert {former.get(name, name) for name in current} == VALUES.types.keys()
-
-
-def test_requests_can_be_imported_by_earlier_names() -> None:
-    """Programs that run a swarm in one process can import requests by their former names."""
-    for name, now in FORMER_NAMES.items():
-        assert getattr(events, name).__name__ == now
-    assert events.ModelJob.__name__ == 'ModelJob'  # type: ignore[attr-defined]
-    with pytest.raises(ImportError):
-        from swarm_consensus.runtime.events import Nothing  # type: ignore[attr-defined]  # noqa: F401
 
 
 def messages(path: Path) -> tuple[list[Any], str]:

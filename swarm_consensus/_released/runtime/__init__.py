@@ -1,1 +1,0 @@
-"""Stubs that keep released import paths working."""
