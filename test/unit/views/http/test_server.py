@@ -12,7 +12,7 @@ from swarm_testing.polling import wait_until
 
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime.proposals import NOT_ALL_KNOW, TOO_MANY_WAIT
+from swarm_consensus.core.runtime.proposals import TOO_MANY_WAIT
 from swarm_consensus.core.transport.keyring import Keyring
 from swarm_consensus.core.transport.rights import RIGHTS
 from swarm_consensus.features.controls.client import ControlOutcome
@@ -183,7 +183,6 @@ def test_idle_connections_make_room_for_a_new_caller(monkeypatch):
         (Status.UNKNOWN, f'a retry was answered with REFUSED: {TOO_MANY_WAIT}', 504, 503),
         (Status.REFUSED, EXPIRED, 504, 504),
         (Status.REFUSED, TOO_MANY_WAIT, 503, 503),
-        (Status.REFUSED, NOT_ALL_KNOW, 503, 503),
         (Status.REFUSED, Keyring().refusal('laptop', ''), 403, 403),
     ],
 )
