@@ -604,9 +604,6 @@ consensus:
   #tasks_cost_per_m: 0.01
   # How many tasks a robot plans ahead. Between 1 and 64.
   #tasks_bundle_max: 5
-  # Whether a robot that has a task bids for all open tasks, and not only for those that need
-  # several robots. This saves distance, but free robots then stand while tasks wait for it.
-  #tasks_busy_bids: false
   # A robot on its way to a load hands the transport back if a robot that has become free would
   # deliver it this much sooner. 0: never. Between 0 and 86400 s.
   #tasks_handover_gain: 15.0
@@ -1120,9 +1117,6 @@ worker:
   # How long a level that read too high on the charger goes on doing so afterwards. Between 0 and
   # 86400 s.
   #battery_surface_time: 120.0
-  # While robots queue for the chargers and another robot works, charge to `battery_full`. That
-  # saves drives, and keeps the chargers in use.
-  #charge_fully: true
   # An attempt to charge has failed if the battery level does not rise for this long. Between 1 and
   # 86400 s.
   #charge_timeout: 300.0

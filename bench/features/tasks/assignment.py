@@ -29,8 +29,6 @@ SECONDS = 1200
 SAMPLE_S = 5
 # The transports that are kept unfinished: a light load, one for each robot, and a backlog.
 BACKLOGS = 3, 5, 20
-# The peer: busy robots bid, and no task is handed over.
-PEER = {'tasks_busy_bids': True, 'tasks_handover_gain': 0}
 
 
 class Run(NamedTuple):
@@ -61,13 +59,12 @@ def distances_m(shift: TransportShift) -> tuple[float, float]:
     return float(matrix[taken].sum()), float(matrix[linear_sum_assignment(matrix)].sum())
 
 
-def run(backlog: int, settings: dict[str, Any]) -> Run:
+def run(backlog: int) -> Run:
     """Run one shift."""
     content = yaml.safe_load(FILE.read_text())
     del content['schedules'], content['consensus']['missions'], content['consensus']['tasks_aging']
     content['robots'] = ROBOTS
     content['site']['right_of_way'] = False
-    content['consensus'].update(settings)
     content['simulation'] = {'localization': 'exact'}
     file = parse_swarm(yaml.safe_dump(content), FILE)
     site = site_settings(file).load()
@@ -85,26 +82,12 @@ def run(backlog: int, settings: dict[str, Any]) -> Run:
 def rows() -> list[dict[str, Any]]:
     """Measure and return the rows."""
     with ProcessPoolExecutor() as pool:
-        jobs = {x: [pool.submit(run, x, settings) for settings in ({}, PEER)] for x in BACKLOGS}
+        runs = list(pool.map(run, BACKLOGS))
     found = []
-    for backlog, pair in jobs.items():
-        ours, peer = (job.result() for job in pair)
+    for backlog, result in zip(BACKLOGS, runs, strict=True):
         title = f'{ROBOTS} robots, {backlog} transports'
         found += [
-            row(
-                f'{title}: delivered',
-                ours.done,
-                'tasks',
-                'higher',
-                peer='busy robots bid',
-                peer_value=peer.done,
-            ),
-            row(
-                f'{title}: distance to the loads',
-                ours.distance,
-                'times the least',
-                peer='busy robots bid',
-                peer_value=peer.distance,
-            ),
+            row(f'{title}: delivered', result.done, 'tasks', 'higher'),
+            row(f'{title}: distance to the loads', result.distance, 'times the least'),
         ]
     return found

@@ -34,9 +34,6 @@ class ChargingSettings(SettingsGroup):
     """How long a level that comes from the voltage needs to recover after a drive."""
     battery_surface_time: Annotated[float, Option(0.0, 86_400.0, 's')] = 120.0
     """How long a level that read too high on the charger goes on doing so afterwards."""
-    charge_fully: bool = True
-    """While robots queue for the chargers and another robot works, charge to `battery_full`. That
-    saves drives, and keeps the chargers in use."""
     charge_timeout: Annotated[float, Option(1.0, 86_400.0, 's')] = 300.0
     """An attempt to charge has failed if the battery level does not rise for this long."""
     docking: Literal['none', 'nav2', 'works'] = 'none'

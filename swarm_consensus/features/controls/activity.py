@@ -14,7 +14,6 @@ from swarm_consensus.features.charging.protocol.status import (
 )
 from swarm_consensus.features.controls.listing import ActivityCode, RobotSummary
 from swarm_consensus.features.controls.waits import RobotWaits, WaitChain
-from swarm_consensus.features.routes.protocol.table import RouteTable
 from swarm_consensus.features.tasks.protocol.control_values import OrderState, RobotAction
 from swarm_consensus.features.tasks.protocol.directive import FINISHES_WORK
 from swarm_consensus.features.tasks.protocol.explainer import MISSION_CODE
@@ -63,9 +62,9 @@ class FleetActivities:
         words = self._words(robot)
         if words.code in _MAY_WAIT:
             words = self._wait(robot, words) or words
-        elif words.drives_to_charger and self._core.behaviour.shows_waits_for_chargers:
+        elif words.drives_to_charger:
             words = self._wait_on_way_to_charger(robot, words) or words
-        elif words.code is ActivityCode.FREE and self._core.behaviour.avoids_taken_places:
+        elif words.code is ActivityCode.FREE:
             words = self._idle_wait(robot) or words
         text = words.text
         load = state.tasks.loads.get(robot, '')
@@ -100,7 +99,7 @@ class FleetActivities:
         return (
             _waiting_load(state, load)
             or _work(state, robot)
-            or _order(self._core, robot)
+            or _order(state, robot)
             or _availability(state, robot)
         )
 
@@ -108,7 +107,7 @@ class FleetActivities:
         state = self._state
         if not state.controls.awaits_confirmation(state.tasks, load):
             return _needs_person(state.tasks.live[load])
-        if state.controls.parked and (parking := _order(self._core, robot)):
+        if state.controls.parked and (parking := _order(state, robot)):
             return parking
         words = _availability(state, robot)
         if words.code is not ActivityCode.LOADED:
@@ -121,8 +120,6 @@ class FleetActivities:
         task = _task_of(self._state, robot)
         if task and book.live[task].status is TaskStatus.STOPPING:
             return None
-        if not self._core.behaviour.avoids_taken_places:
-            return _direct_wait(self._state, robot, words)
         if chain := self._waits.chain(robot):
             return _Words(ActivityCode.WAITS_FOR_ROBOT, words.text, self._chain_text(chain))
         if task and (blockage := self._waits.blockage(robot, book.live[task])):
@@ -167,16 +164,6 @@ class FleetActivities:
 def _task_of(state: StateWithTasks, robot: str) -> str:
     """Return the task whose load a robot has, or else the one that it holds, or ''."""
     return state.tasks.loads.get(robot) or next(iter(state.tasks.tasks_of(robot)), '')
-
-
-def _direct_wait(state: StateWithTasks, robot: str, words: _Words) -> _Words | None:
-    """Return the wait of a task's holder as release 0.5 did."""
-    view = state.of(RouteTable).view
-    route = view.routes.get(robot)
-    stands = route is not None and route.reached == route.held
-    if state.tasks.tasks_of(robot) and stands and (others := view.waiting_for(robot)):
-        return _Words(ActivityCode.WAITS_FOR_ROBOT, words.text, f'it waits for {", ".join(others)}')
-    return None
 
 
 def _progress(state: StateWithTasks, robot: str, reachable: bool) -> str:
@@ -227,8 +214,8 @@ def _work(state: StateWithTasks, robot: str) -> _Words | None:
     return _Words(ActivityCode.WORKING, f'{verb} {task}')
 
 
-def _order(core: Core, robot: str) -> _Words | None:
-    controls = with_tasks(core.state).controls
+def _order(state: StateWithTasks, robot: str) -> _Words | None:
+    controls = state.controls
     if not controls.order_index(robot):
         return None
     report = controls.progress(robot)
@@ -244,8 +231,6 @@ def _order(core: Core, robot: str) -> _Words | None:
     if order.action is RobotAction.CHARGE:
         if has_failed:
             return _Words(ActivityCode.NEEDS_PERSON, 'cannot charge', reason)
-        if not core.behaviour.shows_waits_for_chargers:
-            return _Words(ActivityCode.CHARGING, 'sent to charge', reason)
         if reason == FINISHES_WORK:
             return _Words(ActivityCode.UNAVAILABLE, 'will charge', reason)
         return CHARGING_WORDS[code_of(reason)]._replace(text='sent to charge', reason=reason)

@@ -58,7 +58,6 @@ class BuildingAlarm:
         self._core = core
         self._state = with_tasks(core.state)
         self._robot = core.config.robot
-        self._is_shared = core.behaviour.shares_alarms
         # When the last `true` arrived, and whether no `false` has followed.
         self._true_ns = 0
         self._is_true = False
@@ -73,11 +72,11 @@ class BuildingAlarm:
     def has_keys(self) -> bool:
         """Whether this robot has a key, which it must delete in time."""
         store = self._state.keyvalue
-        return self._is_shared and any(store.get(x + self._robot) for x in (ACTIVE, MISSED))
+        return any(store.get(x + self._robot) for x in (ACTIVE, MISSED))
 
     def on_true(self, now_ns: int) -> bool:
         """Record a `true`; return whether it is news that must be proposed at once."""
-        is_new = self._is_shared and not self._is_active(now_ns)
+        is_new = not self._is_active(now_ns)
         self._true_ns = now_ns
         self._is_true = True
         self._inquiry = None
@@ -132,8 +131,6 @@ class BuildingAlarm:
 
     def step(self, now_ns: int) -> bool:
         """Update this robot's keys; return whether to propose "park all" now."""
-        if not self._is_shared:
-            return self.is_pending
         if not self._core.raft.has_quorum:
             # A proposal that waited for the quorum would skip the inquiry.
             self._inquiry = None

@@ -47,7 +47,6 @@ class ControlMethods(ClientMethods):
             otherwise=lambda why: FleetListing(Status.UNKNOWN, why),
             timeout=timeout,
             retry=Resend.READ,
-            optional=True,
         )
 
     def out_of_service(

@@ -27,7 +27,6 @@ ORDER_FAILED = FindingKind(
 ALARM_PENDING = FindingKind(
     'alarm-pending',
     FindingGroup.WORK,
-    meaning='the order of the topic `park_all` cannot be committed: there is no quorum, or not '
-    'all robots are [updated](upgrading.md)',
+    meaning='the order of the topic `park_all` cannot be committed: there is no quorum',
     fix='move the robots by hand',
 )

@@ -30,8 +30,7 @@ def _is_needed(core: Any) -> bool:
     """Return whether the replicated state uses this feature."""
     state = core.state
     controls = state.controls
-    is_used = state.roster.rows or controls.parked or controls.orders or controls.locations
-    return state.format >= FORMAT and bool(is_used)
+    return bool(state.roster.rows or controls.parked or controls.orders or controls.locations)
 
 
 MANIFEST = Manifest(

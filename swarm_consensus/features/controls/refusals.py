@@ -9,7 +9,6 @@ from swarm_consensus.features.controls.messages import ControlRequest
 from swarm_consensus.features.schedules.protocol.table import ScheduleTable
 from swarm_consensus.features.site.locations import find_location
 from swarm_consensus.features.tasks.protocol.control_values import (
-    CONTROL_FORMAT,
     OrderRobot,
     RobotAction,
     SetLocation,
@@ -17,17 +16,10 @@ from swarm_consensus.features.tasks.protocol.control_values import (
 from swarm_consensus.features.tasks.protocol.itinerary import TaskPlace
 from swarm_consensus.features.tasks.protocol.state import StateWithTasks, with_tasks
 from swarm_consensus.features.tasks.runtime.locations import locations_of
-from swarm_consensus.features.tasks.runtime.requests import NEEDS_UPDATE, robot_refusal
+from swarm_consensus.features.tasks.runtime.requests import robot_refusal
 
 # A refusal names at most this many tasks and schedules.
 USERS_NAMED = 10
-
-
-def format_refusal(core: Core) -> str:
-    """Refuse all controls while a robot of an older release would ignore them."""
-    if core.state.format < CONTROL_FORMAT:
-        return NEEDS_UPDATE.format("the operator's controls", CONTROL_FORMAT)
-    return ''
 
 
 def change_refusal(core: Core, request: ControlRequest) -> str:
@@ -35,8 +27,6 @@ def change_refusal(core: Core, request: ControlRequest) -> str:
     if request.request_id and core.state.is_duplicate(request.request_id):
         # A retry gets the result of its first attempt.
         return ''
-    if reason := format_refusal(core):
-        return reason
     if isinstance(request.operation, OrderRobot):
         return _order_refusal(core, request.operation)
     if isinstance(request.operation, SetLocation):

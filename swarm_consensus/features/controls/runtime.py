@@ -25,7 +25,7 @@ from swarm_consensus.features.controls.listing import (
     RobotSummary,
     TaskOutlook,
 )
-from swarm_consensus.features.controls.refusals import change_refusal, format_refusal
+from swarm_consensus.features.controls.refusals import change_refusal
 from swarm_consensus.features.controls.votes import kept_votes_warning
 from swarm_consensus.features.keyvalue.protocol.operations import Event
 from swarm_consensus.features.missions.protocol.state import with_missions
@@ -89,7 +89,7 @@ class ControlFeature(Feature):
         if isinstance(request, messages.ControlRequest):
             refusal = change_refusal(self._core, request)
             kind = self._out_of_service_order if _ends_service(request.operation) else CHANGE
-            if _is_release(request.operation) and self._core.behaviour.shares_alarms:
+            if _is_release(request.operation):
                 kind = self._release
                 self._note_release(request, now_ns)
             self._core.proposals.request(kind, request, now_ns, outputs, refusal)
@@ -120,7 +120,7 @@ class ControlFeature(Feature):
     def _respond_about_votes(
         self, key: int, status: Status, reason: str, outcome: ControlResult | None
     ) -> Output:
-        if status is Status.DECIDED and self._core.behaviour.moves_idle_votes:
+        if status is Status.DECIDED:
             reason = kept_votes_warning(self._core, set(self.robots_out_of_service()))
         return CHANGE.response(key, status, reason, outcome)
 
@@ -146,7 +146,7 @@ class ControlFeature(Feature):
         if (locations := locations_of(self._core)) is not self._locations:
             self._locations = locations
             outputs.append(messages.LocationsChanged(locations))
-        if now_ns < self._check_due_ns or format_refusal(self._core):
+        if now_ns < self._check_due_ns:
             return
         self._check_due_ns = now_ns + CHECK_NS
         if not self._core.log_writer.paused_by_full_disk and self._alarm.step(now_ns):
@@ -165,9 +165,8 @@ class ControlFeature(Feature):
     def ticks_until_due(self, now_ns: int) -> int:
         """Wake up only for an alarm; the robot's status is frequent enough for the rest."""
         has_work = self._alarm.is_pending or self._alarm.has_keys
-        retries = has_work and not format_refusal(self._core)
         return ticks_until(
-            self._check_due_ns if retries else None, now_ns, self._core.config.tick_ns
+            self._check_due_ns if has_work else None, now_ns, self._core.config.tick_ns
         )
 
     def findings(self, now_ns: int) -> Iterator[Finding]:
@@ -176,15 +175,14 @@ class ControlFeature(Feature):
         robots = self._summaries(now_ns) if controls.parked or controls.orders else ()
         yield from self._findings.orders(robots, now_ns)
         yield from self._findings.confirmations()
-        reason = format_refusal(self._core)
-        if self._alarm.is_pending and (reason or not self._core.raft.has_quorum):
-            text = f'the topic park_all was true, but no robot parks: {reason or "no quorum"}'
+        if self._alarm.is_pending and not self._core.raft.has_quorum:
+            text = 'the topic park_all was true, but no robot parks: no quorum'
             yield ALARM_PENDING.finding(text, 'move the robots by hand', Severity.ERROR)
 
     def listing(self, now_ns: int, *, with_tasks: bool = True) -> FleetListing:
         """Return the fleet according to this robot. The tasks cost searches for paths."""
         core = self._core
-        if reason := core.log_members.guest_reason or format_refusal(core):
+        if reason := core.log_members.guest_reason:
             return FleetListing(Status.REFUSED, reason)
         has_quorum = core.raft.has_quorum
         parked = self._state.controls.parked

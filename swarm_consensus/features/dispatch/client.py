@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 from functools import partial
 
 from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
-from swarm_consensus.core.base.values import replace, value
+from swarm_consensus.core.base.values import value
 from swarm_consensus.core.client.answers import Answer, Outcome
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.given import checked_text, json_of
@@ -83,11 +83,10 @@ class DispatchMethods(ClientMethods):
             lambda: DispatchWork.Request(name=name, code=code, content=text, request_id=request_id),
             value=lambda timeout_ns: DispatchRequest(0, name, code, text, request_id, timeout_ns),
             measure=_measure,
-            convert=_outcome,
+            convert=partial(from_message, DispatchOutcome),
             otherwise=lambda why: DispatchOutcome(Status.UNKNOWN, f'{why}; it may yet be done'),
             timeout=timeout,
             retry=Resend.ANY_ROBOT,
-            optional=True,
         )
 
     def read(
@@ -124,7 +123,6 @@ class DispatchMethods(ClientMethods):
             otherwise=lambda why: WorkReading(Status.UNKNOWN, why),
             timeout=timeout,
             retry=Resend.READ,
-            optional=True,
         )
 
 
@@ -136,20 +134,10 @@ class AsyncioDispatchMethods(Twin):
 
 
 def _with_clock(task: object) -> object:
-    # Only a task with absolute times gets the field, since older robots refuse it.
+    """Add this computer's time to a task that has absolute times."""
     if isinstance(task, dict) and any(task.get(name) for name in ABSOLUTE_LIMITS.values()):
         return {**task, 'sent_at': datetime.now(UTC).isoformat()}
     return task
-
-
-def _outcome(response: object) -> DispatchOutcome:
-    """Convert a response, and explain why an older robot refuses an absolute time."""
-    outcome = from_message(DispatchOutcome, response)
-    for relative, absolute in ABSOLUTE_LIMITS.items():
-        if outcome.reason == f'the task is invalid: Object contains unknown field `{absolute}`':
-            reason = f'`{absolute}` needs release 0.6 on the robot; update it, or give `{relative}`'
-            return replace(outcome, reason=reason)
-    return outcome
 
 
 def _measure(request: DispatchWork.Request) -> Iterator[Measure]:

@@ -27,7 +27,6 @@ from swarm_consensus.features.dispatch.inputs import (
     task_hash,
     task_input,
 )
-from swarm_consensus.features.dispatch.manifest import FORMAT
 from swarm_consensus.features.dispatch.messages import (
     NAME_IN_USE,
     NO_ROOM,
@@ -39,7 +38,6 @@ from swarm_consensus.features.dispatch.messages import (
     WorkReadResponse,
 )
 from swarm_consensus.features.dispatch.pages import read_page
-from swarm_consensus.features.dispatch.protocol.dates import DATES_FORMAT
 from swarm_consensus.features.dispatch.protocol.journal import EVENT_ID_PATTERN, JournalKind
 from swarm_consensus.features.dispatch.protocol.table import (
     Dispatch,
@@ -49,7 +47,6 @@ from swarm_consensus.features.dispatch.protocol.table import (
 )
 from swarm_consensus.features.tasks.protocol.operations import TaskResultStatus
 from swarm_consensus.features.tasks.runtime.explain import unreachable_warning
-from swarm_consensus.features.tasks.runtime.requests import NEEDS_UPDATE
 
 _REASONS = {
     TaskResultStatus.EXISTS: NAME_IN_USE,
@@ -112,8 +109,6 @@ class DispatchFeature(Feature):
     def _refusal(self, request: DispatchInput) -> str:
         if reason := self._core.log_members.guest_reason:
             return reason
-        if self._state.format < FORMAT:
-            return NEEDS_UPDATE.format('dispatch and the HTTP API', FORMAT)
         if request.timeout_ns <= 0:
             return TIMEOUT_NEEDED
         if len(self._pending) >= WAITING_MAX:
@@ -159,10 +154,7 @@ class DispatchFeature(Feature):
         if is_current and result:
             return result
         addition = task_addition(self._core, request.name, given)
-        dates = task_dates(given)
-        if dates and self._state.format < DATES_FORMAT:
-            raise ValueError(NEEDS_UPDATE.format('the dates of tasks', DATES_FORMAT))
-        return Dispatch(addition, request_hash, dates)
+        return Dispatch(addition, request_hash, task_dates(given))
 
     def _response(
         self, key: int, status: Status, reason: str, result: DispatchResult | None

@@ -16,7 +16,6 @@ from swarm_consensus.core.transport.errors import EncodeError
 from swarm_consensus.features.routes import messages
 from swarm_consensus.features.routes.fitness import lost_text
 from swarm_consensus.features.routes.freshness import LogFreshness
-from swarm_consensus.features.routes.manifest import FORMAT
 from swarm_consensus.features.routes.monitor import RouteMonitor
 from swarm_consensus.features.routes.obstacle_watch import ObstacleWatch, is_on_path
 from swarm_consensus.features.routes.predecessor import NewDiskMark, floor_to_close
@@ -49,7 +48,6 @@ CLOSE_RETRY_NS = SECOND
 WORK_MAX_S = 24.0 * HOUR_S
 NO_GOAL = messages.RouteGoal(number=0, point=None, work_s=0.0, speed=0.5)
 OFF = 'right of way is off; set `site: {right_of_way: true}` in swarm.yaml'
-OLD = f'routes need format {FORMAT}, and a robot is absent, has `format_max` or is not updated'
 CHANGE = OperationKind(
     command=lambda request_id, op, acked, base: ops.RouteCommand(request_id, acked, base, op),
     response=messages.RouteResponse,
@@ -77,7 +75,7 @@ class AgentRunner:
         self._progress = progress
         self._parking = core.shared(ParkingState)
         self.freshness = LogFreshness(core.boot.time_ns)
-        self._obstacles = ObstacleWatch(core.config.robot, core.behaviour)
+        self._obstacles = ObstacleWatch(core.config.robot)
         self._next_leg = core.shared(NextLeg)
         self.new_disk = NewDiskMark(core)
 
@@ -107,11 +105,7 @@ class AgentRunner:
 
     def refusal(self) -> str:
         """Return why right of way is not in force, or ''."""
-        if not self._settings.right_of_way:
-            return OFF
-        if self._core.state.format < FORMAT:
-            return OLD
-        return ''
+        return '' if self._settings.right_of_way else OFF
 
     def request_step(self) -> None:
         """Make a step due, even if the table has not changed."""
@@ -142,7 +136,7 @@ class AgentRunner:
         """Start the agent once that is possible, and read the next goal and the order to park."""
         if self.agent is None and self._pose and not self.refusal():
             self._start_agent()
-        if self._next_leg.goal != self._expected and self._core.behaviour.prepares_next_leg:
+        if self._next_leg.goal != self._expected:
             self._expected = self._next_leg.goal
             self.request_step()
         if self.agent and self.agent.planning.must_park != self._parking.is_ordered:
@@ -230,8 +224,6 @@ class AgentRunner:
 
     def _aged(self, view: RouteView) -> RouteView:
         """Return a view with the present time; its own stands still while all robots wait."""
-        if not self._core.behaviour.attends_to_closures:
-            return view
         now_ms = with_tasks(self._core.state).keyvalue.leases.time_ms
         return dataclasses.replace(view, time_ms=max(view.time_ms, now_ms))
 
@@ -267,7 +259,6 @@ class AgentRunner:
             graph=site.graph.digest[:12],
             tolerance_m=max(MARGIN_MIN_M, site.margin) / 2,
             docks=dock_lines(site.locations, self._settings.dock_distance),
-            behaviour=self._core.behaviour,
         )
         self._pass_goal()
 

@@ -69,7 +69,6 @@ class RouteMethods(ClientMethods):
             otherwise=lambda why: RouteList(Status.UNKNOWN, why),
             timeout=timeout,
             retry=Resend.READ,
-            optional=True,
         )
 
     def close(

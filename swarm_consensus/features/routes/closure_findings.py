@@ -23,13 +23,6 @@ RETRY_NS = 60 * SECOND
 LEAVE_S = 45
 
 
-def unnamed_closure_finding() -> Finding:
-    """Return the finding about a goal that is closed off by an unknown closure."""
-    text = 'closed floor leaves the robot no way to its goal'
-    fix = '`swarm routes` lists the closed areas; reopen one, or cancel the goal'
-    return GOAL_CLOSED_OFF.finding(text, fix)
-
-
 class ClosureFindings:
     """
     Observes one robot.
@@ -55,7 +48,9 @@ class ClosureFindings:
             return None
         if not barriers:
             # The planner has further rules, such as for a robot that is inside an area.
-            return unnamed_closure_finding()
+            text = 'closed floor leaves the robot no way to its goal'
+            fix = '`swarm routes` lists the closed areas; reopen one, or cancel the goal'
+            return GOAL_CLOSED_OFF.finding(text, fix)
         closure = (lasting or barriers)[0]
         name = closure.name
         place = self._place(centre_of(closure))

@@ -101,9 +101,3 @@ MAP_DIFFERS = FindingKind(
     meaning='`route_driver` finds that the walls on the topic `map` differ from `site.map`',
     fix="give `map_server` the site's file",
 )
-RIGHT_OF_WAY_INACTIVE = FindingKind(
-    'right-of-way-inactive',
-    FindingGroup.RIGHT_OF_WAY,
-    meaning='`site.right_of_way` is set, but not in force',
-    fix='[update all robots](upgrading.md#steps)',
-)

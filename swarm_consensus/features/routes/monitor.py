@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator
-from enum import Enum, auto
 import math
 
 from swarm_consensus.core.base.units import SECOND, to_metres
@@ -14,11 +13,9 @@ from swarm_consensus.core.geometry.types import PointMm, point_to_metres
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.findings import and_more, first_seen
-from swarm_consensus.features.routes.closure_findings import CLOSED_OFF_S, unnamed_closure_finding
 from swarm_consensus.features.routes.finding_kinds import (
     FLOOR_CONFLICT,
     FLOOR_TOO_NARROW,
-    RIGHT_OF_WAY_INACTIVE,
     ROBOT_LOST,
 )
 from swarm_consensus.features.routes.fitness import pose_findings
@@ -36,7 +33,6 @@ NEAR_M = 5.0
 # Each cause is reported once it has lasted this long.
 CONFLICT_S = 4
 CRAMPED_S = 30
-INACTIVE_S = 30
 UNFIT_S = 4
 # The states whose duration the listing shows.
 _TIMED_STATES = ('waiting', 'lost', 'conflict')
@@ -58,23 +54,15 @@ def _episode_of(observed: ObservedRoute) -> _Episode:
     return _Episode(route.robot, observed.state, route.points[route.reached])
 
 
-class WaitCause(Enum):
-    """The causes of findings that concern only this robot."""
-
-    INACTIVE = auto()
-    # Closures keep the robot from its goal. Only replays of release 0.5 report that here.
-    CLOSED_OFF = auto()
-    # Other robots keep it from claiming the floor that its uncertainty needs.
-    CRAMPED = auto()
-
-
 class RouteMonitor:
     """Observes the table; times are those of this robot, in steps of the findings' period."""
 
     def __init__(self, core: Core) -> None:
         self._core = core
-        # The time at which each present episode or cause was first observed.
-        self._since_ns: dict[_Episode | WaitCause, int] = {}
+        # The time at which each present episode was first observed.
+        self._since_ns: dict[_Episode, int] = {}
+        # The same for this robot's lack of room; None while it has room.
+        self._cramped_since_ns: int | None = None
         # The same for each present finding about the pose, by its code.
         self._unfit_since_ns: dict[str, int] = {}
         # The total time that each robot has waited, up to `_observed_ns`.
@@ -114,25 +102,21 @@ class RouteMonitor:
             return self.location_near(route.points[route.held + 1])
         return self.location_near(other.points[other.held])
 
-    def findings(
-        self, view: RouteView, inactive: str, cause: WaitCause | None, now_ns: int
-    ) -> Iterator[Finding]:
-        """Yield the findings; `cause` is why this robot has no route."""
-        observed = observe_routes(view)
-        causes = []
-        # Without a quorum, this robot's copy of the log may be out of date.
-        if inactive and self._core.raft.has_quorum:
-            causes.append(WaitCause.INACTIVE)
-        if cause and self._core.raft.has_quorum:
-            causes.append(cause)
-        self._update_times(observed, causes, now_ns)
+    def findings(self, view: RouteView, now_ns: int, *, is_cramped: bool) -> Iterator[Finding]:
+        """
+        Yield the findings.
 
-        if self._duration_s(WaitCause.INACTIVE, now_ns) >= INACTIVE_S:
-            text = f'right of way is configured, but not in force: {inactive}'
-            yield RIGHT_OF_WAY_INACTIVE.finding(text, 'update all robots; remove `format_max`')
-        if self._duration_s(WaitCause.CLOSED_OFF, now_ns) >= CLOSED_OFF_S:
-            yield unnamed_closure_finding()
-        if self._duration_s(WaitCause.CRAMPED, now_ns) >= CRAMPED_S:
+        :param is_cramped: whether other robots keep this one from claiming the floor that its
+            uncertainty needs.
+        """
+        observed = observe_routes(view)
+        self._update_times(observed, now_ns)
+        # Without a quorum, this robot's copy of the log may be out of date.
+        if not (is_cramped and self._core.raft.has_quorum):
+            self._cramped_since_ns = None
+        elif self._cramped_since_ns is None:
+            self._cramped_since_ns = now_ns
+        elif now_ns - self._cramped_since_ns >= CRAMPED_S * SECOND:
             text = 'the margin or an uncertain pose needs wider floor, and no way leads to room'
             fix = 'move a robot that it waits for, or improve its localization (nav2.md)'
             yield FLOOR_TOO_NARROW.finding(text, fix)
@@ -149,19 +133,16 @@ class RouteMonitor:
         self._unfit_since_ns = since_ns
         return [each for each in found if now_ns - since_ns[each.code] >= UNFIT_S * SECOND]
 
-    def _update_times(
-        self, observed: list[ObservedRoute], causes: list[WaitCause], now_ns: int
-    ) -> None:
+    def _update_times(self, observed: list[ObservedRoute], now_ns: int) -> None:
         episodes = [_episode_of(each) for each in observed if each.state in _TIMED_STATES]
         for episode in episodes:
             if episode.state == 'waiting' and episode in self._since_ns:
                 self._waited_ns[episode.robot] += now_ns - self._observed_ns
         self._observed_ns = now_ns
-        present: list[_Episode | WaitCause] = [*episodes, *causes]
-        self._since_ns = first_seen(self._since_ns, present, now_ns)
+        self._since_ns = first_seen(self._since_ns, episodes, now_ns)
 
-    def _duration_s(self, key: _Episode | WaitCause, now_ns: int) -> float:
-        return (now_ns - self._since_ns.get(key, now_ns)) / SECOND
+    def _duration_s(self, episode: _Episode, now_ns: int) -> float:
+        return (now_ns - self._since_ns.get(episode, now_ns)) / SECOND
 
     def _lost_finding(
         self, view: RouteView, observed: list[ObservedRoute], now_ns: int

@@ -7,7 +7,6 @@ from dataclasses import replace
 import math
 from typing import TYPE_CHECKING
 
-from swarm_consensus.core.base.behaviour import CURRENT, Behaviour
 from swarm_consensus.core.base.units import SECOND, to_metres, to_mm
 from swarm_consensus.core.geometry.segments import near_box, rows_of
 from swarm_consensus.core.geometry.types import Point, PointMm, point_to_metres, point_to_mm
@@ -48,9 +47,9 @@ PASSING_GAP_MM = 100
 class ObstacleWatch:
     """The obstacles as one robot sees them."""
 
-    def __init__(self, robot: str, behaviour: Behaviour = CURRENT) -> None:
+    def __init__(self, robot: str) -> None:
         self._robot = robot
-        self._memory = ObstacleMemory(robot, behaviour)
+        self._memory = ObstacleMemory(robot)
         self._observed: RouteView | None = None
         self._query_due_ns = 0
         self._proposal_due_ns = 0

@@ -39,8 +39,7 @@ class NewDiskMark:
 
     def __init__(self, core: Core) -> None:
         self._record: OwnRecord[FloorUnchecked] = OwnRecord(core, MANIFEST, NEW_DISK_KEY)
-        has_no_history = core.boot.disk_is_new and core.behaviour.distrusts_new_disk
-        self.is_set = has_no_history or self._record.value is not None
+        self.is_set = core.boot.disk_is_new or self._record.value is not None
 
     def store(self) -> None:
         """Write a change. Call this periodically, since the disk may be full."""

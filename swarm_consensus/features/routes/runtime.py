@@ -16,7 +16,7 @@ from swarm_consensus.features.routes.agent_runner import CHANGE, AgentRunner
 from swarm_consensus.features.routes.blockage_watch import BlockageWatch
 from swarm_consensus.features.routes.closure_findings import ClosureFindings
 from swarm_consensus.features.routes.listing import RouteListRequest, RouteListResponse
-from swarm_consensus.features.routes.monitor import RouteMonitor, WaitCause
+from swarm_consensus.features.routes.monitor import RouteMonitor
 from swarm_consensus.features.routes.parking_progress import parking_progress
 from swarm_consensus.features.routes.predecessor import predecessor_findings
 from swarm_consensus.features.routes.progress_relay import ProgressRelay
@@ -35,8 +35,6 @@ from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
 
 # The period of the checks of `PlaceDemand`.
 DEMAND_CHECK_NS = SECOND
-# The reasons of a held path that become a finding if they last.
-_WAIT_CAUSES = {NoRouteReason.CLOSED.value: WaitCause.CLOSED_OFF, CRAMPED: WaitCause.CRAMPED}
 
 
 class RouteFeature(Feature):
@@ -105,7 +103,7 @@ class RouteFeature(Feature):
         stopped = bool(self._core.interlock.stopped)
         if self._is_path_due(view, stopped, now_ns):
             self._publish_path(self._runner.step(view, stopped, now_ns, outputs), now_ns, outputs)
-            if not self._runner.refusal() and self._core.behaviour.reports_blockages:
+            if self._settings.right_of_way:
                 self._share_blockages(view, stopped, now_ns)
                 self._publish_demand(view, now_ns, outputs)
                 self._runner.new_disk.store()
@@ -118,12 +116,10 @@ class RouteFeature(Feature):
         """Yield the findings about the routes, and about this robot's goal."""
         if not self._settings.right_of_way:
             return
-        cause = _WAIT_CAUSES.get(self._held.reason) if self._held else None
-        if self._core.behaviour.attends_to_closures:
-            is_closed_off = cause is WaitCause.CLOSED_OFF
-            yield from self._closure_findings(now_ns, is_closed_off=is_closed_off)
-            cause = None if is_closed_off else cause
-        yield from self._monitor.findings(self.view, self._runner.refusal(), cause, now_ns)
+        reason = self._held.reason if self._held else ''
+        is_closed_off = reason == NoRouteReason.CLOSED.value
+        yield from self._closure_findings(now_ns, is_closed_off=is_closed_off)
+        yield from self._monitor.findings(self.view, now_ns, is_cramped=reason == CRAMPED)
         yield from predecessor_findings(self.view)
         # A person may drive a robot off the map.
         is_manual = self._core.config.robot in self.view.manual
@@ -165,11 +161,9 @@ class RouteFeature(Feature):
 
     def _share_blockages(self, view: RouteView, stopped: bool, now_ns: int) -> None:
         floor = self._floor
-        if self._core.behaviour.avoids_taken_places:
-            is_halted = stopped or not self._core.raft.has_quorum
-            self._standstills.observe(view, now_ns, is_halted=is_halted)
-        if self._core.behaviour.attends_to_closures:
-            floor.has_obstacles = any(each.until_ms for each in view.closures.values())
+        is_halted = stopped or not self._core.raft.has_quorum
+        self._standstills.observe(view, now_ns, is_halted=is_halted)
+        floor.has_obstacles = any(each.until_ms for each in view.closures.values())
         floor.blocked = self._blockages.observe(view, now_ns)
         floor.blocked_for_others = self._blockages.with_own_floor(view, floor.blocked)
         agent = self._runner.agent

@@ -49,7 +49,6 @@ class ScheduleMethods(ClientMethods):
             otherwise=lambda why: ScheduleList(Status.UNKNOWN, why),
             timeout=timeout,
             retry=Resend.READ,
-            optional=True,
         )
 
     def create(

@@ -7,7 +7,7 @@ SCHEDULES_INACTIVE = FindingKind(
     FindingGroup.SCHEDULES,
     meaning="the [schedules](schedules.md) in the robot's `swarm.yaml` differ from those in the "
     'log',
-    fix='give all robots the same file, and [update them](upgrading.md#steps)',
+    fix='give all robots the same file; delete schedules if there are too many',
 )
 SCHEDULE_CLOCK = FindingKind(
     'schedule-clock',

@@ -25,7 +25,6 @@ from swarm_consensus.features.schedules.finding_kinds import (
     SCHEDULES_INACTIVE,
 )
 from swarm_consensus.features.schedules.listing import ScheduleState
-from swarm_consensus.features.schedules.manifest import FORMAT
 from swarm_consensus.features.schedules.protocol import table
 from swarm_consensus.features.schedules.protocol.clock import (
     TOLERANCE_MS,
@@ -51,7 +50,6 @@ CHECK_INTERVAL_NS = SECOND // 2
 PATIENCE_NS = 30 * SECOND
 # The list shows this many of the next occurrences of a schedule.
 LISTED_OCCURRENCES = 3
-OLD = f'schedules need format {FORMAT}, and a robot is absent, has `format_max` or is not updated'
 CHANGE = OperationKind(
     command=lambda request_id, op, acked, base: table.ScheduleCommand(request_id, acked, base, op),
     response=messages.ScheduleResponse,
@@ -98,8 +96,7 @@ class ScheduleFeature(Feature):
 
     @property
     def _used(self) -> bool:
-        has_times = self._file_specs or self._table.rows or self._dates.is_needed
-        return bool(has_times) and self._core.state.format >= FORMAT
+        return bool(self._file_specs or self._table.rows or self._dates.is_needed)
 
     def handle(self, request: messages.ScheduleInput, now_ns: int, outputs: list[Output]) -> None:
         """Take the wall clock, list the schedules, or propose a change."""
@@ -113,8 +110,7 @@ class ScheduleFeature(Feature):
         elif isinstance(request, messages.ScheduleListRequest):
             outputs.append(self.listing(request.key, now_ns))
         else:
-            refusal = OLD if core.state.format < FORMAT else ''
-            core.proposals.request(CHANGE, request, now_ns, outputs, refusal)
+            core.proposals.request(CHANGE, request, now_ns, outputs)
 
     def receive(
         self, receipt: Receipt[object], message: ClockReading, now_ns: int, outputs: list[Output]
@@ -213,8 +209,6 @@ class ScheduleFeature(Feature):
         return messages.ScheduleListResponse(key, status, reason, schedules)
 
     def _listing_status(self) -> tuple[Status, str]:
-        if self._core.state.format < FORMAT:
-            return Status.REFUSED, OLD
         if not self._core.raft.has_quorum:
             return Status.NO_QUORUM, 'this robot has no quorum; it may be out of date'
         return Status.DECIDED, ''
@@ -263,7 +257,7 @@ class ScheduleFeature(Feature):
         if self._file_changes():
             text = "the schedules of this robot's swarm.yaml are not in force"
             fix = 'give all robots the same file; delete schedules if there are too many'
-            yield SCHEDULES_INACTIVE.finding(text, fix if self._used else OLD)
+            yield SCHEDULES_INACTIVE.finding(text, fix)
 
     def _clock_findings(self, rows: list[ScheduleRow], now_ns: int) -> Iterator[Finding]:
         """Yield at most one problem that the clocks cause for the unpaused schedules in `rows`."""

@@ -118,7 +118,6 @@ class SearchMethods(ClientMethods):
             otherwise=lambda why: SearchList(Status.UNKNOWN, why),
             timeout=timeout,
             retry=Resend.READ,
-            optional=True,
         )
 
     def wait(self, name: str, *, timeout: float = math.inf) -> PollingFuture[SearchRun]:

@@ -2,12 +2,6 @@
 
 from swarm_consensus.core.health.finding import FindingGroup, FindingKind
 
-SECOND_LOOK_INACTIVE = FindingKind(
-    'second-look-inactive',
-    FindingGroup.SCHEDULES,
-    meaning='`second_look` is set, but not all robots support it',
-    fix='start and [update all robots](upgrading.md#steps)',
-)
 QUESTION_WAITING = FindingKind(
     'question-waiting',
     FindingGroup.SCHEDULES,

@@ -81,7 +81,7 @@ class ScoutNotification(FeatureOutput):
     :param spent: the number of looks at questions in the last hour.
     :param leads: whether this robot is the leader.
     :param blocked: the floor through which no route leads.
-    :param scores: the pages of all robots; None until the swarm uses SCORES_FORMAT.
+    :param scores: the pages of all robots.
     :param has_quorum: if False, the scout only applies the answers, and proposes nothing.
     """
 
@@ -95,7 +95,7 @@ class ScoutNotification(FeatureOutput):
     spent: int
     leads: bool
     blocked: BlockedFloor | None = None
-    scores: tuple[ScorePage, ...] | None = None
+    scores: tuple[ScorePage, ...] = ()
     has_quorum: bool = True
 
 

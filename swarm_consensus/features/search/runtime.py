@@ -20,13 +20,8 @@ from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.transport.errors import EncodeError
 from swarm_consensus.features.objects.settings import ObjectSettings
 from swarm_consensus.features.search import cells, messages
-from swarm_consensus.features.search.finding_kinds import (
-    QUESTION_WAITING,
-    SEARCH_STALLED,
-    SECOND_LOOK_INACTIVE,
-)
+from swarm_consensus.features.search.finding_kinds import QUESTION_WAITING, SEARCH_STALLED
 from swarm_consensus.features.search.listing import QuestionState, SearchState
-from swarm_consensus.features.search.manifest import FORMAT
 from swarm_consensus.features.search.protocol import operations as op
 from swarm_consensus.features.search.protocol.rows import (
     LookResult,
@@ -36,7 +31,6 @@ from swarm_consensus.features.search.protocol.rows import (
     SearchPhase,
     SearchRow,
 )
-from swarm_consensus.features.search.protocol.scores import SCORES_FORMAT
 from swarm_consensus.features.search.protocol.table import (
     QUESTIONS_MAX,
     SEARCHES_MAX,
@@ -64,9 +58,6 @@ SILENT_MS = 10_000
 DRIVE_MS = 600_000
 # A search that has not changed for this long is reported.
 STALLED_MS = 60_000
-# An old format is not reported for this long after the start, since other robots may still boot.
-PATIENCE_NS = 30 * SECOND
-OLD = f'looks need format {FORMAT}, and a robot is absent, has `format_max` or is not updated'
 NO_SITE = 'a search needs a `site` and `objects: true` in swarm.yaml, without `map_from_objects`'
 CHANGE = OperationKind(
     command=lambda request_id, asked, acked, base: op.SearchCommand(request_id, acked, base, asked),
@@ -141,8 +132,6 @@ class SearchFeature(Feature):
     def _checked(self, request: messages.SearchChangeRequest) -> messages.SearchChangeRequest:
         """Return the request with an operation for the log; raise ValueError if it is invalid."""
         asked = request.operation
-        if self._state.format < FORMAT:
-            raise ValueError(OLD)
         for field in ('label', 'operator'):
             if len(getattr(asked, field, '')) > TEXT_CHARACTERS_MAX:
                 raise ValueError(f'the {field} has more than {TEXT_CHARACTERS_MAX} characters')
@@ -186,7 +175,7 @@ class SearchFeature(Feature):
             if self._site is not None and self._questions(QuestionPhase.ANSWERED):
                 outputs.append(replace(self._notification(leads=False), has_quorum=False))
             return
-        if self._proposing or core.log_writer.paused_by_full_disk or core.state.format < FORMAT:
+        if self._proposing or core.log_writer.paused_by_full_disk:
             return
         leads = core.raft.leader == core.config.robot
         follows_questions = self._settings.second_look or bool(self._table.questions)
@@ -213,7 +202,7 @@ class SearchFeature(Feature):
             spent=len(table.spent(self._now_ms)),
             leads=leads,
             blocked=self._floor.blocked,
-            scores=self._scores.pages if self._state.format >= SCORES_FORMAT else None,
+            scores=self._scores.pages,
         )
 
     def _free_speed_mps(self, robot: str) -> float:
@@ -282,18 +271,12 @@ class SearchFeature(Feature):
         )
 
     def _listing_status(self) -> tuple[Status, str]:
-        if self._state.format < FORMAT:
-            return Status.REFUSED, OLD
         if not self._core.raft.has_quorum:
             return Status.NO_QUORUM, 'this robot has no quorum; it may be out of date'
         return Status.DECIDED, ''
 
     def findings(self, now_ns: int) -> Iterator[Finding]:
         """Yield the questions that wait for a person, and the searches that do not advance."""
-        core = self._core
-        late = now_ns - core.boot.time_ns >= PATIENCE_NS
-        if self._settings.second_look and core.state.format < FORMAT and late:
-            yield SECOND_LOOK_INACTIVE.finding('no robot takes a second look', OLD)
         if asking := self._questions(QuestionPhase.ASKING):
             oldest = asking[0]
             about = oldest.about

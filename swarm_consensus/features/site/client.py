@@ -61,7 +61,6 @@ class SiteMethods(ClientMethods):
             otherwise=lambda why: SiteLocations(Status.UNKNOWN, why),
             timeout=timeout,
             retry=Resend.READ,
-            optional=True,
         )
 
 

@@ -39,9 +39,6 @@ class TaskSettings(FeatureSettings):
     """For `path_length`: the cost per metre, subtracted from the worth of a path."""
     bundle_max: Annotated[int, Option(1, 64, alike=True)] = 5
     """How many tasks a robot plans ahead."""
-    busy_bids: bool = False
-    """Whether a robot that has a task bids for all open tasks, and not only for those that need
-    several robots. This saves distance, but free robots then stand while tasks wait for it."""
     handover_gain_ns: Annotated[int, Option(0.0, 86_400.0, 's')] = 15 * SECOND
     """A robot on its way to a load hands the transport back if a robot that has become free would
     deliver it this much sooner. 0: never."""

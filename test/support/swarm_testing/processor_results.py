@@ -68,9 +68,7 @@ def write_inputs(directory: Path) -> None:
     shift.swarm.world.observer = log
     shift.swarm.run(60.0)
     assert log.entries[0].index == 1
-    play = Play(inspect_shelf, 0.6)
-    play.run()
-    (directory / 'inputs.pickle').write_bytes(pickle.dumps((log.entries, play.history)))
+    (directory / 'inputs.pickle').write_bytes(pickle.dumps((log.entries, _mission_history())))
     record(directory, seed=1)
 
 
@@ -117,8 +115,14 @@ def _storm(seed: int) -> str:
     return trace.digest
 
 
-def _mission_completes(history: list[Any], *, exact: bool) -> bool:
-    interpreter = Interpreter(inspect_shelf, 'm', exact=exact)
+def _mission_history() -> list[Any]:
+    play = Play(inspect_shelf, 0.6)
+    play.run()
+    return play.history
+
+
+def _mission_completes(history: list[Any]) -> bool:
+    interpreter = Interpreter(inspect_shelf, 'm')
     interpreter.advance(history)
     return interpreter.problem is None and interpreter.closed
 
@@ -134,8 +138,8 @@ def results(directory: Path) -> dict[str, Any]:
         'poolings': {rule: _poolings(rule) for rule in POOLING},
         'storms': [_storm(seed) for seed in STORM_SEEDS],
         'site': {name: repr(part) for name, part in site.parts().items()},
-        'mission_completes': _mission_completes(history, exact=False),
-        'mission_is_exact': _mission_completes(history, exact=True),
+        'mission_completes': _mission_completes(history),
+        'mission_is_exact': _mission_history() == history,
         'replays': [
             describe(replay(path, runtime_factory, rounding=RoundingFilter()), quiet=True)
             for path in sorted(directory.glob('*.mcap'))

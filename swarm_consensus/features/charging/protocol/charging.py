@@ -326,7 +326,7 @@ class Charging:
     @property
     def _tops_up(self) -> bool:
         """Whether the robot of a visit charges on, because the chargers limit the fleet."""
-        if not self.gauge.settings.charge_fully or self._target is None or self._need.is_engaged:
+        if self._target is None or self._need.is_engaged:
             return False
         return bool(self.queue.waiting(self._need.room_level)) and self.queue.others_work()
 

@@ -24,7 +24,6 @@ class MissionPages:
     def __init__(self, ask: Callable[[int], Awaitable[MissionList]]) -> None:
         self._ask = ask
         self._place = 0
-        self._first = ''
 
     async def read(self, after: str) -> tuple[Sequence[MissionReport], bool] | None:
         """
@@ -39,12 +38,7 @@ class MissionPages:
             if page.status is not Status.DECIDED:
                 return None
             first = page.missions[0].mission if page.missions else ''
-            if not self._place:
-                self._first = first
-            elif first == self._first:
-                # A robot with an older release always returns the first page.
-                return (), False
-            elif not first or first > after:
+            if self._place and (not first or first > after):
                 self._place = max(0, self._place - STEP_BACK)
                 continue
             new = [report for report in page.missions if report.mission > after]

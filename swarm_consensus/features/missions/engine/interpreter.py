@@ -24,7 +24,7 @@ from swarm_consensus.features.missions.engine.errors import (
 )
 from swarm_consensus.features.missions.engine.handles import ActivityHandle, ChildHandle
 from swarm_consensus.features.missions.engine.loop import RunawayError
-from swarm_consensus.features.missions.engine.matching import matches, matches_except_rounding
+from swarm_consensus.features.missions.engine.matching import matches_except_rounding
 from swarm_consensus.features.missions.engine.payload import pack, unpack
 from swarm_consensus.features.missions.engine.places import begin_of, place_text, waits_at
 from swarm_consensus.features.missions.engine.robots import RobotHandle
@@ -62,13 +62,11 @@ class Interpreter(MissionExecution):
 
     :param function: the mission function.
     :param mission_id: ID of the mission.
-    :param exact: whether a difference in rounding halts the run.
     """
 
-    def __init__(self, function: MissionFunction, mission_id: str, *, exact: bool = False) -> None:
+    def __init__(self, function: MissionFunction, mission_id: str) -> None:
         super().__init__(function, mission_id)
         self.mission = Mission(self)
-        self._matches = matches if exact else matches_except_rounding
         self._matched = 0
         # Number of history events scanned, including those not yet processed.
         self._scanned = 0
@@ -213,7 +211,7 @@ class Interpreter(MissionExecution):
                 f'the code {waits}, but event {self.position} of its history is {describe(event)}',
             )
         command, place = pending[0]
-        if not self._matches(command, event):
+        if not matches_except_rounding(command, event):
             raise NonDeterminismError(
                 place_text(place),
                 self.position,

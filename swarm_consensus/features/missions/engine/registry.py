@@ -37,35 +37,25 @@ class MissionCode:
 
     :param fingerprint: hash of the code, so that a mission halted for diverging from its history
         resumes once the code changes.
-    :param exact: see `Registry`.
     """
 
     name: str
     function: MissionFunction
     fingerprint: int
-    exact: bool = False
 
     def interpreter(self, mission_id: str) -> Interpreter:
         """Return a new interpreter of this code."""
-        return Interpreter(self.function, mission_id, exact=self.exact)
+        return Interpreter(self.function, mission_id)
 
 
 class Registry:
-    """
-    The missions and activities of one robot.
-
-    :param exact: whether rounding halts a mission, and only other code resumes it. Recordings of
-        releases before 0.6.0 are replayed in this way.
-    """
+    """The missions and activities of one robot."""
 
     def __init__(
         self,
         missions: Mapping[str, str | MissionFunction] | None = None,
         activities: Mapping[str, str | Callable[..., object]] | None = None,
-        *,
-        exact: bool = False,
     ) -> None:
-        self._exact = exact
         self._missions: dict[str, MissionCode] = {}
         self._activities: dict[str, Callable[..., object]] = {}
         for name, mission in (missions or {}).items():
@@ -95,7 +85,7 @@ class Registry:
         if not isinstance(function, FunctionType) or not inspect.iscoroutinefunction(function):
             raise RegistryError(f"mission '{name}' must be an `async def` function")
         _bind(function, f"mission '{name}'", 'mission and input', 2)
-        self._missions[name] = MissionCode(name, function, fingerprint(function), self._exact)
+        self._missions[name] = MissionCode(name, function, fingerprint(function))
 
     def add_activity(self, activity: str | Callable[..., object], name: str = '') -> None:
         """

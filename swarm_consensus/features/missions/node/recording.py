@@ -5,8 +5,6 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from swarm_consensus.core.base.behaviour import behaviour_of
-from swarm_consensus.core.node.recording import KNOWN_FORMAT
 from swarm_consensus.features.missions.engine.registry import Registry, named_entry, search_folder
 
 # Recorded in addition to the parameters: a code fingerprint per mission, which a replay reruns, and
@@ -36,7 +34,7 @@ def registry_from(settings: Mapping[str, Any]) -> Registry:
     :raises ValueError: a mission's code is missing or differs from the recorded code.
     """
     search_folder(settings)
-    registry = Registry(exact=not behaviour_of(settings.get(KNOWN_FORMAT, 0)).tolerates_rounding)
+    registry = Registry()
     for entry in settings['missions']:
         name, found = named_entry(entry)
         registry.add_mission(found, name)

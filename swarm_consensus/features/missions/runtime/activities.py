@@ -37,7 +37,6 @@ from swarm_consensus.features.missions.protocol.bounds import (
     NAME_CHARACTERS_MAX,
     PAYLOAD_BYTES_MAX,
 )
-from swarm_consensus.features.missions.protocol.log_command import PAUSE_FORMAT
 from swarm_consensus.features.missions.protocol.operations import (
     Attempt,
     AttemptHeartbeat,
@@ -374,8 +373,7 @@ class ActivityHost:
         if stop and activity.scheduled.delivery is Delivery.AT_MOST_ONCE:
             text = f'interrupted ({stop}), and AT_MOST_ONCE forbids a second run'
             outputs.append(Notice(f"mission '{key.mission}', {running.name}: {text}", warning=True))
-            end = EndKind.STOPPED if self._state.format >= PAUSE_FORMAT else EndKind.UNKNOWN
-            self.ended(ActivityEnded(key, end, kind=FLEET_STOP, message=text))
+            self.ended(ActivityEnded(key, EndKind.STOPPED, kind=FLEET_STOP, message=text))
             return
         token = f'{key.mission}/{key.run}.{key.activity}'
         repeated = activity.repeated or bool(stop)

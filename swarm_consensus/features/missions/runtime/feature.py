@@ -42,7 +42,6 @@ from swarm_consensus.features.missions.protocol.events import (
     MissionStatus,
     event_bytes,
 )
-from swarm_consensus.features.missions.protocol.log_command import PAUSE_FORMAT
 from swarm_consensus.features.missions.protocol.operations import (
     PAUSE_MS,
     AppendCommands,
@@ -65,7 +64,6 @@ from swarm_consensus.features.missions.runtime.trials import ReplayTrials
 from swarm_consensus.features.missions.settings import MissionSettings
 from swarm_consensus.features.missions.watches import MissionObserver
 from swarm_consensus.features.tasks.protocol.control_values import (
-    CONTROL_FORMAT,
     SIGNAL_CHARACTERS_MAX,
     SIGNALS_MAX,
     MissionSignals,
@@ -118,8 +116,6 @@ class MissionPauses:
         core = self._core
         before = self._due_ns
         self._due_ns = {}
-        if core.state.format < PAUSE_FORMAT:
-            return
         for row in with_missions(core.state).missions.running.values():
             numbers = sorted(
                 with_missions(core.state).missions.timers.numbers(row.mission) & {*self._own(row)}
@@ -206,7 +202,6 @@ class MissionFeature(Feature):
             core.log_members,
             self._interpreter,
             self._pauses.reason,
-            names_lacking_code=core.behaviour.lends_robots_without_code,
         )
         self._observer.view = self._requests.view_of
         self._locals: dict[str, _Local] = {}
@@ -297,8 +292,6 @@ class MissionFeature(Feature):
         if touched:
             self._observer.notify(touched, outputs)
             self._steps.report_steps(touched)
-        if not (self._has_code or self._core.behaviour.lends_robots_without_code):
-            return
         if not (missions.running or touched or self._locals or self._activities.any):
             return
         if self._has_code:
@@ -386,7 +379,7 @@ class MissionFeature(Feature):
             return None if row.lease else code
         if code.fingerprint not in row.codes:
             return code
-        return code if not code.exact and self._trials.passes(row, code) else None
+        return code if self._trials.passes(row, code) else None
 
     def _has_open_step(self, row: MissionRow) -> bool:
         """Return whether a step waits for any robot, and this robot has its code."""
@@ -440,8 +433,8 @@ class MissionFeature(Feature):
 
         fingerprint = code.fingerprint
         if row.status is MissionStatus.NONDETERMINISTIC:
-            # The table of every release refuses a fingerprint that has halted the mission. Code
-            # that has passed its trial therefore claims under an unused one.
+            # The table refuses a fingerprint that has halted the mission. Code that has passed its
+            # trial therefore claims under an unused one.
             fingerprint = next(number for number in count(fingerprint) if number not in row.codes)
         claim = ClaimMission(mission, row.epoch, self._robot, lease, fingerprint)
         self._core.proposals.propose(MISSIONS, claim, ended)
@@ -495,9 +488,7 @@ class MissionFeature(Feature):
         described = MissionSignals(
             row.mission, row.begun, _names(signals.awaited), _names(signals.handled)
         )
-        if state.format < CONTROL_FORMAT or described == state.controls.signals(
-            row.mission, row.begun
-        ):
+        if described == state.controls.signals(row.mission, row.begun):
             return
         self._unfinished[row.mission] = None
         if now_ns >= local.describe_ns:

@@ -21,10 +21,6 @@ from swarm_consensus.features.missions.protocol.activity_policy import (
 from swarm_consensus.features.missions.protocol.events import MissionFailed, MissionStatus
 from swarm_consensus.features.missions.protocol.rows import Activity, ActivityState, MissionRow
 from swarm_consensus.features.missions.protocol.state import with_missions
-from swarm_consensus.features.missions.runtime.requests import (
-    SEARCH_NEEDS_UPDATE,
-    TASK_NEEDS_UPDATE,
-)
 from swarm_consensus.features.missions.settings import MissionSettings
 
 STALLED_NS = 30 * SECOND
@@ -140,13 +136,15 @@ class MissionFindings:
     def _step_problem(self, row: MissionRow, activity: Activity, workload: _Workload) -> str:
         """Return why a step cannot proceed, or '' if it can, or only waits for its turn."""
         name = activity.scheduled.name
-        is_built_in = name in (ROBOT_ACTIVITY, TASK_ACTIVITY, SEARCH_ACTIVITY)
-        if not is_built_in and self._keeps_failing(row, activity):
+        if name in (TASK_ACTIVITY, SEARCH_ACTIVITY):
+            # The log starts these steps, and tasks and searches have their own findings.
+            return ''
+        if name != ROBOT_ACTIVITY and self._keeps_failing(row, activity):
             return f"the step '{name}' keeps failing"
         if activity.state is not ActivityState.READY:
             return ''
-        if is_built_in:
-            return _why_built_in_waits(activity, workload)
+        if name == ROBOT_ACTIVITY:
+            return _why_robot_step_waits(activity, workload)
         robot = activity.scheduled.robot or row.worker
         if robot == ANY_ROBOT:
             waits_its_turn = bool(workload.full_robots) or name in workload.step_names
@@ -163,13 +161,8 @@ class MissionFindings:
         return self._state.missions.time_ms - row.history[-1].time_ms < ATTEMPT_MS
 
 
-def _why_built_in_waits(activity: Activity, workload: _Workload) -> str:
-    """Return why a ready step for a task, a search or a robot has not started; '' if it will."""
-    name = activity.scheduled.name
-    if name == TASK_ACTIVITY:
-        return TASK_NEEDS_UPDATE
-    if name == SEARCH_ACTIVITY:
-        return SEARCH_NEEDS_UPDATE
+def _why_robot_step_waits(activity: Activity, workload: _Workload) -> str:
+    """Return why a ready step that reserves a robot has not started; '' if it will."""
     if activity.attempt > 1:
         return 'its robot is paused or out of reach'
     return '' if workload.robots_busy else 'no robot on duty suits it'

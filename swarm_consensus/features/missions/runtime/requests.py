@@ -27,7 +27,6 @@ from swarm_consensus.features.missions.messages import (
 from swarm_consensus.features.missions.protocol.activity_policy import (
     ANY_ROBOT,
     ROBOT_ACTIVITY,
-    SEARCH_ACTIVITY,
     TASK_ACTIVITY,
 )
 from swarm_consensus.features.missions.protocol.events import (
@@ -46,13 +45,11 @@ from swarm_consensus.features.missions.protocol.operations import (
 )
 from swarm_consensus.features.missions.protocol.rows import MissionRow
 from swarm_consensus.features.missions.protocol.state import StateWithMissions
-from swarm_consensus.features.tasks.protocol.control_values import CONTROL_FORMAT, MissionSignals
+from swarm_consensus.features.tasks.protocol.control_values import MissionSignals
 
 # Maximum number of items in one response.
 MISSIONS_COUNT_MAX = 1_000
 HISTORY_COUNT_MAX = 1_000
-SEARCH_NEEDS_UPDATE = 'its search needs format 23: update the robots of older releases'
-TASK_NEEDS_UPDATE = 'its task needs format 22: update the robots of older releases'
 
 REASONS = {
     MissionResultStatus.EXISTS: 'a mission with this name already exists; forget it first',
@@ -84,7 +81,6 @@ class MissionRequests:
     :param registry: the robot's mission code.
     :param running: returns a mission's interpreter if the mission runs on this robot.
     :param paused: returns the stop that pauses a mission, if any.
-    :param names_lacking_code: whether the reason of a search names the setting `activities`.
     """
 
     def __init__(
@@ -96,8 +92,6 @@ class MissionRequests:
         log_members: LogMembers,
         running: Callable[[MissionRow], Interpreter | None],
         paused: Callable[[MissionRow], str],
-        *,
-        names_lacking_code: bool,
     ) -> None:
         self._config = config
         self._state = state
@@ -106,7 +100,6 @@ class MissionRequests:
         self._log_members = log_members
         self._running = running
         self._paused = paused
-        self._names_lacking_code = names_lacking_code
         # The warning for each signal that is under way, by the key of its request.
         self._warnings: dict[int, str] = {}
         self._signals = dataclasses.replace(MISSIONS, response=self._signal_response)
@@ -133,7 +126,7 @@ class MissionRequests:
             operation = replace(operation, robot=self._config.robot, lease=lease)
             request = replace(request, operation=operation)
         kind = MISSIONS
-        if isinstance(operation, Signal) and self._state.format >= CONTROL_FORMAT:
+        if isinstance(operation, Signal):
             kind = self._signals
             # The original of a retry has ended the wait.
             if not (request.request_id and self._state.is_duplicate(request.request_id)):
@@ -204,14 +197,10 @@ class MissionRequests:
             if looks and not activity.robot:
                 duties = ', '.join(self._state.tasks.duties) or 'none'
                 reason = f'the mission looks for a robot; those that take tasks: {duties}'
-                if self._names_lacking_code and self._state.tasks.duties:
+                if self._state.tasks.duties:
                     reason += '; one without `activities` is taken only if none has any'
                 return replace(seen, reason=reason)
-            if activity.scheduled.name == SEARCH_ACTIVITY and not activity.beat:
-                return replace(seen, reason=SEARCH_NEEDS_UPDATE)
             if activity.scheduled.name == TASK_ACTIVITY:
-                if not activity.beat:
-                    return replace(seen, reason=TASK_NEEDS_UPDATE)
                 book = self._state.tasks
                 task = activity.beat.decode(errors='replace')
                 unheld = task in book.live and not book.live[task].holders

@@ -65,7 +65,6 @@ import math
 from random import Random
 from typing import TYPE_CHECKING
 
-from swarm_consensus.core.base.behaviour import CURRENT, Behaviour
 from swarm_consensus.core.base.units import MM_PER_M
 from swarm_consensus.core.geometry.types import Point, PointMm, point_to_metres
 from swarm_consensus.features.routes.protocol import operations as ops
@@ -138,7 +137,6 @@ class RouteAgent:
         graph: str = '',
         tolerance_m: float = 0.1,
         docks: tuple[DockLine, ...] = (),
-        behaviour: Behaviour = CURRENT,
     ) -> None:
         self.robot = robot
         # The points from `reached` to `offered`, also if that is only one. It is empty unless the
@@ -150,7 +148,6 @@ class RouteAgent:
         self.due_s = 0.0
 
         self._width = FloorWidth(robot, rule)
-        self._behaviour = behaviour
 
         self._heartbeat_due_s = 0.0
         self._effects: list[AgentEffect] = []
@@ -164,12 +161,7 @@ class RouteAgent:
         self._route_id: int | None = None
         self._pending = PendingRequests(random, self._effects)
         self.planning = RoutePlanning(
-            robot,
-            planner,
-            random,
-            pending=self._pending,
-            step_input=self._input,
-            behaviour=behaviour,
+            robot, planner, random, pending=self._pending, step_input=self._input
         )
         self._claims = FloorClaims(
             robot,
@@ -179,7 +171,6 @@ class RouteAgent:
             width=self._width,
             graph=graph,
             docks=docks,
-            behaviour=behaviour,
         )
         self._shortening = PathShortening()
 
@@ -388,9 +379,8 @@ class RouteAgent:
                 self.leave_route()
         if self._route and row:
             return self._follow_route(view, row, self._route, at)
-        if self._behaviour.replans_quickly:
-            # Otherwise the robot would count as driving at full speed just after its claim.
-            self._shortening.observe_rest(self._input.now_s, at)
+        # Otherwise the robot would count as driving at full speed just after its claim.
+        self._shortening.observe_rest(self._input.now_s, at)
         if at_rest and self.planning.may_request(view):
             self._claims.propose_claim(
                 view, claim_points(), fitting_mm(), RouteKind.CLAIM, self._goal.speed_mps

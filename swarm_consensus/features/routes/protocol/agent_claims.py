@@ -5,7 +5,6 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
-from swarm_consensus.core.base.behaviour import Behaviour
 from swarm_consensus.core.base.units import MM_PER_M, to_mm
 from swarm_consensus.core.geometry.segments import Segment
 from swarm_consensus.core.geometry.types import PointMm, point_to_metres
@@ -38,8 +37,6 @@ if TYPE_CHECKING:
 HORIZON_S = 3.5
 HORIZON_STEP_M = 0.45
 HORIZON_MIN_M = 1.4
-# The horizon of release 0.4.
-OLDER_HORIZON_S = 2.0
 # A goal that is nearer than this to a charger's location is that charger.
 SAME_POINT_MM = 10
 
@@ -57,7 +54,6 @@ class FloorClaims:
         width: FloorWidth,
         graph: str,
         docks: tuple[DockLine, ...],
-        behaviour: Behaviour,
     ) -> None:
         self._robot = robot
         self._planner = planner
@@ -66,7 +62,6 @@ class FloorClaims:
         self._width = width
         self._graph = graph
         self._docks = DockLines(docks)
-        self._behaviour = behaviour
         # The stage of the last step in which the robot had a position and was not driven by hand.
         self.dock_stage = DockStage.AWAY
 
@@ -80,8 +75,6 @@ class FloorClaims:
     ) -> None:
         """Claim one point, or the line from a dock."""
         horizon_m = HORIZON_S * speed_mps + HORIZON_STEP_M
-        if not self._behaviour.holds_floor_by_horizon:
-            horizon_m = OLDER_HORIZON_S * speed_mps
         claim = ops.ClaimFloor(
             robot=self._robot,
             base=view.version,
@@ -116,8 +109,6 @@ class FloorClaims:
                 return held
             candidates.append(held)
         near = [*(point for point in candidates if math.dist(point, at) <= slack_mm), at]
-        if not self._behaviour.claims_clear_of_neighbours:
-            return near[0]
         return next((point for point in near if self._is_clear(view, point)), near[0])
 
     def _is_clear(self, view: RouteView, point: PointMm) -> bool:

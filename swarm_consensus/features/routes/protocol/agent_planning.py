@@ -7,7 +7,6 @@ from functools import partial
 from random import Random
 from typing import TYPE_CHECKING
 
-from swarm_consensus.core.base.behaviour import Behaviour
 from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.geometry.segments import Segment, rows_of
 from swarm_consensus.core.geometry.types import Point
@@ -50,8 +49,6 @@ GAIN_S = 2.0
 LAST_AFTER_REFUSALS = 2
 # An outdated route is halted for at most this long, since other robots may wait behind it.
 REPLAN_S = 3.0
-# Release 0.4 searched for a faster route when a robot held fewer steps than this.
-OLDER_AHEAD_STEPS = 2
 
 
 class RoutePlanning:
@@ -65,13 +62,11 @@ class RoutePlanning:
         *,
         pending: PendingRequests,
         step_input: StepInput,
-        behaviour: Behaviour,
     ) -> None:
         self._robot = robot
         self.planner = planner
         self._pending = pending
         self._input = step_input
-        self._behaviour = behaviour
         # Whether an operator wants the robot on the nearest parking spot; set by the runtime.
         self.must_park = False
         # Whether the robot has stood for long; set by the runtime.
@@ -86,10 +81,9 @@ class RoutePlanning:
 
     def observe_closures(self, view: RouteView) -> None:
         """End the backoff when floor is closed or reopened, since a search may now succeed."""
-        if self._behaviour.attends_to_closures:
-            if view.closures.keys() != self._closures.keys():
-                self.retries.reset()
-            self._closures = view.closures
+        if view.closures.keys() != self._closures.keys():
+            self.retries.reset()
+        self._closures = view.closures
 
     def avoid(self, closure: str) -> None:
         """Replace the route as soon as the table has a closure that was just proposed."""
@@ -101,8 +95,6 @@ class RoutePlanning:
         now_s = self._input.now_s
         if now_s < self._avoided_until_s:
             return True
-        if not self._behaviour.replans_quickly:
-            return False
         if goal.point is None or goal.failure or goal.has_lasted(REPLAN_S, now_s):
             return False
         return route.kind is RouteKind.ORDINARY and route.goal_number != goal.number
@@ -275,11 +267,7 @@ class RoutePlanning:
     def _is_held_up(self, view: RouteView, route: ActiveRoute) -> bool:
         """Return whether the held floor ends before the goal, because of another robot."""
         row = view.routes[self._robot]
-        if row.held >= route.goal_index:
-            return False
-        if not self._behaviour.holds_floor_by_horizon:
-            return row.held < row.reached + OLDER_AHEAD_STEPS
-        return bool(view.waiting_for(self._robot))
+        return row.held < route.goal_index and bool(view.waiting_for(self._robot))
 
     def _park_if_needed(
         self, row: RobotRoute, route: ActiveRoute, goal: AgentGoal, must_replace: bool

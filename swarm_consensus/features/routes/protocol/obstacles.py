@@ -13,7 +13,6 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from swarm_consensus.core.base.behaviour import Behaviour
 from swarm_consensus.core.base.units import MINUTE_S, MS_PER_S
 from swarm_consensus.core.geometry.types import PointMm
 from swarm_consensus.features.routes.protocol import operations as ops
@@ -72,9 +71,8 @@ def box_gaps_mm(corner: PointMm, opposite: PointMm, point: PointMm) -> list[int]
 class ObstacleMemory:
     """How long each obstacle has stayed, as one robot has seen it in the table."""
 
-    def __init__(self, robot: str, behaviour: Behaviour) -> None:
+    def __init__(self, robot: str) -> None:
         self._robot = robot
-        self._behaviour = behaviour
         # By the name of the closure.
         self._stays: dict[str, _Stay] = {}
 
@@ -101,23 +99,17 @@ class ObstacleMemory:
             return None
         name = ops.OBSTACLE_PREFIX + '{}_{}_{}_{}'.format(*low, *high)
         closure = ops.FloorClosure(name, low, high, area=True, by=self._robot, reason=REASON)
-        return ops.CloseFloor(closure, self._duration_ms(closure, view, least_ms))
+        stayed_ms = view.time_ms - self._since_ms(closure, view)
+        return ops.CloseFloor(closure, min(CLOSED_MAX_MS, least_ms + stayed_ms))
 
     def prolong(self, view: RouteView, closure: ops.FloorClosure) -> ops.CloseFloor | None:
         """Return the operation for an obstacle that is seen again; None if it is not due yet."""
         self.observe(view)
         allowed_ms = self._stays[closure.name].closed_ms + CLOSED_MAX_MS - view.time_ms
-        wanted_ms = SEEN_MS
-        if not self._behaviour.attends_to_closures:
-            wanted_ms = self._duration_ms(closure, view, CLOSED_MIN_MS)
-        duration_ms = min(wanted_ms, allowed_ms)
+        duration_ms = min(SEEN_MS, allowed_ms)
         if closure.until_ms - view.time_ms >= duration_ms / 2:
             return None
         return ops.CloseFloor(closure, duration_ms)
-
-    def _duration_ms(self, closure: ops.FloorClosure, view: RouteView, least_ms: int) -> int:
-        stayed_ms = view.time_ms - self._since_ms(closure, view)
-        return min(CLOSED_MAX_MS, least_ms + stayed_ms)
 
     def _since_ms(self, closure: ops.FloorClosure, view: RouteView) -> int:
         """Return when an obstacle was first seen on the floor of a closure."""

@@ -281,7 +281,7 @@ class QueryFloor:
         path = tuple(graph.points[node] for node in nodes)[-POINTS_MAX:]
         final_steps = [(route, step) for route in self._others for step in _final_floor(route)]
         blockers = owners_near(final_steps, wanted_steps(path), self.base.clearance)
-        return NoRoute(NoRouteReason.BLOCKED, blockers, self._wanted_for(path, blockers))
+        return NoRoute(NoRouteReason.BLOCKED, blockers, path)
 
     def explain_no_room(self) -> NoRoute:
         """Return the robots that are too near, and floor around the start that they must leave."""
@@ -289,20 +289,6 @@ class QueryFloor:
         width_mm = self._room_mm - min(self.base.clearance, self.base.site_clearance)
         around = outline([self.graph.points[self.start]], width_mm)
         return NoRoute(NoRouteReason.BLOCKED, tuple(near), around)
-
-    def _wanted_for(
-        self, path: tuple[PointMm, ...], blockers: tuple[str, ...]
-    ) -> tuple[PointMm, ...]:
-        """Return the floor that the robots in the way of a path must leave."""
-        # Robots of release 0.4 have the site's clearance, and keep only that from wanted floor.
-        site_mm = self.base.site_clearance
-        plain = [each for each in self._others if each.clearance == site_mm]
-        steps = [(route, step) for route in plain for step in _final_floor(route)]
-        beside = {each.robot for each in plain if each.robot in blockers}
-        beside -= set(owners_near(steps, wanted_steps(path), site_mm))
-        if not beside:
-            return path
-        return (*path, *outline(path, self.base.clearance - site_mm))[:POINTS_MAX]
 
     def _roomy_ends(self, is_free: Mask, is_unwanted: Mask) -> list[list[int]]:
         """Return the choices of `end_choices` for a robot that needs room."""

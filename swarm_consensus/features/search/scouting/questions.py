@@ -116,7 +116,7 @@ class QuestionScout:
             yield from self._histories.images(state.questions, tracks)
             if len(unfinished) < QUESTIONS_MAX:
                 yield from self._new_questions(state, tracks, mapped, now_ns)
-        if state.scores is not None and len(unfinished) < QUESTIONS_MAX:
+        if len(unfinished) < QUESTIONS_MAX:
             yield from self._reopened(state, mapped, now_ns)
         for question in unfinished:
             if self._judges(question, state) and (

@@ -182,7 +182,7 @@ class Scout:
         if not self._inbox:
             return []
         state = self._inbox.pop()
-        self._corrections.update(state.questions, state.scores or ())
+        self._corrections.update(state.questions, state.scores)
         if not state.has_quorum:
             return []
         self._take_state(state, now_ns)
@@ -207,11 +207,10 @@ class Scout:
         return inputs
 
     def _score_pages(self, state: ScoutNotification) -> Iterator[ScorePagesUpdate]:
-        """Yield this robot's changed scores, if all robots can read them."""
-        if state.scores is not None:
-            self._scores.update(state.questions)
-            if pages := tuple(self._scores.due_pages()):
-                yield ScorePagesUpdate(pages)
+        """Yield this robot's changed scores."""
+        self._scores.update(state.questions)
+        if pages := tuple(self._scores.due_pages()):
+            yield ScorePagesUpdate(pages)
 
     def _take_state(self, state: ScoutNotification, now_ns: int) -> None:
         if now_ns < self._stepped_ns:

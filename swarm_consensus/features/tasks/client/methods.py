@@ -496,7 +496,6 @@ class Tasks(ClientMethods):
             otherwise=lambda why: WorkExplanation(Status.UNKNOWN, why),
             timeout=timeout,
             retry=Resend.READ,
-            optional=True,
         )
 
     def changes(self, prefix: str = '', *, past: bool = False) -> WatchIterator[TaskState]:

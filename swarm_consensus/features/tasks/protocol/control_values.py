@@ -21,8 +21,6 @@ from swarm_consensus.features.tasks.protocol.operations import (
     TaskResultStatus,
 )
 
-# Format that introduced the controls.
-CONTROL_FORMAT = 26
 SIGNALS_MAX = 16
 SIGNAL_CHARACTERS_MAX = 128
 

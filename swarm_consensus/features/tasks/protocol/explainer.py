@@ -6,7 +6,6 @@ from bisect import bisect_right
 from collections.abc import Callable, Collection, Iterable
 import difflib
 
-from swarm_consensus.core.base.behaviour import CURRENT, Behaviour
 from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.geometry.types import Point
@@ -89,7 +88,6 @@ class WorkExplainer:
     :param now_ms: committed time.
     :param alive: the robots that this robot can reach, including itself.
     :param members: the members of the swarm; the workers of former members are omitted.
-    :param complete: whether all robots describe their workers, which older releases do not.
     :param distances: the distances by this robot's map.
     :param aging_ms: see `task_ranks`.
     :param repeats: the transports that wait because their missions may have done them before.
@@ -106,25 +104,21 @@ class WorkExplainer:
         now_ms: int,
         alive: Collection[str],
         members: Collection[str],
-        complete: bool,
         distances: TaskDistances = STRAIGHT,
         aging_ms: int = 0,
         repeats: Collection[str] = (),
         controls: OperatorControls,
         position_of: Callable[[str], Point | None] = lambda robot: None,
-        behaviour: Behaviour = CURRENT,
     ) -> None:
         self._book = book
         self._roster = roster
         self._now_ms = now_ms
         self._alive = alive
-        self._complete = complete
         self._distances = distances
         self._aging_ms = aging_ms
         self._repeats = repeats
         self._controls = controls
         self._position_of = position_of
-        self._behaviour = behaviour
         self.queue: TaskQueue | None = None
         rows = {name: row for name, row in roster.rows.items() if name in members or name in alive}
         robots = sorted({*rows, *book.robots_on_duty})
@@ -179,7 +173,7 @@ class WorkExplainer:
         if description.robot not in self._book.robots_on_duty:
             return _Activity(WorkerActivity.UNKNOWN, 'no_duty', 'it has no duty in the log')
         load = self._book.loads.get(description.robot)
-        if load and not busy and self._behaviour.avoids_taken_places:
+        if load and not busy:
             is_unconfirmed = self._controls.awaits_confirmation(self._book, load)
             waits = 'waits for a confirmation of' if is_unconfirmed else 'has the load of'
             return _Activity(WorkerActivity.BUSY, description.code, f"it {waits} '{load}'")
@@ -264,7 +258,7 @@ class WorkExplainer:
         if self.awaits_confirmation(record.name):
             text = f'{robot} waits for a person to confirm the {trip.step} at {place}'
             away = absence(self._roster, trip, self._position_of(robot))
-            if away and self._behaviour.confirms_at_place:
+            if away:
                 text = f'{away}; a person must confirm the {trip.step} when it has returned'
             return _Cause(TaskCause.CONFIRMATION, text, (robot,))
         row = self._roster.rows.get(robot)
@@ -342,7 +336,7 @@ class WorkExplainer:
             return None
         capable = self._capable(task)
         if len(capable) < task.robots:
-            return self._lack(task, capable) if self._complete else None
+            return self._lack(task, capable)
         cut_off = [each for each in capable if not self._distances.unblocked.has_path(each, task)]
         return _no_path(task, cut_off) if len(capable) - len(cut_off) < task.robots else None
 
@@ -351,10 +345,6 @@ class WorkExplainer:
         task = self._book.planned(record)
         if cause := self._impossible(task) or self._not_due(task):
             return cause
-        if not self._complete:
-            return _Cause(
-                TaskCause.UNKNOWN, 'unknown until all robots run a release that reports it'
-            )
         capable = self._capable(task)
         if len(capable) < task.robots:
             undescribed = [each.robot for each in self.workers if not each.described]

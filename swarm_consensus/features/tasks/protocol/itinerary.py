@@ -23,10 +23,6 @@ from swarm_consensus.features.tasks.protocol.allocation.values import (
 )
 from swarm_consensus.features.tasks.protocol.operations import REASON_CHARACTERS_MAX, AddTask
 
-# Format that introduced itineraries.
-ITINERARY_FORMAT = 20
-# Format that introduced priorities.
-PRIORITY_FORMAT = 22
 PRIORITY_MAX = 9
 # The capability that every transport needs; workers of older releases do not have it.
 TRANSPORT = 'swarm_consensus/transport'

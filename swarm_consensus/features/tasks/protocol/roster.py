@@ -44,9 +44,6 @@ from swarm_consensus.features.tasks.protocol.roster_values import (
     Setback,
 )
 
-# Format that introduced the roster.
-ROSTER_FORMAT = 19
-
 # The limits below are part of the state machine, so they are identical on every robot.
 # Number of setbacks that are kept for each robot.
 SETBACKS_MAX = 8

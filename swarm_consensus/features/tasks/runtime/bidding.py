@@ -43,7 +43,6 @@ class TaskBidding:
         )
         self.offers = TaskOffers(core, self.bidder)
         self.reports = TaskReports(self.bidder, scoring)
-        self._busy_bids = settings.busy_bids or not core.behaviour.limits_busy_bids
         # The interval at which all bids are computed again; 0 for never.
         self._rebid_ns = settings.rebid_ns
         self._rebid_at_ns = 0
@@ -100,7 +99,7 @@ class TaskBidding:
         :param clock_s: current time on the task clock.
         :param busy: whether the robot holds a task.
         """
-        self.bidder.set_teams_only(busy and not self._busy_bids)
+        self.bidder.set_teams_only(busy)
         self.offers.update_searches()
         if self._held_back:
             worker = None

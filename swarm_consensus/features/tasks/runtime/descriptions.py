@@ -17,7 +17,6 @@ from swarm_consensus.features.tasks.protocol.directive import (
     SENT_TO_CHARGE_CODE,
 )
 from swarm_consensus.features.tasks.protocol.explainer import MISSION_CODE
-from swarm_consensus.features.tasks.protocol.roster import ROSTER_FORMAT
 from swarm_consensus.features.tasks.protocol.roster_values import (
     STOP_CODE,
     Availability,
@@ -157,7 +156,7 @@ class WorkerDescriptions:
         stored = None if row is None else row.description
         current = self._current(stored, now_ns - self._updated_ns > self._silence_ns)
         self._pending = False
-        if current is None or self._state.format < ROSTER_FORMAT:
+        if current is None:
             return
         if stored is None or _differ_in_essentials(stored, current):
             wait_ns = RETRY_NS
@@ -176,9 +175,8 @@ class WorkerDescriptions:
             self._proposals.propose(ROSTER, current, self._ended)
 
     def propose(self, operation: RosterOperation) -> None:
-        """Propose an operation once, if the swarm has a roster."""
-        if self._state.format >= ROSTER_FORMAT:
-            self._proposals.propose(ROSTER, operation, lambda outcome: None)
+        """Propose an operation once."""
+        self._proposals.propose(ROSTER, operation, lambda outcome: None)
 
     def _ended(self, outcome: Outcome | None) -> None:
         self._proposing = False

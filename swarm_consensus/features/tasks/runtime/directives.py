@@ -16,7 +16,6 @@ from swarm_consensus.features.tasks.messages import DirectiveChanged
 from swarm_consensus.features.tasks.protocol.allocation.distances import position
 from swarm_consensus.features.tasks.protocol.allocation.values import Worker
 from swarm_consensus.features.tasks.protocol.control_values import (
-    CONTROL_FORMAT,
     OrderProgress,
     OrderState,
     RobotAction,
@@ -86,8 +85,6 @@ class WorkerDirectives:
         self, worker: Worker | None, worker_alive: bool, now_ns: int, outputs: list[Output]
     ) -> None:
         """Do what is due."""
-        if self._state.format < CONTROL_FORMAT:
-            return
         self.follow_log(outputs)
         self._end_work(worker, now_ns, outputs)
         directive = self._wanted()

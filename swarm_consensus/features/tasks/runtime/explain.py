@@ -15,7 +15,6 @@ from swarm_consensus.features.tasks.protocol.absence import absence
 from swarm_consensus.features.tasks.protocol.explainer import WorkExplainer
 from swarm_consensus.features.tasks.protocol.itinerary import PICKUP
 from swarm_consensus.features.tasks.protocol.operations import TaskResult
-from swarm_consensus.features.tasks.protocol.roster import ROSTER_FORMAT
 from swarm_consensus.features.tasks.protocol.state import with_tasks
 from swarm_consensus.features.tasks.runtime.distances import distances_of, fleet_distances
 from swarm_consensus.features.tasks.runtime.repeats import possible_repeats
@@ -34,13 +33,11 @@ def explainer(core: Core, now_ns: int) -> WorkExplainer:
         now_ms=state.keyvalue.leases.time_ms,
         alive={core.config.robot, *core.members.alive(now_ns)},
         members=core.log_members.robots,
-        complete=state.format >= ROSTER_FORMAT,
         distances=fleet_distances(core),
         aging_ms=core.config.of(TaskSettings).aging_ns // MILLISECOND,
         repeats=possible_repeats(state),
         controls=state.controls,
         position_of=core.shared(FloorState).position_of,
-        behaviour=core.behaviour,
     )
 
 
@@ -72,7 +69,7 @@ def with_warning(core: Core, kind: OperationKind) -> OperationKind:
 def carrier_absence(core: Core, task: str) -> str:
     """Return that the robot of a transport is away from where it awaits a confirmation, or ''."""
     state = with_tasks(core.state)
-    if not (core.behaviour.confirms_at_place and state.controls.is_held_back(state.tasks, task)):
+    if not state.controls.is_held_back(state.tasks, task):
         return ''
     trip = state.tasks.itineraries[task]
     return absence(state.roster, trip, core.shared(FloorState).position_of(trip.carrier))

@@ -55,9 +55,7 @@ class _Page:
 
     def _explain_some(self, work: WorkExplainer) -> None:
         book = with_tasks(self._core.state).tasks
-        count = len(self.names_left)
-        if self._core.behaviour.explains_tasks_in_steps:
-            count = min(count, 1 + STEP_PAIRS // (1 + len(work.workers)))
+        count = min(len(self.names_left), 1 + STEP_PAIRS // (1 + len(work.workers)))
         with distances_of(self._core).limited(EXPLAIN_STEPS):
             for _ in range(count):
                 name = self.names_left.popleft()

@@ -54,9 +54,8 @@ from swarm_consensus.features.tasks.messages import (
     WorkerUpdate,
 )
 from swarm_consensus.features.tasks.protocol.allocation.messages import Bids, Message
-from swarm_consensus.features.tasks.protocol.control_values import CONTROL_FORMAT, ControlResult
+from swarm_consensus.features.tasks.protocol.control_values import ControlResult
 from swarm_consensus.features.tasks.protocol.record import TaskRecord
-from swarm_consensus.features.tasks.protocol.roster import ROSTER_FORMAT
 from swarm_consensus.features.tasks.protocol.state import with_tasks
 from swarm_consensus.features.tasks.runtime.bidding import TaskBidding
 from swarm_consensus.features.tasks.runtime.claims import TaskClaims
@@ -193,8 +192,7 @@ class TaskFeature(Feature):
 
     def _take_over_book(self, outputs: list[Output]) -> None:
         """Reconcile the local task state with the book."""
-        if self._state.format >= CONTROL_FORMAT:
-            self._follow_controls(outputs)
+        self._follow_controls(outputs)
         live = self._state.tasks.live
         if not live and self.dormant and not self._descriptions.watching:
             return
@@ -270,8 +268,7 @@ class TaskFeature(Feature):
             return 1
         if self._pages.busy or not self._bidding.offers.complete:
             return 1
-        # Earlier releases woke in every tick while they held a task; their recordings must replay.
-        if holds_tasks and (not available or self._state.format < ROSTER_FORMAT):
+        if holds_tasks and not available:
             return 1
         due_ns = now_ns + POLL_NS
         if not available:
@@ -298,7 +295,7 @@ class TaskFeature(Feature):
             self._watch_duty(now_ns, outputs)
         if not self._core.log_writer.paused_by_full_disk and not self._can_rest(now_ns):
             self._carry_out(ticked, now_ns, outputs)
-            if ticked and self._work.held and self._state.format >= ROSTER_FORMAT:
+            if ticked and self._work.held:
                 self._rest_until_ns = now_ns + POLL_NS
 
     def _can_rest(self, now_ns: int) -> bool:

@@ -35,8 +35,7 @@ class TaskHandover:
         self._state = with_tasks(core.state)
         self._work = work
         self._distances = distances_of(core)
-        gain_ns = core.config.of(TaskSettings).handover_gain_ns
-        self._gain_s = gain_ns / SECOND if core.behaviour.hands_over_tasks else 0.0
+        self._gain_s = core.config.of(TaskSettings).handover_gain_ns / SECOND
         self._due_ns = 0
         # Since when each robot has been seen without a task.
         self._free_since_ns: dict[str, int] = {}

@@ -16,7 +16,7 @@ from swarm_consensus.core.runtime.findings import acknowledged
 from swarm_consensus.core.runtime.own_record import OwnRecord
 from swarm_consensus.features.tasks.finding_kinds import LOAD_UNKNOWN
 from swarm_consensus.features.tasks.manifest import LOAD_KEY, MANIFEST, NEW_DISK_KEY
-from swarm_consensus.features.tasks.protocol.itinerary import DISOWNED, ITINERARY_FORMAT
+from swarm_consensus.features.tasks.protocol.itinerary import DISOWNED
 from swarm_consensus.features.tasks.protocol.state import with_tasks
 from swarm_consensus.features.tasks.runtime.records import KeptLoad, LoadUnchecked
 
@@ -34,9 +34,7 @@ class LoadMemory:
         self._state = with_tasks(core.state)
         self._load: OwnRecord[KeptLoad] = OwnRecord(core, MANIFEST, LOAD_KEY)
         self._unchecked: OwnRecord[LoadUnchecked] = OwnRecord(core, MANIFEST, NEW_DISK_KEY)
-        has_no_history = (
-            core.boot.disk_is_new and self._load.value is None and core.behaviour.distrusts_new_disk
-        )
+        has_no_history = core.boot.disk_is_new and self._load.value is None
         self.is_new = has_no_history or self._unchecked.value is not None
 
     @property
@@ -54,7 +52,7 @@ class LoadMemory:
             task,
             self._core.boot.swarm,
         )
-        if is_stored or not self._core.behaviour.stores_load:
+        if is_stored:
             return True
         return self._load.store(KeptLoad(task, self._core.boot.swarm, self._state.index))
 
@@ -64,8 +62,7 @@ class LoadMemory:
         task = state.tasks.loads.get(self._robot, '')
         if self.is_new and caught_up and (not task or self._awaits_person(task)):
             self.is_new = False
-        if state.format >= ITINERARY_FORMAT:
-            self._unchecked.store(LoadUnchecked() if self.is_new else None)
+        self._unchecked.store(LoadUnchecked() if self.is_new else None)
         kept = self._load.value
         if self.unknown_load:
             if acknowledged(state.keyvalue, LOAD_UNKNOWN.code, self._robot) >= generation_start(

@@ -13,18 +13,8 @@ from swarm_consensus.features.tasks.messages import (
     TasksResponse,
 )
 from swarm_consensus.features.tasks.protocol.allocation.values import ID_CHARACTERS_MAX
-from swarm_consensus.features.tasks.protocol.control_values import (
-    CONTROL_FORMAT,
-    AddTaskWithTerms,
-    ConfirmStep,
-)
-from swarm_consensus.features.tasks.protocol.itinerary import (
-    ITINERARY_FORMAT,
-    PRIORITY_FORMAT,
-    AddTaskWithPlaces,
-    ItineraryOperation,
-    ResolveTransport,
-)
+from swarm_consensus.features.tasks.protocol.control_values import AddTaskWithTerms, ConfirmStep
+from swarm_consensus.features.tasks.protocol.itinerary import AddTaskWithPlaces, ResolveTransport
 from swarm_consensus.features.tasks.protocol.operations import AddTaskAtObject, AddTaskWithData
 from swarm_consensus.features.tasks.protocol.state import with_tasks
 from swarm_consensus.features.tasks.runtime.commands import (
@@ -38,9 +28,6 @@ from swarm_consensus.features.tasks.runtime.explain import confirmation_refusal,
 
 # Maximum number of tasks per page.
 RECORDS_MAX = 1_000
-NEEDS_UPDATE = (
-    '{} need format {}: update the robots of older releases, or wait until all robots have started'
-)
 # The kind of command for each operation; `TASKS` for the others.
 _KINDS: dict[type, OperationKind] = {
     AddTaskWithData: TASKS_WITH_DATA,
@@ -62,7 +49,7 @@ def propose_change(
     """
     operation = request.operation
     kind = with_warning(core, _KINDS.get(type(operation), TASKS))
-    reason = _format_refusal(core, operation) or _content_refusal(core, operation) or refusal
+    reason = _content_refusal(core, operation) or refusal
     # A retry gets the result of its first attempt.
     if isinstance(operation, ConfirmStep) and not core.state.is_duplicate(request.request_id):
         reason = reason or confirmation_refusal(core, operation.task)
@@ -94,22 +81,6 @@ def size_refusal(core: Core, data: bytes) -> str:
     if len(data) > size_max:
         return f'the data has {len(data)} bytes, value_bytes_max allows {size_max}'
     return ''
-
-
-def _format_refusal(core: Core, operation: TaskChange) -> str:
-    """Return why the swarm's format is too old for an operation, or ''."""
-    if isinstance(operation, AddTaskWithTerms | ConfirmStep):
-        features = 'confirmations and tasks for one robot'
-        needed_format = CONTROL_FORMAT
-    elif isinstance(operation, AddTaskWithPlaces) and operation.priority:
-        features = 'priorities'
-        needed_format = PRIORITY_FORMAT
-    elif isinstance(operation, ItineraryOperation):
-        features = 'transports, location names and headings'
-        needed_format = ITINERARY_FORMAT
-    else:
-        return ''
-    return NEEDS_UPDATE.format(features, needed_format) if core.state.format < needed_format else ''
 
 
 def read_tasks(core: Core, request: TasksRequest) -> TasksResponse:

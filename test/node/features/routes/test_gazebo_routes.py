@@ -58,8 +58,7 @@ def gaps(world):
 async def decided(ask, world):
     """Repeat a request, with the same id if it changes something, until it is decided."""
     while (outcome := await ask()).status is not Status.DECIDED:
-        # A robot that has just started refuses transports until it knows the swarm's format.
-        assert outcome.status is not Status.REFUSED or 'format' in outcome.reason, outcome
+        assert outcome.status is not Status.REFUSED, outcome
         await world.run(0.5)
     return outcome
 

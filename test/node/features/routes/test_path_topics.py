@@ -10,7 +10,6 @@ import pytest
 from swarm_testing.doctor_fleet import Fleet
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
-from swarm_testing.released import FIFTH_RELEASE, FOURTH_RELEASE, THIRD_RELEASE, sources_of
 
 from swarm_consensus import msg
 from swarm_consensus.client import HeldPath, RoutePhase, SwarmClient
@@ -101,30 +100,6 @@ def test_a_driver_survives_invalid_values_and_restarts(processes, tmp_path, repo
     run_example(processes)
 
 
-@pytest.mark.every_third_run
-def test_no_path_is_held_until_an_old_robot_is_updated(processes, tmp_path, repository):
-    fleet = fleet_of(2, processes, tmp_path, repository)
-    fleet.start(1)
-    fleet.start(2, environment=sources_of(THIRD_RELEASE, repository, tmp_path / 'old'))
-    fleet.wait()
-    fleet.put()
-
-    async def wait_for_update():
-        async with SwarmClient.connect('robot_1', timeout=WAIT_S) as client:
-            number = await client.routes.set_goal(GOAL)
-            held = await held_path_when(client, lambda held: held.goal == number)
-            assert (held.phase, held.floor) == (None, ()) and 'need format' in held.reason
-            assert (
-                'need format' in (await client.routes.set_manual('robot_1', timeout=WAIT_S)).reason
-            )
-            fleet.nodes['robot_2/consensus_node'].kill()
-            fleet.start(2)
-            await held_path_when(client, lambda held: held.points)
-
-    asyncio.run(wait_for_update())
-    run_example(processes)
-
-
 class Driver:
     """Moves a point along the held path of a robot."""
 
@@ -146,46 +121,44 @@ class Driver:
 
 
 @pytest.mark.every_third_run
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('release', [FOURTH_RELEASE, FIFTH_RELEASE])
-def test_a_released_robot_makes_way_for_wide_floor(processes, tmp_path, repository, release):
+def test_a_robot_makes_way_for_wide_floor(processes, tmp_path, repository):
     fleet = fleet_of(2, processes, tmp_path, repository)
     fleet.start(1)
-    fleet.start(2, environment=sources_of(release, repository, tmp_path / 'old'))
+    fleet.start(2)
     fleet.wait()
 
-    async def share(new_client, old_client):
-        new, old = Driver(new_client, (3.5, 4.0), 0.5), Driver(old_client, (2.0, 1.5), 0.0)
-        watchers = [asyncio.create_task(each.watch()) for each in (new, old)]
+    async def share(wide_client, narrow_client):
+        wide, narrow = Driver(wide_client, (3.5, 4.0), 0.5), Driver(narrow_client, (2.0, 1.5), 0.0)
+        watchers = [asyncio.create_task(each.watch()) for each in (wide, narrow)]
 
         async def drive(holds):
             while not holds():
-                await asyncio.gather(new.step(), old.step(), asyncio.sleep(0.05))
-                assert math.dist(new.at, old.at) > 1.45
+                await asyncio.gather(wide.step(), narrow.step(), asyncio.sleep(0.05))
+                assert math.dist(wide.at, narrow.at) > 1.45
 
         def at_goal(driver, number):
             return (driver.held.goal, driver.held.phase) == (number, RoutePhase.ARRIVED)
 
-        await drive(lambda: new.held.phase is old.held.phase is RoutePhase.PARKED)
-        # The goal is clear of the old robot by its own clearance, but not by the wider one.
-        x, y = parked = old.at
+        await drive(lambda: wide.held.phase is narrow.held.phase is RoutePhase.PARKED)
+        # The goal is clear of the narrow robot by its own clearance, but not by the wider one.
+        x, y = parked = narrow.at
         goal = (x + 1.2 if x < 3.5 else x - 1.2), y
-        number = await new.routes.set_goal(goal)
-        await drive(lambda: at_goal(new, number))
-        assert old.at != parked and new.held.leeway > 0.5
-        await new.routes.set_goal((5.0, 6.0))
-        number = await old.routes.set_goal(goal)
-        await drive(lambda: at_goal(old, number))
+        number = await wide.routes.set_goal(goal)
+        await drive(lambda: at_goal(wide, number))
+        assert narrow.at != parked and wide.held.leeway > 0.5
+        await wide.routes.set_goal((5.0, 6.0))
+        number = await narrow.routes.set_goal(goal)
+        await drive(lambda: at_goal(narrow, number))
         for each in watchers:
             each.cancel()
 
     async def connect():
         async with (
-            SwarmClient.connect('robot_1', timeout=WAIT_S) as new_client,
-            SwarmClient.connect('robot_2', timeout=WAIT_S) as old_client,
+            SwarmClient.connect('robot_1', timeout=WAIT_S) as wide_client,
+            SwarmClient.connect('robot_2', timeout=WAIT_S) as narrow_client,
             asyncio.timeout(3 * WAIT_S),
         ):
-            await share(new_client, old_client)
+            await share(wide_client, narrow_client)
 
     asyncio.run(connect())
 

@@ -19,7 +19,6 @@ from swarm_testing.keyed_swarm import swarm_keys, write_keys_section
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
 from swarm_testing.polling import until, until_decided
-from swarm_testing.released import THIRD_RELEASE, sources_of
 from swarm_testing.robot_processes import RobotProcesses
 from tf2_msgs.msg import TFMessage
 from vision_msgs.msg import Detection3D, Detection3DArray, ObjectHypothesisWithPose
@@ -200,23 +199,3 @@ def test_station_needs_rights_and_answers_under_the_name_of_its_key(processes, t
     with ExitStack() as stack:
         stations = (BareStation(described, x, swarm_keys(*members)[x]) for x in members[1])
         with_sensors(use(*(stack.enter_context(closing(x)) for x in stations)), scan=False)
-
-
-@pytest.mark.every_third_run
-def test_search_is_refused_until_the_last_robot_is_updated(processes, repository, tmp_path):
-    robots = RobotProcesses(processes, 2, {'objects': True}, steady=False)
-    new = {'site_map': str(tmp_path / 'floor.yaml'), 'second_look': True}
-    robots.start('robot_1', new)
-    robots.start('robot_2', environment=sources_of(THIRD_RELEASE, repository, tmp_path / 'old'))
-
-    async def use():
-        async with SwarmClient.connect('robot_1', timeout=WAIT_S) as client:
-            await until_decided(lambda: client.put('before', '1'))
-            assert 'is not updated' in await verb('search --for cup', 1)
-            robots['robot_1'].wait_for_output('no robot takes a second look')
-            await until_decided(lambda: client.put('after', '1'))
-            assert robots['robot_2'].interrupt() == 0
-            robots.start('robot_2', new)
-            await until_decided(lambda: client.search.start('cup', request_id='start'))
-
-    asyncio.run(use())

@@ -9,11 +9,10 @@ from swarm_testing.browser import console_page, keep_screenshot
 from swarm_testing.dashboard import Served
 from swarm_testing.patience import WAIT_S
 from swarm_testing.polling import until
-from swarm_testing.released import THIRD_RELEASE, sources_of
 from swarm_testing.robot_processes import LONG_DUTY, RobotProcesses
 
 from swarm_consensus.cli.main import main
-from swarm_consensus.client import DutyReason, Status, SwarmClient
+from swarm_consensus.client import DutyReason, SwarmClient
 from swarm_consensus.core.client import service_calls
 from swarm_consensus.features.agents.assistant.tools import SwarmTools
 from swarm_consensus.views.live.listener import Listener
@@ -85,17 +84,3 @@ def test_verbs_tools_and_views_explain_tasks_and_a_python_worker(processes, caps
 
     with Listener() as listener:
         asyncio.run(serve_and_run(listener))
-
-
-def test_a_release_without_explanations_still_lists_tasks(processes, repository, tmp_path, capsys):
-    old = sources_of(THIRD_RELEASE, repository, tmp_path / 'old')
-    RobotProcesses(processes, 1).start('robot_1', environment=old)
-
-    async def explain():
-        async with SwarmClient.connect('robot_1', timeout=WAIT_S) as swarm:
-            return await swarm.tasks.explain(timeout=WAIT_S)
-
-    found = asyncio.run(explain())
-    assert found.status is Status.UNKNOWN and 'older release' in found.reason
-    assert main(ADD) == main(['tasks', 'list', *ROBOT]) == 0
-    assert capsys.readouterr().out == 'OPEN      boiler  -\n'

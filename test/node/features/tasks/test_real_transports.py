@@ -1,19 +1,17 @@
-"""Transports with real processes: through nav_worker, and beside a robot of an older release."""
+"""Transports with real processes, through nav_worker."""
 
 from __future__ import annotations
 
-import pytest
 from rclpy.parameter import Parameter
 from std_msgs.msg import String
 from swarm_testing.nav_robot import Body, FaultyNavigator
 from swarm_testing.node_probe import NodeProbe
-from swarm_testing.released import THIRD_RELEASE, sources_of
 from swarm_testing.robot_processes import LONG_DUTY, RobotProcesses
 
 from swarm_consensus.client import Status
 from swarm_consensus.features.tasks.worker.nav_worker import NavWorker
 from swarm_consensus.msg import Task, TaskItinerary, TaskOrder, TaskPlace
-from swarm_consensus.srv import AddTask, AddTaskWithPlaces, ExplainWork, ResolveTransport
+from swarm_consensus.srv import AddTaskWithPlaces, ExplainWork, ResolveTransport
 
 PLACES = [TaskPlace(x=1.5, location='inbound'), TaskPlace(x=3.0, location='shelf')]
 TRANSPORT = AddTaskWithPlaces.Request(
@@ -63,21 +61,3 @@ def test_nav_worker_works_at_both_ends_of_a_transport(processes):
         probe.wait_for(worker.leave())
         worker.end()
         worker.destroy_node()
-
-
-@pytest.mark.every_third_run
-def test_transports_are_refused_until_an_old_robot_is_updated(processes, repository, tmp_path):
-    robots = RobotProcesses(processes, 2)
-    robots.start('robot_1')
-    robots.start('robot_2', environment=sources_of(THIRD_RELEASE, repository, tmp_path / 'old'))
-    with NodeProbe('/robot_1') as probe:
-        plain = AddTask.Request(task=Task(task='plain'), request_id='plain')
-        call(probe, AddTask, 'add_task', plain, decided)
-        answer = call(probe, AddTaskWithPlaces, 'add_task_with_places', TRANSPORT)
-        assert answer.status == Status.REFUSED and 'update the robots' in answer.reason
-        urgent = AddTaskWithPlaces.Request(task=Task(task='u'), places=[TaskPlace()], priority=1)
-        answer = call(probe, AddTaskWithPlaces, 'add_task_with_places', urgent)
-        assert answer.status == Status.REFUSED and 'priorities need format 22' in answer.reason
-        robots.kill(['robot_2'])
-        robots.start('robot_2')
-        call(probe, AddTaskWithPlaces, 'add_task_with_places', TRANSPORT, decided)

@@ -12,7 +12,6 @@ from swarm_testing.http_api import POINT, Api
 from swarm_testing.keyed_swarm import OPERATOR, write_keys_section
 from swarm_testing.monitoring import free_ports
 from swarm_testing.polling import wait_until
-from swarm_testing.released import FIFTH_RELEASE, sources_of
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_processes import shared_processes
 
@@ -137,14 +136,12 @@ def test_callers_and_findings_are_recorded_and_outlive_their_robot(processes, tm
 
 
 @pytest.mark.every_third_run
-def test_station_is_recorded_and_an_older_robot_takes_its_orders(tmp_path, pytestconfig):
-    older = sources_of(FIFTH_RELEASE, pytestconfig.rootpath, tmp_path / 'older')
+def test_station_is_recorded(tmp_path):
     with shared_processes(tmp_path) as group, reserve_domain_id() as domain:
         text = PRIVATE.format(domain=os.environ['ROS_DOMAIN_ID'])
         keys = write_keys_section(tmp_path, 'callers', ['r1', 'r2', 'r3'])
         robots = RobotProcesses.from_text(group, tmp_path, text + keys)
-        robots.start_all(['r1', 'r2'])
-        robots.start('r3', environment=older)
+        robots.start_all()
         robots.wait_for_quorum()
         command = [sys.executable, '-m', 'swarm_consensus.cli.main', 'station']
         command += [str(tmp_path / 'swarm.yaml'), '--name', OPERATOR, '--domain', str(domain)]
@@ -152,8 +149,6 @@ def test_station_is_recorded_and_an_older_robot_takes_its_orders(tmp_path, pytes
         station.wait_for_output('mirrors r1, r2, r3')
         with pytest.MonkeyPatch.context() as patch:
             patch.setenv('ROS_DOMAIN_ID', str(domain))
-            add_with_verb('older_1', 'r3')
-            add_with_verb('older_2', 'r3')
             add_with_verb('verb', 'r1')
             call(AddTask, '/r1/add_task', task=Task(task='plain'))
             swarm('stop', '--robot', 'r1', '--timeout', '1')

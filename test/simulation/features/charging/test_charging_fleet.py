@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -105,17 +104,6 @@ def test_three_robots_share_one_charger_through_a_kill_a_split_and_a_restart(rig
     assert not (shift.failed or (right_of_way and fleet.floor.robot_contacts))
     for name in swarm.robots:
         assert shift.charging(name).meter.measured_m == pytest.approx(110, rel=0.2)
-
-
-def test_charging_needs_no_newer_format():
-    shift = ChargingShift(right_of_way=False, start=0.25)
-    world = shift.swarm.world
-    shift.fleet.power_off('robot_3')
-    world.configure('robot_3', lambda config: replace(config, format_max=17))
-    shift.fleet.power_on('robot_3')
-    shift.run(60, lambda: shift.on_power)
-    assert world.runtime('robot_3').state.format <= 17
-    assert world.runtime('robot_3').state.keyvalue.get('charging/chargers/dock_1')
 
 
 @pytest.mark.slow

@@ -13,7 +13,7 @@ from swarm_consensus.features.missions.messages import MissionRequest
 from swarm_consensus.features.missions.protocol.operations import BeginMission
 from swarm_consensus.features.site.graph.waypoints import CORRIDOR
 from swarm_consensus.features.stop.messages import ReleaseRequest, StopRequest
-from swarm_consensus.features.tasks.protocol.control_values import OrderRobot, ParkAll, RobotAction
+from swarm_consensus.features.tasks.protocol.control_values import OrderRobot, RobotAction
 from swarm_consensus.simulation.probe import Probe
 
 CHARGER = 'dock: {at: [0.7, 7.0], charger: true}'
@@ -173,20 +173,6 @@ def test_mission_keeps_its_robot_while_all_park_and_starts_no_step():
     assert depot.park_all(False)
     assert depot.run(60, lambda: not depot.state.missions.running)
     assert {row.status.name for row in depot.state.missions.rows()} == {'COMPLETED'}
-
-
-def test_controls_are_refused_while_an_older_release_would_ignore_them():
-    depot = Depot(2, consensus='format_max: 25')
-    assert not depot.park_all() and not depot.order('robot_1', 'OUT_OF_SERVICE')
-    assert not depot.add('tray', 'west_1', 'west_2', confirm_pickup=True)
-    assert 'format 26' in depot.listing().reason
-    depot.restart('robot_1', consensus='')
-    depot.run(20)
-    assert not depot.change(ControlRequest, ParkAll(True), robot='robot_1')
-    assert depot.add('plain', 'west_1') and depot.finishes('plain')
-    depot.restart('robot_2', consensus='')
-    assert depot.run(60, lambda: depot.state.format >= 26)
-    assert depot.park_all() and arrives(depot, 'robot_1', 'robot_2')
 
 
 @produces('worker-silent')

@@ -7,14 +7,12 @@ import pytest
 from swarm_testing.depot import TIMEOUT_NS, Depot
 
 from swarm_consensus.features.controls.messages import ControlRequest
-from swarm_consensus.features.dispatch.manifest import FORMAT
 from swarm_consensus.features.dispatch.messages import (
     NAME_IN_USE,
     DispatchRequest,
     PageKind,
     WorkReadRequest,
 )
-from swarm_consensus.features.dispatch.protocol.dates import DATES_FORMAT
 from swarm_consensus.features.dispatch.protocol.table import DispatchTable
 from swarm_consensus.features.missions.messages import MissionRequest
 from swarm_consensus.features.missions.protocol.operations import Signal
@@ -107,13 +105,11 @@ def test_dates_hold_although_the_fleet_was_off_and_one_clock_is_wrong():
     assert not depot.state.of(DispatchTable).dated
 
 
-def test_clocks_that_are_behind_delay_no_date_and_older_formats_refuse_it():
+def test_clocks_that_are_behind_delay_no_date():
     depot = Depot(1)
     depot.swarm.clock_errors_s['robot_1'] = -86400
     dispatch(depot, 'a', dated(depot, opens_at=20))
     assert depot.finishes('a', 80)
-    old = Depot(1, consensus=f'format_max: {DATES_FORMAT - 1}')
-    assert f'format {DATES_FORMAT}' in dispatch(old, 'a', dated(old, opens_at=20)).reason
 
 
 def test_absolute_times_count_from_the_clock_of_the_first_request():
@@ -140,13 +136,3 @@ def test_absolute_times_count_from_the_clock_of_the_first_request():
         assert reason in dispatch(depot, 'b', order | change).reason
     assert dispatch(depot, 'b', order | {'opens_at': '0001-01-01T00:00:00+12:00'}).index
     assert depot.finishes('b')
-
-
-def test_dispatch_is_refused_until_the_last_robot_is_updated():
-    depot = Depot(2, consensus=f'format_max: {FORMAT - 1}')
-    depot.restart('robot_1', consensus='')
-    depot.run(20)
-    assert f'format {FORMAT}' in dispatch(depot, 'a', {'at': 'west_1'}, robot='robot_1').reason
-    depot.restart('robot_2', consensus='')
-    assert depot.run(60, lambda: depot.state.format >= FORMAT)
-    assert dispatch(depot, 'a', {'at': 'west_1'}).index and depot.finishes('a')

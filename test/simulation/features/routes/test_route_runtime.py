@@ -439,23 +439,15 @@ def test_after_a_restore_or_recovery_no_robot_moves_until_all_are_accounted_for(
 
 @pytest.mark.slow
 @pytest.mark.every_third_run
-def test_routes_are_refused_until_all_robots_have_their_format():
-    def old(config):
+def test_leader_without_right_of_way_writes_the_progress_of_the_others():
+    def off_on_c(config):
         off = config.having(replace(config.of(SiteSettings), right_of_way=False))
-        return replace(off, format_max=20) if config.robot == C else config
+        return off if config.robot == C else config
 
-    floor = Floor(old)
-    floor.swarm.world.put(A, TaskRequest(0, AddTask(Task('near', 4.0, 4.8)), '', 5 * SECOND))
+    floor = Floor(off_on_c)
     floor.swarm.run(30)
-    assert 'format 21' in floor.fleet.robots[A].worker.refusal(floor.world.now_ns).text
-    assert 'format 21' in floor.request(A, AREA).reason and not floor.rows()
-    assert floor.state().tasks.records()[0].status is TaskStatus.DONE
     assert any('site.right_of_way is false' in each.text for each in floor.fleet.findings())
 
-    # A leader that has right of way off still writes the progress of the others.
-    floor.world.configure(C, lambda config: replace(config, format_max=0))
-    floor.fleet.power_off(C)
-    floor.fleet.power_on(C)
     floor.fleet.floor.bodies.remove(floor.fleet.robots[C].body)
     while (leader := floor.swarm.simulation.run_until_led()) != C:
         floor.world.stall(leader)

@@ -13,7 +13,6 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.features.search.protocol.operations import GiveAnswer
 from swarm_consensus.features.search.protocol.rows import QuestionPhase
-from swarm_consensus.features.search.protocol.scores import SCORES_FORMAT
 from swarm_consensus.features.tasks.messages import TaskRequest, TaskResponse
 from swarm_consensus.features.tasks.protocol.allocation.values import Task
 from swarm_consensus.features.tasks.protocol.operations import AddTask
@@ -211,10 +210,8 @@ def test_answer_holds_for_a_new_weak_track_but_not_for_another_object(tmp_path):
         assert shown(searchers, 'robot_1') == expected
 
 
-@pytest.mark.parametrize('is_old_format', [False, True])
-def test_decided_object_that_one_viewpoint_misses_is_found_again(tmp_path, is_old_format):
-    more = f'format_max: {SCORES_FORMAT - 1}' if is_old_format else ''
-    searchers = watching(tmp_path, from_the_start(0.6, {'crate': 0.95}), more=more)
+def test_decided_object_that_one_viewpoint_misses_is_found_again(tmp_path):
+    searchers = watching(tmp_path, from_the_start(0.6, {'crate': 0.95}))
     assert settled(searchers).phase is QuestionPhase.DECIDED
     searchers.swarm.run(3)
     searchers.place('robot_1', 2, 4)
@@ -223,9 +220,8 @@ def test_decided_object_that_one_viewpoint_misses_is_found_again(tmp_path, is_ol
     )
     searchers.until(lambda: not searchers.scouts['robot_1'].sharing.sightings(), 30)
     searchers.swarm.run(25)
-    assert mapped(searchers) == ([] if is_old_format else [('crate', True)])
+    assert mapped(searchers) == [('crate', True)]
     assert settled(searchers).phase is QuestionPhase.DECIDED
-    assert (searchers.scouts['robot_1']._state.scores is None) == is_old_format
 
 
 def test_scores_of_two_robots_decide_together(tmp_path):

@@ -136,15 +136,6 @@ def test_search_continues_from_a_backup(tmp_path):
 
 
 @pytest.mark.slow
-@produces('second-look-inactive')
-def test_older_format_refuses_searches_and_reports_second_looks(tmp_path):
-    searchers = Searchers(tmp_path, robots=1, more='second_look: true, format_max: 22', **ROOM)
-    assert 'need format 23' in searchers.change(SearchOrder()).reason
-    searchers.until(searchers.fleet.findings, 45)
-    assert [each.code for each in searchers.fleet.findings()] == ['second-look-inactive']
-
-
-@pytest.mark.slow
 @pytest.mark.every_third_run
 def test_search_leaves_a_closed_room_until_it_is_reopened(tmp_path):
     world = Searchers(tmp_path, robots=2, right_of_way=True)

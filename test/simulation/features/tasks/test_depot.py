@@ -166,12 +166,9 @@ def test_robots_that_are_put_too_near_to_part_safely_stay():
 
 @pytest.mark.every_third_run
 @pytest.mark.rotate(1)
-@pytest.mark.parametrize(
-    ('down_s', 'resolution', 'consensus'),
-    [(2, 'AT_PICKUP', ''), (45, 'ON_ROBOT', 'format_max: 24')],
-)
-def test_spare_vouches_for_neither_the_load_nor_the_floor(down_s, resolution, consensus):
-    depot = Depot(3, starts=ONE_WEST_TWO_EAST, consensus=consensus)
+@pytest.mark.parametrize(('down_s', 'resolution'), [(2, 'AT_PICKUP'), (45, 'ON_ROBOT')])
+def test_spare_vouches_for_neither_the_load_nor_the_floor(down_s, resolution):
+    depot = Depot(3, starts=ONE_WEST_TWO_EAST)
     carry(depot, 'pallet', 'west_1', 'east_3')
     depot.fleet.power_off('robot_1')
     depot.run(down_s)

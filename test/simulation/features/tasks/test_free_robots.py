@@ -16,8 +16,7 @@ def holders(depot, task):
 
 @pytest.mark.parametrize(('gain', 'carrier'), [(5, 'robot_2'), (60, 'robot_1'), (0, 'robot_1')])
 def test_approach_moves_to_a_robot_that_becomes_free_much_nearer(gain, carrier):
-    # With `format_max`, the log has only what release 0.4 reads.
-    depot = Depot(2, starts=APART, consensus=f'tasks_handover_gain: {gain}, format_max: 24')
+    depot = Depot(2, starts=APART, consensus=f'tasks_handover_gain: {gain}')
     reports = []
     depot.on_report = lambda robot, report: reports.append((robot, report.task, report.kind))
     depot.add('look', 'east_1', work=1)

@@ -119,13 +119,6 @@ def test_only_less_urgent_robots_give_way_and_only_for_a_while():
     assert copy.tasks.itineraries['b'].priority == 3
 
 
-@pytest.mark.slow
-def test_priority_is_refused_while_a_robot_has_an_older_format():
-    site = Carriers(own={'r1': {'format_max': 21}})
-    assert 'priorities need format 22: update' in site.add('urgent', priority=1).reason
-    assert site.add('plain').result and list(site.state.tasks.itineraries) == ['plain']
-
-
 @pytest.mark.parametrize('priority', [-1, 10, 1.5, True])
 def test_invalid_priority_is_rejected(priority):
     with pytest.raises(ValueError, match='give an integer 0..9'):

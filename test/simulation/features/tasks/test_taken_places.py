@@ -5,8 +5,6 @@ import math
 import pytest
 from swarm_testing.depot import Depot
 
-from swarm_consensus.core.base.behaviour import RELEASE_0_5
-from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.features.routes.messages import RouteRequest
 from swarm_consensus.features.routes.protocol.operations import SetManual
 from swarm_consensus.features.tasks.messages import ExplainRequest
@@ -97,24 +95,6 @@ def test_loaded_robot_does_not_queue_in_the_door_and_names_the_root():
     assert waiting.reason == 'it waits for robot_1 (robot_1: waits for a confirmation of tray)'
     assert confirm() and depot.finishes('crate') and depot.finishes('tray')
     assert not depot.fleet.floor.robot_contacts
-
-
-def test_robot_of_release_0_5_is_avoided_too(monkeypatch):
-    boot = RobotRuntime.__init__
-
-    def boot_first_as_released(runtime, config, *arguments, **options):
-        if config.robot == 'robot_1':
-            options['behaviour'] = RELEASE_0_5
-        boot(runtime, config, *arguments, **options)
-
-    monkeypatch.setattr(RobotRuntime, '__init__', boot_first_as_released)
-    depot = Depot(2, starts=STARTS)
-    assert depot.add('tray', 'west_1', 'west_3', confirm_pickup=True, robot='robot_1')
-    assert depot.run(30, lambda: is_at(depot, 'robot_1', 'west_1'))
-    assert depot.add('behind', 'west_1', 'west_2')
-    depot.run(5)
-    assert depot.add('other', 'west_3') and depot.finishes('other', 70)
-    assert depot.confirm('tray') and depot.finishes('behind')
 
 
 def test_robot_that_does_not_move_is_blocked_and_not_working():

@@ -351,12 +351,12 @@ def test_holder_charges_fully_while_another_robot_works_and_waits_for_the_next_t
 
 
 @pytest.mark.parametrize(
-    ('levels', 'options'),
-    [((0.1, 0.15), {}), ((0.05, 0.08, 0.9), {}), ((0.1, 0.15, 0.9), {'charge_fully': False})],
-    ids=['no other robot works', 'the next one is nearly empty', 'switched off'],
+    'levels',
+    [(0.1, 0.15), (0.05, 0.08, 0.9)],
+    ids=['no other robot works', 'the next one is nearly empty'],
 )
-def test_holder_makes_room_before_it_is_full(levels, options):
-    hall = Hall(1, *levels, **options)
+def test_holder_makes_room_before_it_is_full(levels):
+    hall = Hall(1, *levels)
     hall.run(10)
     hall.robots[0].level = 0.6
     assert hall.run(20)[:2] == ['', 'charging']

@@ -160,15 +160,6 @@ def test_goal_behind_a_closed_area_is_a_finding_until_it_is_reopened(settings):
 
 
 @pytest.mark.slow
-@produces('right-of-way-inactive')
-def test_right_of_way_that_is_not_in_force_is_a_finding(settings):
-    fleet = Fleet(settings, {}, format_max=20)
-    fleet.work(32)
-    assert 'format 21' in fleet.only('right-of-way-inactive').text
-    assert fleet.listing().status is Status.REFUSED
-
-
-@pytest.mark.slow
 def test_listing_without_a_quorum_says_that_it_may_be_stale(settings):
     fleet = Fleet(settings, {'r1': (0.6, 0.6)})
     fleet.work(4)

@@ -107,7 +107,7 @@ def test_a_swarm_without_schedules_loads_neither_their_runtime_nor_cron():
         ('@Daily', '0 0 * * *'),
     ],
 )
-def test_cron_is_stored_so_that_older_releases_read_it_correctly(given, meant):
+def test_cron_is_stored_without_macros_and_ranges_of_one_value(given, meant):
     assert spec(cron=given, mission='m').cron == meant
 
 

@@ -239,8 +239,8 @@ def test_replicas_need_no_cron_library(monkeypatch):
 
 @pytest.mark.slow
 @produces('schedules-inactive')
-def test_schedules_wait_for_their_format():
-    driver = ScheduleDriver(robots=[*robots_with(ROUND)[:2], robots_with('', 'format_max: 21')[2]])
+def test_robot_reports_schedules_that_only_its_own_file_has():
+    driver = ScheduleDriver(robots=[robots_with(ROUND)[0], *robots_with('')[1:]])
     driver.swarm.run_to(40)
-    assert not driver.tasks() and 'format 22' in driver.change('PAUSE').reason
-    assert 'format 22' in driver.findings('robot_1')['schedules-inactive']
+    assert not driver.tasks() and 'schedules-inactive' not in driver.findings('robot_2')
+    assert 'not in force' in driver.findings('robot_1')['schedules-inactive']

@@ -2,15 +2,11 @@
 
 import codecs
 import math
-import os
-import subprocess
-import sys
 
 import numpy as np
 from PIL import Image, ImageColor
 import pytest
 from swarm_testing.drawn_sites import both_ways, drawn, site_of, write_graph, write_map, write_swarm
-from swarm_testing.released import FIFTH_RELEASE, FOURTH_RELEASE, sources_of
 from swarm_testing.sized_fleets import MIR100
 
 from swarm_consensus.cli.main import main
@@ -207,21 +203,13 @@ def test_init_refuses_a_size_without_a_map(capsys):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.parametrize('world', ['two_rooms', 'warehouse'])
-@pytest.mark.parametrize('release', [FOURTH_RELEASE, FIFTH_RELEASE])
-def test_unchanged_site_has_the_released_hashes(repository, tmp_path, world, release):
-    file = repository / 'worlds' / world / 'swarm.yaml'
-    program = (
-        'import sys\n'
-        'from swarm_consensus.core.settings.swarm_file import load_swarm\n'
-        'from swarm_consensus.features.site.checks import site_settings\n'
-        'site = site_settings(load_swarm(sys.argv[1])).load()\n'
-        'print(site.digest, site.roadmap.digest, sys.modules[load_swarm.__module__].__file__)'
-    )
-    environment = os.environ | sources_of(release, repository, tmp_path)
-    released = subprocess.check_output([sys.executable, '-c', program, file], env=environment)
-    site = site_of(file)
-    *digests, source = released.decode().split(maxsplit=2)
-    assert source.startswith(str(tmp_path))
-    assert digests == [site.digest, site.roadmap.digest]
+@pytest.mark.parametrize(
+    ('world', 'digests'),
+    [
+        ('two_rooms', ('2714cdf7d15e', '35720ee62b49834f05083f3ca916e965')),
+        ('warehouse', ('455c5fb25814', 'ed9f1dff42cd35cd51bcef2eb558a169')),
+    ],
+)
+def test_unchanged_site_keeps_the_hashes_that_logs_store(repository, world, digests):
+    site = site_of(repository / 'worlds' / world / 'swarm.yaml')
+    assert (site.digest, site.roadmap.digest) == digests

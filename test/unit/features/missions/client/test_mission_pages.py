@@ -19,16 +19,15 @@ def report(name: str) -> MissionReport:
 class Robot:
     """Fake robot that lists missions by name and adds or removes some after each page."""
 
-    def __init__(self, count: int, *, earlier_release: bool = False) -> None:
+    def __init__(self, count: int) -> None:
         self.names = {f'm{number:05}' for number in range(count)}
         self.come: list[str] = []
         self.go: list[str] = []
         self.asked = 0
-        self._earlier_release = earlier_release
 
     async def page(self, first: int) -> MissionList:
         self.asked += 1
-        place = 0 if self._earlier_release else first - 1
+        place = first - 1
         names = sorted(self.names)
         found = tuple(report(name) for name in names[place : place + PAGE])
         self.names |= {*self.come}
@@ -63,7 +62,3 @@ def test_paging_misses_no_mission_during_concurrent_add_and_remove() -> None:
     robot = Robot(3500)
     robot.come = [f'a{number:05}' for number in range(1500)]
     assert read_all(robot) == sorted(robot.names - {*robot.come})
-
-
-def test_robot_of_older_release_returns_only_first_page() -> None:
-    assert len(read_all(Robot(3500, earlier_release=True))) == PAGE

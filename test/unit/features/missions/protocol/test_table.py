@@ -611,7 +611,7 @@ def test_restored_state_evolves_identically(seed: int) -> None:
             restore_state(second.state, image)
 
 
-def test_state_without_missions_keeps_legacy_image_format() -> None:
+def test_state_without_missions_has_the_shorter_image() -> None:
     log = Log()
     log.lease(1)
     assert type(log.state.image()).__name__ == 'StateImage'

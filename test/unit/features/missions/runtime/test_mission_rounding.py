@@ -15,9 +15,7 @@ from swarm_testing.mission_play import Play
 from swarm_testing.seeds import seeds
 from swarm_testing.virtual_swarm import VirtualSwarm
 
-from swarm_consensus.core.node.recording import KNOWN_FORMAT, settings_of
-from swarm_consensus.features.missions.node.recording import code_of, registry_from
-from swarm_consensus.features.missions.protocol.events import MissionStatus
+from swarm_consensus.features.missions.protocol.events import MissionStatus, Recorded
 from swarm_consensus.features.missions.runtime import feature
 from swarm_consensus.missions import Interpreter, Mission, MissionFunction, Registry
 
@@ -43,13 +41,17 @@ def single_step(step: Callable[[Mission, float], Any], x: float) -> MissionFunct
     return job
 
 
-def replays(recorded: MissionFunction, replayed: MissionFunction, exact: bool = False) -> bool:
-    play = Play(recorded)
+def history_of(function: MissionFunction) -> list[Recorded]:
+    play = Play(function)
     play.settle()
     assert not play.closed
     play.worker.close()
-    interpreter = Interpreter(replayed, 'm', exact=exact)
-    interpreter.advance(play.history)
+    return play.history
+
+
+def replays(recorded: MissionFunction, replayed: MissionFunction) -> bool:
+    interpreter = Interpreter(replayed, 'm')
+    interpreter.advance(history_of(recorded))
     interpreter.close()
     return interpreter.problem is None
 
@@ -58,7 +60,7 @@ def replays(recorded: MissionFunction, replayed: MissionFunction, exact: bool = 
 def test_command_may_differ_only_by_rounding(name: str) -> None:
     recorded = single_step(STEPS[name], 2.0)
     assert replays(recorded, single_step(STEPS[name], ROUNDED_TWO))
-    assert not replays(recorded, single_step(STEPS[name], ROUNDED_TWO), exact=True)
+    assert history_of(recorded) != history_of(single_step(STEPS[name], ROUNDED_TWO))
     assert not replays(recorded, single_step(STEPS[name], 2.002))
 
 
@@ -72,16 +74,7 @@ def test_rounded_input_does_not_excuse_another_command() -> None:
         assert not replays(recorded, single_step(step, ROUNDED_TWO))
 
 
-def test_only_recordings_of_earlier_releases_compare_exactly() -> None:
-    entry = 'swarm_testing.float_recordings:inspect_shelf'
-    settings = settings_of({'missions': [f'job={entry}']}) | code_of(Registry({'job': entry}))
-    assert not registry_from(settings).mission('job').exact
-    assert registry_from(settings | {KNOWN_FORMAT: 28}).mission('job').exact
-
-
-def after_failure_of_r1(
-    compute: Callable[[str], float], older: tuple[str, ...] = (), seed: int = 1
-) -> MissionDriver:
+def after_failure_of_r1(compute: Callable[[str], float], seed: int = 1) -> MissionDriver:
     """Return a swarm with one fingerprint of the code, whose worker r1 died in an activity."""
     equipped = {'r1'}
 
@@ -91,7 +84,7 @@ def after_failure_of_r1(
             await mission.wait_signal('go')
 
         code = {'job': job} if robot in equipped else {}
-        return Registry(code, {'drive': lambda context, given: given}, exact=robot in older)
+        return Registry(code, {'drive': lambda context, given: given})
 
     swarm = VirtualSwarm(seed=seed, missions=registry, mission_lease_ns=10**9)
     missions = MissionDriver(swarm)
@@ -118,11 +111,10 @@ def test_other_processor_repeats_the_activity_with_the_recorded_input() -> None:
     assert [job.input for _, _, job in missions.jobs] == [b'2.0', b'2.0']
 
 
-@pytest.mark.parametrize(('x', 'older'), [(7.0, ()), (ROUNDED_TWO, ('r2', 'r3'))])
-def test_halted_mission_resumes_when_its_robot_is_back(x, older, monkeypatch) -> None:
+def test_halted_mission_resumes_when_its_robot_is_back(monkeypatch) -> None:
     # The trial then takes several steps.
     monkeypatch.setattr(feature, 'REPLAY_EVENTS_MAX', 1)
-    missions = after_failure_of_r1(lambda robot: 2.0 if robot == 'r1' else x, older)
+    missions = after_failure_of_r1(lambda robot: 2.0 if robot == 'r1' else 7.0)
     missions.swarm.run_until(lambda: missions.status_of('m') is HALTED)
     missions.swarm.run(2.0)
     assert missions.row('m').epoch == 2, 'a failed trial must not lead to a claim'

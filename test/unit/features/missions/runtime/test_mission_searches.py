@@ -13,12 +13,7 @@ from swarm_consensus.core.state.snapshots import encode_state, restore_state
 from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.missions.engine.payload import pack
 from swarm_consensus.features.missions.engine.searches import read_search
-from swarm_consensus.features.missions.messages import (
-    MissionRequest,
-    MissionResponse,
-    MissionsRequest,
-    MissionsResponse,
-)
+from swarm_consensus.features.missions.messages import MissionRequest, MissionResponse
 from swarm_consensus.features.missions.protocol import bounds
 from swarm_consensus.features.missions.protocol.operations import (
     BeginMission,
@@ -142,17 +137,6 @@ def test_malformed_steps_do_not_enter_the_state(tmp_path):
     inputs = [None, {}, *([*good[:at], each, *good[at + 1 :]] for at, each in wrong)]
     site = Site(tmp_path, 'raw', inputs)
     assert site.end() == ['SearchRefused'] * len(inputs) and not site.searchers.table().count
-
-
-@pytest.mark.slow
-def test_step_waits_for_format_23_and_says_so(tmp_path):
-    site = Site(tmp_path, 'find', {}, more='format_max: 22')
-    assert (
-        'needs format 23'
-        in site.searchers.ask(MissionsRequest, MissionsResponse, 'm', '', 0, 1).missions[0].reason
-    )
-    site.tell(CancelMission('m', ''))
-    assert site.end() == 'CANCELLED' and not site.searchers.table().count
 
 
 def test_result_says_what_is_left_out_or_lost():

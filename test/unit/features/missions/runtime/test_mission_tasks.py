@@ -11,7 +11,6 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.raft.entry import Membership
 from swarm_consensus.core.recovery.founding import found_generation
 from swarm_consensus.core.recovery.generation import restored_generation
-from swarm_consensus.core.state.commands import TimeCommand
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
 from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.missions.engine.payload import pack, unpack
@@ -200,20 +199,6 @@ def test_cancelled_mission_waits_until_the_load_is_resolved():
     assert not site.row.status.closed and 'swarm tasks resolve' in site.reason()
     site.carriers.ask(ResolveTransport(TASK, LoadResolution.GIVE_UP))
     assert site.end() == 'enough' and site.row.status.name == 'CANCELLED'
-
-
-def test_step_waits_for_the_format_and_can_be_cancelled():
-    site = Site(IMPOSSIBLE, format_max=21)
-    site.carriers.work(2)
-    assert not site.carriers.state.tasks.records() and 'update the robots' in site.reason()
-    # A robot that starts from a snapshot adds the task in the first entry of the new format.
-    state = FleetState()
-    state.restore(site.carriers.state.image())
-    state.skip_entries(0, 0, 22)
-    state.apply(state.index + 1, state.term, b'', TimeCommand('', 0, 0))
-    assert list(state.tasks.live) == [TASK]
-    site.change(CancelMission('m', 'enough'))
-    assert site.end() == 'enough' and not site.carriers.state.tasks.records()
 
 
 @pytest.mark.parametrize(

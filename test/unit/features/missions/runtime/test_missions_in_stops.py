@@ -103,18 +103,14 @@ def test_no_step_starts_during_a_stop(name, given):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize('format_max', [12, 13])
-def test_stop_fails_at_most_once_step_with_fleet_stop_error(format_max):
-    fleet = Fleet(format_max=format_max)
+def test_stop_fails_at_most_once_step_with_fleet_stop_error():
+    fleet = Fleet()
     fleet.start('once')
     fleet.stop(5)
     fleet.release()
     assert fleet.missions.finish('m') is MissionStatus.FAILED and len(fleet.missions.jobs) == 1
     end = fleet.missions.events('m')[-1]
-    if format_max == 13:
-        assert end.kind == 'FleetStop' and f'stopped: {fleet.third}:' in end.message
-    else:
-        assert end.kind == 'ActivityUnknownError'
+    assert end.kind == 'FleetStop' and f'stopped: {fleet.third}:' in end.message
 
 
 @pytest.mark.slow

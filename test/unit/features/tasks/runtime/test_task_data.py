@@ -9,7 +9,6 @@ from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime.proposals import NOT_ALL_KNOW
 from swarm_consensus.features.tasks.messages import TaskRequest, TaskResponse
 from swarm_consensus.features.tasks.protocol.allocation.values import Task
 from swarm_consensus.features.tasks.protocol.operations import AddTask, AddTaskWithData, CancelTask
@@ -57,13 +56,3 @@ def test_task_data_is_on_every_robot_until_task_ends() -> None:
     assert data_of(swarm, 'cancelled') == {None}
     swarm.run(5.0)
     assert data_of(swarm, 'expired') == {None}
-
-
-def test_task_with_data_is_refused_until_all_robots_support_it() -> None:
-    """A task with data is refused until all robots support it; one without data is accepted."""
-    swarm = VirtualSwarm(3, own={'r3': {'format_max': 7}})
-    swarm.elect()
-    swarm.run(8.0)
-    refused = ask(swarm, with_data('t', b'7'))
-    assert (refused.status, refused.reason) == (Status.REFUSED, NOT_ALL_KNOW)
-    assert ask(swarm, AddTask(Task('t', 0, 0))).status is Status.DECIDED

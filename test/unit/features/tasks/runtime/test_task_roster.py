@@ -169,15 +169,6 @@ def test_idle_worker_proposes_no_description_for_small_changes():
 
 
 @pytest.mark.slow
-def test_swarm_with_an_older_robot_keeps_the_released_rules_and_says_unknown():
-    site = ScriptedWorkers(3, failing(1), own={'r3': {'format_max': 17}})
-    assert (site.add('t', 5), site.tried) == ('FAILED', ['r1'] * 3)
-    site.add('odd', 1, capabilities=('x',))
-    assert (site.explain().tasks[0].code, site.states()) == ('unknown', ['unknown'] * 3)
-    assert site.state.roster.to_image() is None
-
-
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ('has', 'needs', 'text'),
     [

@@ -343,9 +343,10 @@ def test_team_task_starts_on_all_members() -> None:
 
 @pytest.mark.slow
 def test_future_task_is_not_awarded_until_departure_time() -> None:
-    swarm = VirtualSwarm(3, tasks=replace(PATIENT, busy_bids=True))
+    swarm = VirtualSwarm(3, tasks=PATIENT)
     leader = swarm.elect()
-    on_duty(swarm)
+    # Another free robot would take the task while r1 is busy.
+    on_duty(swarm, 'r1')
     swarm.run(1.5)
     # The task is 5 s away from r1, which moves at 1 m/s.
     asked_ns = swarm.world.now_ns
@@ -395,6 +396,8 @@ def test_missing_capability_is_reported_immediately_and_once() -> None:
     on_duty(swarm)
     for number in range(2):
         add(swarm, 'r1', f'task_{number}', capabilities=('weld', 'lift'), payload_kg=5.0)
+        # The network may reorder requests that are under way together.
+        swarm.run(0.2)
     add(swarm, 'r1', 'easy')
     swarm.run(0.5)
     told = [notice.text for notice in swarm.outputs('r2', Notice) if 'cannot do' in notice.text]
@@ -756,12 +759,11 @@ def swarm_with_busy_r2(**settings) -> VirtualSwarm:
 
 
 @pytest.mark.parametrize('method', Method)
-@pytest.mark.parametrize('busy_bids', [False, True])
-def test_busy_robot_leaves_a_near_task_to_a_free_robot(method, busy_bids) -> None:
-    swarm = swarm_with_busy_r2(method=method, busy_bids=busy_bids)
+def test_busy_robot_leaves_a_near_task_to_a_free_robot(method) -> None:
+    swarm = swarm_with_busy_r2(method=method)
     add(swarm, 'r1', 'second', 99.0)
     swarm.run(1.5)
-    assert who_goes(swarm, 'second') == ([] if busy_bids else ['r1'])
+    assert who_goes(swarm, 'second') == ['r1']
 
 
 @pytest.mark.parametrize('method', Method)
