@@ -8,6 +8,12 @@ import difflib
 
 from swarm_consensus.core.base.names import folded
 
+# The settings that a user's file may still have, and what holds without each.
+REMOVED_SETTINGS = {
+    'charge_fully': 'a robot always charges fully while the chargers limit the fleet',
+    'tasks_busy_bids': 'a busy robot bids only for tasks that need a team',
+}
+
 
 @dataclass(frozen=True, slots=True, order=True)
 class Problem:

@@ -20,7 +20,7 @@ from swarm_consensus.core.settings.draft import (
     text,
     value_of,
 )
-from swarm_consensus.core.settings.problems import did_you_mean, listed
+from swarm_consensus.core.settings.problems import REMOVED_SETTINGS, did_you_mean, listed
 from swarm_consensus.core.settings.scalars import read_value
 from swarm_consensus.core.settings.schema import (
     ROBOTS,
@@ -314,8 +314,11 @@ class SwarmReader(ReadingState):
                 self._report_unknown_key(field, path, known)
 
     def _report_unknown_key(self, field: YamlField, path: str, known: Iterable[str]) -> None:
-        """Record an unknown or misplaced key."""
+        """Record an unknown, misplaced or removed key."""
         place = f'{path}.{field.key}' if path else field.key
+        if effect := REMOVED_SETTINGS.get(field.key):
+            self.note(field.line, f'{place}: this setting was removed, and {effect}; delete it')
+            return
         names = dict.fromkeys(known)
         hint = did_you_mean(field.key, names) or f'; known here: {listed(names)}'
         # Subjects come first, because nodes repeat some of their keys.
