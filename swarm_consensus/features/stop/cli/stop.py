@@ -185,7 +185,7 @@ def report(answers: list[FleetMotion], unheard: Iterable[str] = ()) -> tuple[lis
     for answer in answers:
         for each in answer.robots:
             known = robots.get(each.robot)
-            # In a swarm with an older release, only the held robot itself reports its hold.
+            # A hold that has just begun may be known only to the held robot.
             if known is None or known.motion is None or each.reason.startswith(HELD):
                 robots[each.robot] = each
     lines = []

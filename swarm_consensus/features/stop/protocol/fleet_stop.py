@@ -48,7 +48,6 @@ class StopConfig:
     :param repeat_ticks_max: maximum interval between retransmissions of a stop.
     :param listen_ticks: how long a robot that may operate alone listens for stops after boot.
     :param gate_ticks: how long a velocity gate report stays valid.
-    :param always_saves: whether stops are written to disk even before all robots support them.
     :param is_stationary: whether the operator has declared that this member cannot drive.
     """
 
@@ -60,7 +59,6 @@ class StopConfig:
     repeat_ticks_max: Annotated[int, Bounds(minimum=1)] = 50
     listen_ticks: Annotated[int, Bounds(minimum=1)] = 150
     gate_ticks: Annotated[int, Bounds(minimum=1)] = 25
-    always_saves: bool = True
     is_stationary: bool = False
 
 
@@ -135,7 +133,6 @@ class FleetStop:
         self._is_up_to_date = False
         self._first_valid_question = 1
         self._step_needs_majority = False
-        self._all_support_stops = False
         self._voters: Collection[str] = ()
         self.hold_number = 1
         self._was_held = True
@@ -200,8 +197,7 @@ class FleetStop:
             return Motion.STOPPING
         motion = self._base_motion
         # AT_REST promises rest until the release, and a reboot would lose an unsaved stop.
-        saves_stops = self._config.always_saves or self._all_support_stops
-        awaits_disk = saves_stops and self.active.has_unsaved_changes
+        awaits_disk = self.active.has_unsaved_changes
         return Motion.STOPPING if motion is Motion.AT_REST and awaits_disk else motion
 
     @property
@@ -216,14 +212,13 @@ class FleetStop:
         is_stale = gate.hold_number != self.hold_number
         return Motion.STOPPING if gate.motion is Motion.AT_REST and is_stale else gate.motion
 
-    def may_start_mission_step(self, needs_majority: bool) -> bool:
+    def may_start_mission_step(self, *, is_guest: bool = False) -> bool:
         """
         Return whether a mission step may start.
 
-        :param needs_majority: whether a robot without a gate must first query a majority for
-            stops, once per boot.
+        A robot without a gate first queries a majority for stops, once per boot. A guest cannot.
         """
-        self._step_needs_majority = needs_majority
+        self._step_needs_majority = not is_guest
         if (
             self.has_live_gate
             or self.active.by_robot
@@ -234,7 +229,7 @@ class FleetStop:
         if self._config.is_stationary and self._now < self._rest_until:
             # It may have reported rest just before a reboot.
             return False
-        return self._is_up_to_date or not needs_majority
+        return self._is_up_to_date or is_guest
 
     @property
     def _awaits_majority(self) -> bool:
@@ -332,25 +327,24 @@ class FleetStop:
         self._now += ticks
 
     def update_majority_contact(
-        self, silence_ticks: int, all_support_stops: bool, voters: Collection[str]
+        self, silence_ticks: int, voters: Collection[str], *, is_guest: bool = False
     ) -> None:
         """
         Update the contact with the majority; call on every tick unless `is_idle`.
 
         :param silence_ticks: ticks since the last contact with a majority.
-        :param all_support_stops: whether all robots support stops, so that peers answer.
         :param voters: the voters; any majority of them knows every stop that this robot must know.
+        :param is_guest: whether this robot is a guest, which gets neither answers nor releases.
         """
-        self._all_support_stops = all_support_stops
         self._voters = voters
         has_majority = silence_ticks <= self._config.gate_ticks
-        if has_majority and all_support_stops and self.active.local_release is not None:
+        if has_majority and not is_guest and self.active.local_release is not None:
             self.active.end_local_release()
         if self._is_up_to_date and 0 < self._gate.silence_ticks < silence_ticks:
             self._require_new_majority()
         if not self._is_up_to_date and self._now >= self._config.listen_ticks:
             may_drive_alone = not self._gate.silence_ticks
-            self._is_up_to_date = may_drive_alone or (has_majority and not all_support_stops)
+            self._is_up_to_date = may_drive_alone or (has_majority and is_guest)
         self._check_majority_answered()
         self._update_hold_number()
 

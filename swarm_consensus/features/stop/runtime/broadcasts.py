@@ -36,7 +36,6 @@ class StopBroadcasts:
         self._raft = core.raft
         self._sender = core.sender
         self._routes = routes
-        self._marks_new_stops = core.behaviour.marks_new_stops
         # A learner of a large swarm marks only the class LOG (marks.py).
         marks = dscp_by_class(self._robot, core.config.robots)
         self._marks_elections = bool(marks[TrafficClass.ELECTION])
@@ -76,7 +75,7 @@ class StopBroadcasts:
         self._own_stops = own
         limits_floods = self._routes.limits_floods
         is_first = own == stops or not limits_floods
-        is_first_stop = is_new and is_first and self._marks_new_stops
+        is_first_stop = is_new and is_first
         if is_first_stop and limits_floods and not self._is_announced:
             self._plan_repeats(now_ns)
         needs_priority = is_first_stop or (limits_floods and self._routes.asks_in_turn)

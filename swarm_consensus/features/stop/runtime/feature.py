@@ -17,9 +17,7 @@ from swarm_consensus.core.membership.protocol.messages import Ping
 from swarm_consensus.core.membership.reach import NUMBER_BASE
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import NEVER, Feature
-from swarm_consensus.core.runtime.formats import known_format
 from swarm_consensus.core.runtime.proposals import OperationKind
-from swarm_consensus.core.runtime.wire import KINDS
 from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.storage.errors import StorageFull
 from swarm_consensus.core.transport.guard import Receipt
@@ -34,13 +32,7 @@ from swarm_consensus.features.stop.messages import (
 )
 from swarm_consensus.features.stop.protocol.fleet_stop import FleetStop, HoldReason, StopConfig
 from swarm_consensus.features.stop.protocol.gate import GateOrder
-from swarm_consensus.features.stop.protocol.messages import (
-    HELD,
-    HoldNews,
-    Motion,
-    RobotMotion,
-    StopNews,
-)
+from swarm_consensus.features.stop.protocol.messages import HoldNews, Motion, RobotMotion, StopNews
 from swarm_consensus.features.stop.protocol.releases import (
     ReleaseOutcome,
     ReleaseStatus,
@@ -63,11 +55,6 @@ PING_AFTER_NS = SECOND // 4
 PING_NS = SECOND // 10
 # Number of request ids kept for deduplication.
 REQUESTS_MAX = 256
-# A robot that knows this format persists a stop even before all robots of a new swarm have started.
-# With a lower `format_max` it does not, so that old recordings replay and a rollback is possible.
-ALWAYS_PERSIST_FORMAT = 25
-# From this format on, a robot may ask its peers for stops before a step of a mission starts.
-STEP_QUERY_FORMAT = 13
 
 _MAJORITY_HEARD = (
     'this robot hears a majority of the swarm, which can release the stop for all: release it '
@@ -110,6 +97,7 @@ class StopFeature(Feature):
         self._raft = core.raft
         self._state = core.state
         self._peers = core.members
+        self._log_members = core.log_members
         self._sender = core.sender
         self._storage = core.storage
         self._proposals = core.proposals
@@ -118,7 +106,6 @@ class StopFeature(Feature):
         def ticks(time_ns: int) -> int:
             return max(1, time_ns // config.tick_ns)
 
-        self._always_saves = known_format(config) >= ALWAYS_PERSIST_FORMAT
         settings = StopConfig(
             robot=config.robot,
             incarnation=core.boot.incarnation,
@@ -128,7 +115,6 @@ class StopFeature(Feature):
             repeat_ticks_max=ticks(REPEAT_NS_MAX),
             listen_ticks=ticks(LISTEN_NS),
             gate_ticks=ticks(GATE_NS),
-            always_saves=self._always_saves and core.behaviour.saves_stop_before_rest,
             is_stationary=config.of(StopSettings).stationary,
         )
         interlock = core.interlock
@@ -143,10 +129,7 @@ class StopFeature(Feature):
         self._last_notification: StopNotification | None = None
         self._disk_full = False
         self._defers_save = False
-        self._behaviour = core.behaviour
-        self._routes = StopRoutes(
-            config.robot, core.sender.overlay, may_limit_floods=core.behaviour.limits_stop_floods
-        )
+        self._routes = StopRoutes(config.robot, core.sender.overlay)
         self._ping_ns = 0
         self._broadcasts = StopBroadcasts(core, self._routes)
 
@@ -189,9 +172,7 @@ class StopFeature(Feature):
 
     def _may_start_mission_step(self, now_ns: int) -> bool:
         self._update_contact_if_idle(now_ns)
-        return self.fleet.may_start_mission_step(
-            needs_majority=self._state.format >= STEP_QUERY_FORMAT
-        )
+        return self.fleet.may_start_mission_step(is_guest=self._log_members.is_guest)
 
     def _is_duplicate_request(self, request_id: str) -> bool:
         if not request_id:
@@ -208,7 +189,8 @@ class StopFeature(Feature):
         key = request.key
         stops = request.operation or self.fleet.stops
         if request.alone:
-            if self._majority_silence_ns(now_ns) <= GATE_NS and self._all_support_stops:
+            # The log's releases do not reach a guest.
+            if self._majority_silence_ns(now_ns) <= GATE_NS and not self._log_members.is_guest:
                 outputs.append(ReleaseResponse(key, Status.REFUSED, _MAJORITY_HEARD))
                 return
             released = ReleaseOutcome(ReleaseStatus.DONE, stops)
@@ -256,8 +238,7 @@ class StopFeature(Feature):
         if not self._config.open_membership:
             return ()
         heard = {robot for robot, _, _ in self._peers.heard_since(-1)} - self._peers.left
-        if self._peers.direct:
-            heard |= self._peers.confirmed_alive | self._peers.suspects
+        heard |= self._peers.confirmed_alive | self._peers.suspects
         return (heard | {self._config.robot}) - set(self._members)
 
     @property
@@ -278,16 +259,6 @@ class StopFeature(Feature):
             by_leader, _ = self._peers.silence(status.leader, now_ns)
             silence_ns = min(silence_ns, by_leader if by_leader >= 0 else NEVER)
         return silence_ns
-
-    @property
-    def _all_support_stops(self) -> bool:
-        """Return whether all robots support stops."""
-        return self._state.format >= KINDS[StopNews].format
-
-    @property
-    def _saves_stops(self) -> bool:
-        """Return whether this robot writes its stops to disk."""
-        return self._all_support_stops or self._always_saves
 
     # -- peers -------------------------------------------------------------------------------------
 
@@ -314,7 +285,7 @@ class StopFeature(Feature):
 
     def _log_new_stop(self, text: str, outputs: list[Output]) -> None:
         outputs.append(Notice(text, warning=True))
-        self._defers_save = self._behaviour.publishes_stop_before_write
+        self._defers_save = True
 
     def on_peer_reconnected(self) -> None:
         """Resend the active stops because a robot has reconnected."""
@@ -350,7 +321,7 @@ class StopFeature(Feature):
         silence_ns = self._majority_silence_ns(now_ns)
         voters = self._raft.status().membership.voters
         self.fleet.update_majority_contact(
-            silence_ns // self._config.tick_ns, self._all_support_stops, voters
+            silence_ns // self._config.tick_ns, voters, is_guest=self._log_members.is_guest
         )
         if silence_ns > PING_AFTER_NS and self._sender.overlay.large and now_ns >= self._ping_ns:
             # Otherwise the whole fleet would halt during each election.
@@ -377,9 +348,10 @@ class StopFeature(Feature):
             # Guests never answer, so do not wait for them.
             if all(robot.motion in wanted or robot.reason == _GUEST for robot in robots):
                 self._answer_request(key, robots, outputs)
-        if ticked and fleet.active.has_unsaved_changes and not defers_save and self._saves_stops:
+        if ticked and fleet.active.has_unsaved_changes and not defers_save:
             self._save_stops(outputs)
-        if (fleet.has_urgent_news or ticked) and self._all_support_stops:
+        # A guest gets no answers, and would repeat stops that the log has released.
+        if (fleet.has_urgent_news or ticked) and not self._log_members.is_guest:
             if fleet.is_polling:
                 self._pace_polls(now_ns)
             news = fleet.take_news(ticked)
@@ -410,9 +382,8 @@ class StopFeature(Feature):
                 leader=self._raft.leader if self._raft.has_quorum else '',
                 now_ns=now_ns,
             )
-        holds_known = self._state.format >= KINDS[HoldNews].format
         for part, to in parts:
-            message = self.fleet.attach_hold_reasons(part) if holds_known else part
+            message = self.fleet.attach_hold_reasons(part)
             if to:
                 self._sender.offer(message, to, urgent=True)
             else:
@@ -443,14 +414,11 @@ class StopFeature(Feature):
         # open on this stale order.
         incarnation = self._incarnation if fleet.has_live_gate else 0
         order = GateOrder(hold is not None, incarnation, fleet.hold_number)
-        notified = self._last_notification
-        if notified is not None and notified.order == order and notified.stops == fleet.stops:
-            # Recordings of earlier releases have no notification for other changes of the reason.
-            if reason == notified.reason or not reason.startswith(HELD):
-                return
-        self._interlock.stop_names = tuple(stop.name for stop in fleet.stops)
-        self._last_notification = StopNotification(order, fleet.stops, reason)
-        outputs.append(self._last_notification)
+        notification = StopNotification(order, fleet.stops, reason)
+        if notification != self._last_notification:
+            self._interlock.stop_names = tuple(stop.name for stop in fleet.stops)
+            self._last_notification = notification
+            outputs.append(notification)
 
     def ticks_until_due(self, now_ns: int) -> int:
         """Return the number of ticks, at least 1, until a timer may be due."""

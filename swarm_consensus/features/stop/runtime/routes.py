@@ -69,15 +69,13 @@ class StopRoutes:
     """
     Splits a robot's stop messages by receiver.
 
-    :param may_limit_floods: False only in the replay of an earlier release.
     :ivar asks_in_turn: whether this robot's last question to all had waited for its turn, or
         continued a series. Other robots that heard it late would take a turn too.
     """
 
-    def __init__(self, robot: str, overlay: Overlay, *, may_limit_floods: bool) -> None:
+    def __init__(self, robot: str, overlay: Overlay) -> None:
         self._robot = robot
         self._overlay = overlay
-        self._may_limit_floods = may_limit_floods
         self._called_ns = 0
         self._asked_all_ns: int | None = None
         self.asks_in_turn = False
@@ -91,8 +89,7 @@ class StopRoutes:
     def limits_floods(self) -> bool:
         """Whether the swarm is too large for every robot to broadcast."""
         overlay = self._overlay
-        is_large = bool(overlay.audience) and overlay.channel_robots > FLOODING_ROBOTS_MAX
-        return is_large and self._may_limit_floods
+        return bool(overlay.audience) and overlay.channel_robots > FLOODING_ROBOTS_MAX
 
     @property
     def is_crowded(self) -> bool:

@@ -24,7 +24,6 @@ from swarm_testing.robot_processes import RobotProcesses
 
 from swarm_consensus.client import FleetMotion, Motion, Status, SwarmClient
 from swarm_consensus.core.client.calls import RESEND_S
-from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 from swarm_consensus.features.stop.node.velocity_gate import STAMPED
 
 # `swarm stop` in a process that cannot import ROS, so only the stop socket works.
@@ -40,8 +39,7 @@ main(['stop', '--robot', 'robot_2', 'robot_3'])
 def swarm(processes):
     robots = RobotProcesses(processes, 3)
     robots.start_all()
-    for robot in robots.names:
-        robots[robot].wait_for_output(f'all robots support format {NEWEST_FORMAT}')
+    robots.wait_for_quorum()
     return robots
 
 
@@ -129,10 +127,9 @@ def test_stop_and_release_work_by_service_button_and_cli(swarm, monkeypatch):
 def test_cli_stops_local_robots_without_ros_and_only_once(processes):
     robots = RobotProcesses(processes, 3)
     robots.start_all(['robot_1', 'robot_2'])
-    # Like a robot of an earlier release, this one has no stop socket.
+    # This robot has no stop socket.
     robots.start('robot_3', {'local_channel': False})
-    for robot in robots.names:
-        robots[robot].wait_for_output(f'all robots support format {NEWEST_FORMAT}')
+    robots.wait_for_quorum()
 
     def look() -> str:
         return swarm_stop('--look', '--robot', 'robot_2')[1]
@@ -215,7 +212,7 @@ def test_velocity_gate_blocks_commands_during_a_stop(processes):
         base.run_until(lambda: base.speed == 0.0)
         robots.start_all()
         base.run_until(lambda: base.speed == 0.5)
-        robots['robot_1'].wait_for_output(f'all robots support format {NEWEST_FORMAT}')
+        robots.wait_for_quorum()
         stopped = asked(stop=True)
         assert stopped is not None and stopped.at_rest and base.speed == 0.0
         asked(stop=False)

@@ -16,7 +16,6 @@ from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
 from swarm_testing.robot_processes import RobotProcesses
 
-from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 from swarm_consensus.features.stop.node.velocity_topics import twist_of
 from swarm_consensus.msg import GateState, HeldPath, RobotMotion, RoutePose, StopState, WorkerState
 from swarm_consensus.srv import ReleaseStop
@@ -216,8 +215,9 @@ def test_latched_stop_button_holds_from_startup_until_released(processes, robot)
     # A second publisher with a weaker QoS must not hide the latched value.
     other = robot.publisher(Bool, 'stop_button', BEST_EFFORT)
     states = robot.collect(StopState, 'stop_state', LATCHED)
-    node = RobotProcesses(processes, 1).start('robot_1')
-    node.wait_for_output(f'all robots support format {NEWEST_FORMAT}')
+    robots = RobotProcesses(processes, 1)
+    robots.start_all()
+    robots.wait_for_quorum()
     first = robot.wait_for(lambda: states and states[-1].stops and states[-1])
     states.clear()
     release(robot, first)

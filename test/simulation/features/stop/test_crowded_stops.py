@@ -4,10 +4,7 @@ import pytest
 from swarm_testing.seeds import seeds
 from swarm_testing.simulations.crowded_stops import CrowdedStops, LeaderFault
 
-from swarm_consensus.core.base.behaviour import RELEASE_0_5
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.loop.robot import RobotRuntime
-from swarm_consensus.core.transport.marks import USUAL_VOTERS
 from swarm_consensus.features.stop.runtime import broadcasts
 from swarm_consensus.features.stop.runtime.routes import StopRoutes
 from swarm_consensus.simulation.checks.facts import InvariantBroken
@@ -18,23 +15,6 @@ pytestmark = pytest.mark.slow
 @seeds(2, soak=10, costly=True)
 def test_stop_is_in_time_and_few_robots_broadcast(seed):
     CrowdedStops(seed).run()
-
-
-def test_stop_is_in_time_under_a_leader_of_an_earlier_release(monkeypatch):
-    voters = {f'r{number + 1}' for number in range(USUAL_VOTERS)}
-    boot = RobotRuntime.__init__
-
-    def boot_old_voters(runtime, config, *arguments, **options):
-        if config.robot in voters:
-            options['behaviour'] = RELEASE_0_5
-        boot(runtime, config, *arguments, **options)
-
-    monkeypatch.setattr(RobotRuntime, '__init__', boot_old_voters)
-    stops = CrowdedStops(1)
-    assert stops.swarm.leader in voters
-    learners = [robot for robot in stops.swarm.robots if robot not in voters]
-    for origins in (learners[:1], learners[:2], learners):
-        stops.stop(origins, LeaderFault.NONE)
 
 
 def test_checker_detects_an_origin_that_relies_on_the_leader(monkeypatch):

@@ -13,7 +13,8 @@ from swarm_testing.simulations.stops import StopStorm
 
 from swarm_consensus.features.missions.runtime.activities import ActivityHost
 from swarm_consensus.features.missions.runtime.goal_journal import GoalJournal
-from swarm_consensus.features.stop.protocol.fleet_stop import StopConfig
+from swarm_consensus.features.stop.protocol.fleet_stop import FleetStop
+from swarm_consensus.features.stop.protocol.messages import Motion
 from swarm_consensus.simulation.checks.facts import InvariantBroken
 
 
@@ -44,6 +45,11 @@ def test_stop_simulation_detects_injected_goal_handling_bugs(
 
 
 def test_stop_simulation_detects_rest_before_the_stop_is_on_disk(monkeypatch) -> None:
-    monkeypatch.setattr(StopConfig, 'always_saves', False)
+    def motion(fleet: FleetStop) -> Motion:
+        if not fleet.active.is_stopped:
+            return Motion.RELEASED
+        return Motion.STOPPING if fleet._is_busy() else fleet._base_motion
+
+    monkeypatch.setattr(FleetStop, 'motion', property(motion))
     with pytest.raises(InvariantBroken, match='is on disk'):
         StopStorm(0).run()

@@ -66,14 +66,6 @@ def test_gate_hold_is_relayed_and_cleared_with_its_cause() -> None:
     assert gated.gate.is_open(gated.now_ms)
 
 
-@pytest.mark.slow
-def test_held_robot_answers_status_query_with_older_format() -> None:
-    gated = GateLoop(format_max=12)
-    gated.fault = 'bypass'
-    assert gated.reason_at('r2').startswith('no stop holds')
-    assert gated.reason_at('r1') == 'held by velocity_gate: bypass'
-
-
 def test_invalid_velocity_hold_clears_when_controller_stops_publishing() -> None:
     gated = GateLoop()
     gated.gate.command(math.nan, 0.0, gated.now_ms)

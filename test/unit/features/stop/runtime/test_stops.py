@@ -198,14 +198,20 @@ def test_robot_without_gate_stops_but_reports_unknown_motion() -> None:
 
 
 @pytest.mark.slow
-def test_stop_in_mixed_version_swarm_holds_originating_robot() -> None:
-    fleet = Fleet(own={'r3': {'format_max': 6}})
-    assert fleet.held() == [False] * 3
-    key = fleet.ask('r1')
-    fleet.run(2.1)
-    assert fleet.answer(key) == {'r1': Motion.AT_REST, 'r2': None, 'r3': None}
-    assert fleet.release('r1', alone=True).status is Status.DECIDED
-    assert fleet.held() == [False] * 3
+def test_stop_is_relayed_and_saved_in_a_new_swarm_that_never_had_a_quorum() -> None:
+    swarm = VirtualSwarm(5)
+    for robot in swarm.robots[2:]:
+        swarm.world.crash(robot)
+    swarm.run(1.0)
+    swarm.request('r1', StopRequest, True, SECOND)
+    swarm.run(0.3)
+    stops = swarm.latest('r1', StopNotification).stops
+    assert swarm.latest('r2', StopNotification).stops == stops != ()
+    swarm.world.crash('r1')
+    swarm.world.crash('r2')
+    swarm.world.start('r2')
+    swarm.run(1.0)
+    assert swarm.runtime('r2').feature(StopFeature).fleet.stops == stops
 
 
 @pytest.mark.slow
@@ -274,6 +280,11 @@ def test_guest_gate_opens_and_guest_is_never_reported_at_rest() -> None:
     assert 'guest' in of_member.robots[-1].reason and not of_member.all_at_rest
     assert of_guest.robots[-1].motion is not None
     assert swarm.outputs('scout', StopNotification)[-1].order.held
+    # The guest hears a majority, but no release of the log reaches it.
+    key = swarm.request('scout', ReleaseRequest, (), '', SECOND, True)
+    assert swarm.wait_for(key, ReleaseResponse).status is Status.DECIDED
+    swarm.run(3.0)
+    assert not swarm.outputs('scout', StopNotification)[-1].order.held
 
 
 def test_new_stop_reaches_gate_before_it_is_persisted() -> None:
@@ -337,6 +348,7 @@ def test_stationary_member_is_not_at_rest_while_a_mission_step_moves() -> None:
 def test_stationary_member_keeps_its_grace_period_over_a_reboot() -> None:
     config = StopConfig('arm', 2, is_stationary=True)
     fleet = FleetStop(config)
-    assert not fleet.may_start_mission_step(needs_majority=False)
+    fleet.update_majority_contact(0, ('arm',))
+    assert not fleet.may_start_mission_step()
     fleet.pass_time(config.grace_ticks)
-    assert fleet.may_start_mission_step(needs_majority=False)
+    assert fleet.may_start_mission_step()
