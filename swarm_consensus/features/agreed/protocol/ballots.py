@@ -16,9 +16,8 @@ from swarm_consensus.core.decisions.types import ANY_REVISION, Decision, Level, 
 
 REASON_CHARACTERS_MAX = 1024
 _REASON = Bounds(length_max=REASON_CHARACTERS_MAX)
-# As `expected_revision` of a ballot without a proposal, where older releases ignore that field: the
-# sender knows that all robots check for contradictions (core/decisions/contradiction.py).
-ALL_CHECK_CONTRADICTIONS = -2
+# Stored ballots without a proposal may have this `expected_revision` in place of `is_checked`.
+_STORED_CHECK_MARK = -2
 
 
 @value
@@ -34,6 +33,8 @@ class Ballot:
     :param expected_revision: revision that the subject must have for the proposal to count, or
         ANY_REVISION.
     :param request_id: ID of the request that made the proposal, or ''.
+    :param is_checked: whether the epoch is to be checked for contradictions. Every ballot is cast
+        with it. Stored ballots may lack it, and their epoch must keep the outcome that it had.
     """
 
     labels_hash: int = 0
@@ -43,6 +44,7 @@ class Ballot:
     value: bytes = b''
     expected_revision: Annotated[int, SIGNED] = ANY_REVISION
     request_id: str = ''
+    is_checked: Annotated[bool, Bounds(omit_zero=True)] = False
 
     @property
     def has_proposal(self) -> bool:
@@ -51,14 +53,13 @@ class Ballot:
 
     @property
     def enables_contradiction_check(self) -> bool:
-        """Return whether the ballot has the mark ALL_CHECK_CONTRADICTIONS."""
-        return self.expected_revision == ALL_CHECK_CONTRADICTIONS and not self.has_proposal
+        """Return whether the ballot has `is_checked`, or the stored mark that means the same."""
+        has_stored_mark = self.expected_revision == _STORED_CHECK_MARK and not self.has_proposal
+        return self.is_checked or has_stored_mark
 
     def with_contradiction_check(self) -> Ballot:
-        """Return the ballot with that mark, if it has no proposal."""
-        return (
-            self if self.has_proposal else replace(self, expected_revision=ALL_CHECK_CONTRADICTIONS)
-        )
+        """Return the ballot with `is_checked`."""
+        return replace(self, is_checked=True)
 
     @property
     def has_content(self) -> bool:
@@ -68,7 +69,7 @@ class Ballot:
 
 @value
 class TunedBallot:
-    """The input of a robot whose log has tuned the subject (format 30)."""
+    """The input of a robot whose log has tuned the subject."""
 
     ballot: Ballot
     tuning: PolicyTuning

@@ -17,13 +17,14 @@ class FaultModel:
     :param weights: weight of each robot, taken from swarm.yaml and never from its ballot.
     :param faults: number of robots that may fail.
     :param lies: whether faulty robots may lie; otherwise they only crash.
-    :param may_have_old_robots: whether the outcome must be that of release 0.5.0, byte by byte.
+    :param checks_contradictions: False only for an epoch of stored ballots without `is_checked`.
+        Another robot may have stored its outcome, which must be reproduced byte by byte.
     """
 
     weights: Mapping[str, float]
     faults: int
     lies: bool
-    may_have_old_robots: bool = True
+    checks_contradictions: bool = True
 
     @property
     def one_honest(self) -> int:

@@ -107,9 +107,9 @@ def judge(
     given = {robot: ballots.get(robot) for robot in sorted(robots)}
     cast = {robot: ballot for robot, ballot in given.items() if ballot is not None}
     marks = sum(ballot.enables_contradiction_check for ballot in cast.values())
-    # Older releases do not judge by a policy with `correlation` (core/runtime_types/profile.py).
-    if marks >= fault_model.one_honest or policy.is_correlated:
-        fault_model = replace(fault_model, may_have_old_robots=False)
+    # The agreed ballots include those of `one_honest` honest robots, so liars cannot cause this.
+    if marks < fault_model.one_honest and not policy.is_correlated:
+        fault_model = replace(fault_model, checks_contradictions=False)
     objections = {
         robot: _proposal_problem(policy, ballot, before) for robot, ballot in cast.items()
     }
@@ -297,7 +297,7 @@ def _pool_votes(policy: Policy, fault_model: FaultModel, votes: list[_Vote], lat
     is_proposed = (
         sum(vote.choice == policy.labels[index] for vote in votes) >= fault_model.one_honest
     )
-    if not (is_unanimous or is_proposed or fault_model.may_have_old_robots):
+    if fault_model.checks_contradictions and not (is_unanimous or is_proposed):
         is_weighted = policy.fusion in (*POOLS, 'weighted_plurality')
         best = unless_rejected(
             best,
@@ -394,9 +394,9 @@ def _check_confidence(
         status = Status.LOW_CONFIDENCE
     elif confidence < policy.confidence:
         shown = (
-            f'{confidence:.2f}'
-            if fault_model.may_have_old_robots
-            else format_confidence(confidence)
+            format_confidence(confidence)
+            if fault_model.checks_contradictions
+            else f'{confidence:.2f}'
         )
         text = f"'{choice}' is in front with {shown}, {policy.confidence:g} is asked"
         if not late:

@@ -59,12 +59,11 @@ PATIENCE_MAX = 16
 RECORDS = record_codec(MANIFEST)
 
 
-def agreement_config(config: RuntimeConfig, lost: bool, paced: bool = True) -> AgreementConfig:
+def agreement_config(config: RuntimeConfig, lost: bool) -> AgreementConfig:
     """
     Return the agreement configuration.
 
     :param lost: whether the records of this robot's earlier messages were lost.
-    :param paced: whether the level keeps to a share of the airtime.
     """
     frame_bytes = batch_bytes_max(TrafficClass.AGREEMENT, config.frame_bytes_max)
     settings = config.of(AgreedSettings)
@@ -83,7 +82,7 @@ def agreement_config(config: RuntimeConfig, lost: bool, paced: bool = True) -> A
             config.value_bytes_max + OUTCOME_OVERHEAD_BYTES, config.frame_bytes_max - 2_000
         ),
         piece_bytes=min(PIECE_BYTES_MAX, frame_bytes // 2),
-        budgeted=config.bytes_per_second > 0 or (paced and len(config.robots) > UNPACED_ROBOTS_MAX),
+        budgeted=config.bytes_per_second > 0 or len(config.robots) > UNPACED_ROBOTS_MAX,
         lost=lost,
         roots=tuple(sorted({name.partition('/')[0] for name in names})),
     )
@@ -139,9 +138,8 @@ class AgreedFeature(AgreedLevel):
             if (keys := core.credentials.keys) and keys.coin_holders(config.robots)
             else None
         )
-        paced = core.behaviour.paces_agreement
         self.agreement = Agreement(
-            agreement_config(config, core.boot.records_lost, paced),
+            agreement_config(config, core.boot.records_lost),
             coin,
             core.random,
             kept,
@@ -150,12 +148,7 @@ class AgreedFeature(AgreedLevel):
         session = f'{config.robot}:{core.boot.incarnation}'
         self._retention = Retention(core, self.agreement, ages)
         self.subjects = AgreedSubjects(
-            config,
-            self.agreement,
-            session,
-            core.coordinator,
-            self._retention,
-            format_in_force=lambda: core.state.format,
+            config, self.agreement, session, core.coordinator, self._retention
         )
         self.accusations = Accusations(
             config, core.boot.swarm, self.agreement, MESSAGES, core.credentials.verifier
@@ -172,7 +165,7 @@ class AgreedFeature(AgreedLevel):
         # received.
         self._restored = self.subjects.decided
         self._linger = Linger(self.agreement)
-        self._pacer = Pacer(self.agreement, core.sender, core.random, config.tick_ns, enabled=paced)
+        self._pacer = Pacer(self.agreement, core.sender, core.random, config.tick_ns)
         # A swarm with no policy at this level sends no messages for it.
         wanted = any(policy.level is Level.AGREED for policy in config.policies)
         self.used = wanted and not config.guest

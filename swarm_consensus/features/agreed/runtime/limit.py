@@ -8,7 +8,7 @@ from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.features.agreed.finding_kinds import AGREED_SUBJECTS_FULL
 from swarm_consensus.features.agreed.protocol.agreement import Agreement
 
-_FIX = 'set or shorten `keep` on all robots; it needs all of them on release 0.6 or newer'
+_FIX = 'set or shorten `keep` on all robots'
 
 
 def limit_reason(agreement: Agreement) -> str:

@@ -55,16 +55,13 @@ class Pacer:
     :ivar is_on: whether messages take this path; otherwise they take that of linger.py.
     """
 
-    def __init__(
-        self, agreement: Agreement, sender: Sender, random: Random, tick_ns: int, *, enabled: bool
-    ) -> None:
+    def __init__(self, agreement: Agreement, sender: Sender, random: Random, tick_ns: int) -> None:
         now_ns = sender.now_ns
         self._agreement = agreement
         self._sender = sender
         self._tick_ns = tick_ns
-        self._enabled = enabled
         self._robots = len(agreement.robots)
-        self.is_on = enabled and self._robots > UNPACED_ROBOTS_MAX
+        self.is_on = self._robots > UNPACED_ROBOTS_MAX
         self._pace = AirtimePace(
             self._robots, agreement.robots.index(agreement.config.robot), now_ns
         )
@@ -94,8 +91,6 @@ class Pacer:
 
     def adapt(self, now_ns: int) -> None:
         """Follow the measured state of the channel."""
-        if not self._enabled:
-            return
         is_overloaded = self._sender.links.repair.is_overloaded(now_ns)
         if self._robots <= UNPACED_ROBOTS_MAX:
             if is_overloaded and self._agreement.running_count >= EPOCHS_TOGETHER:
@@ -225,7 +220,7 @@ class Pacer:
     def limits_epochs(self, open_subjects: int) -> bool:
         """Return whether a new epoch needs `admit_epoch`."""
         wanted = open_subjects + self._agreement.running_count
-        return self.is_on or (self._enabled and wanted > self._epochs_max)
+        return self.is_on or wanted > self._epochs_max
 
     @property
     def _epochs_max(self) -> int:

@@ -17,7 +17,6 @@ from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.policy import Policies
-from swarm_consensus.core.decisions.types import LIVE_FORMAT
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.features.agreed.protocol.agreement import Agreement
 from swarm_consensus.features.agreed.protocol.census import census_of, subject_key
@@ -193,15 +192,12 @@ class Retention:
                 use.evidence_ns = evidence_ns
                 use.used_ns = max(use.used_ns, evidence_ns)
                 keys.append(use.key)
-        if self._core.state.format >= LIVE_FORMAT:
-            for first in range(0, len(keys), KEYS_MAX):
-                message = InstancesUsed(census, tuple(keys[first : first + KEYS_MAX]))
-                self._core.sender.offer(message, ())
+        for first in range(0, len(keys), KEYS_MAX):
+            message = InstancesUsed(census, tuple(keys[first : first + KEYS_MAX]))
+            self._core.sender.offer(message, ())
 
     def vote_in_censuses(self, now_ns: int) -> bool:
         """Join the running censuses, or start a wanted one; return whether a ballot was cast."""
-        if self._core.state.format < LIVE_FORMAT:
-            return False
         running = self._agreement.running_censuses
         voted = False
         for census, has_ballot in running.items():

@@ -64,7 +64,6 @@ class AgreedSubjects:
     :param agreement: the agreement protocol; only this class submits the ballots of subjects.
     :param session: prefix of generated request ids, unique to this robot and boot.
     :param coordinator: holds the policies and tables of all levels, and prepares each answer.
-    :param format_in_force: returns the format that all robots are known to have.
     :ivar dropped: count of rejected evidence, by reason.
     """
 
@@ -75,9 +74,8 @@ class AgreedSubjects:
         session: str,
         coordinator: DecisionCoordinator,
         retention: Retention,
-        format_in_force: Callable[[], int],
     ) -> None:
-        self._voting = BallotCaster(config, agreement, coordinator.policies, format_in_force)
+        self._voting = BallotCaster(config, agreement, coordinator.policies)
         self._config = config
         self._policies = coordinator.policies
         self._agreement = agreement

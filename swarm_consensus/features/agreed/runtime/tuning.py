@@ -41,7 +41,7 @@ def epoch_ballots(inputs: Mapping[str, Ballot | TunedBallot | None], honest: int
     plain = {robot: cast if isinstance(cast, Ballot) else None for robot, cast in inputs.items()}
     tuned = {robot: cast for robot, cast in inputs.items() if isinstance(cast, TunedBallot)}
     if len(tuned) < honest:
-        # These may all be lies, in a swarm whose older releases cannot read them.
+        # These may all be lies, so they count as invalid.
         return EpochBallots(plain)
     counts: Counter[PolicyTuning | None] = Counter(cast.tuning for cast in tuned.values())
     counts[None] = sum(ballot is not None for ballot in plain.values())

@@ -12,7 +12,7 @@ from dataclasses import replace
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.rule_names import MIDDLES, is_entry_point
 from swarm_consensus.core.decisions.tuning import PoliciesInForce
-from swarm_consensus.core.decisions.types import LIVE_FORMAT, Level, Status, no_answer
+from swarm_consensus.core.decisions.types import Level, Status, no_answer
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.subjects.messages import DecisionMade
@@ -24,23 +24,14 @@ from swarm_consensus.features.agreed.runtime.subject import AgreedSubject
 
 
 class BallotCaster:
-    """
-    Casts the ballots of one robot.
-
-    :param format_in_force: returns the format that all robots are known to have.
-    """
+    """Casts the ballots of one robot."""
 
     def __init__(
-        self,
-        config: RuntimeConfig,
-        agreement: Agreement,
-        policies: PoliciesInForce,
-        format_in_force: Callable[[], int],
+        self, config: RuntimeConfig, agreement: Agreement, policies: PoliciesInForce
     ) -> None:
         self._config = config
         self._agreement = agreement
         self._policies = policies
-        self._format_in_force = format_in_force
 
     def cast_ballots(
         self,
@@ -89,8 +80,7 @@ class BallotCaster:
         self, subject: str, agreed: AgreedSubject, epoch: int, outcome: EpochOutcome, now_ns: int
     ) -> None:
         ballot, own_ballot = agreed.next_ballot(now_ns, outcome)
-        if agreed.policy.labels and self._format_in_force() >= LIVE_FORMAT:
-            ballot = ballot.with_contradiction_check()
+        ballot = ballot.with_contradiction_check()
         tuning = self._policies.tunings.get(agreed.policy.name)
         cast = ballot if tuning is None else TunedBallot(ballot, tuning)
         self._agreement.propose(subject, epoch, BALLOTS.encode(cast))

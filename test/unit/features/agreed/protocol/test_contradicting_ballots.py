@@ -1,42 +1,29 @@
-"""Ballots that contradict each other, also beside liars and robots of an older release."""
+"""Ballots that contradict each other, also beside liars, and stored ballots without the check."""
 
 from dataclasses import replace
-import os
-import subprocess
-import sys
 
 from ballot_cases import SIGNS, sees, settle
 import pytest
-from swarm_testing.released import FIFTH_RELEASE, sources_of
 
 from swarm_consensus.core.decisions.rule_names import AGREED_RULES
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.profile import Profile, decoded, encoded
 from swarm_consensus.features.agreed.protocol.ballots import Ballot
 from swarm_consensus.features.agreed.runtime.outcomes import BALLOTS, OUTCOMES
 
 # Their product is sure of 'fox'.
 SPLIT = [sees(0.99, 1e-9, 0.01), sees(1e-9, 0.99, 0.01)] * 2
 
-OLD_ROBOT = """
-import sys
-from swarm_consensus.core.decisions.electorate import Electorate
-from swarm_consensus.core.decisions.policy import Policies
-from swarm_consensus.core.runtime_types.profile import decoded
-from swarm_consensus.features.agreed.protocol.rules import judge
-from swarm_consensus.features.agreed.runtime.judge import prevailing
-from swarm_consensus.features.agreed.runtime.outcomes import BALLOTS, OUTCOMES
-
-profile, *inputs = map(bytes.fromhex, sys.argv[1:])
-own, of_peers = decoded(profile).policies
-ballots = {f'r{number + 1}': BALLOTS.decode(data) for number, data in enumerate(inputs)}
-
-def outcome(policy):
-    return OUTCOMES.encode(judge(policy, list(ballots), (), 1, True, ballots, None, 1)).hex()
-
-voters = Electorate(needed=3, same=1, others=((Policies((of_peers,)), 3),))
-print(outcome(own), prevailing(own.name, own, voters, outcome, 'split'))
-"""
+# Two ballots of release 0.6 with the `expected_revision` left open, and their outcome for its
+# values -1 (no check) and -2 (check).
+STORED_BALLOTS = (
+    '9201974d93cb0000000000000000cbc034000000000000cbc010000000000000c2a0c400{}a0',
+    '9201974d93cbc034000000000000cb0000000000000000cbc010000000000000c2a0c400{}a0',
+)
+STORED_OUTCOMES = {
+    'ff': '92019c0101a090010101a3666f78c400cb3feffffffff59f7ca094a27231a27232a27233a27234',
+    'fe': '92019c0103d93774686520726f626f74732064697361677265653a2072312c20723320736179202763617427'
+    '3b2072322c207234207361792027646f672790000003a0c400cb0000000000000000a090',
+}
 
 
 @pytest.mark.parametrize('rule', AGREED_RULES)
@@ -58,14 +45,16 @@ def test_one_proposal_overrules_the_evidence_only_if_no_robot_lies(lies, status)
     assert settle(SIGNS, ballots, lies=lies).status is status
 
 
-def test_older_robot_computes_the_same_outcome_or_none(pytestconfig, tmp_path):
-    """One liar marks its ballot; then the majority has a correlation."""
-    ballots = [SPLIT[0].with_contradiction_check(), *SPLIT[1:]]
-    profile = Profile(policies=(SIGNS, replace(SIGNS, correlation=0.9)))
-    assert decoded(encoded(profile)) == profile
-    arguments = [data.hex() for data in (encoded(profile), *map(BALLOTS.encode, ballots))]
-    environment = os.environ | sources_of(FIFTH_RELEASE, pytestconfig.rootpath, tmp_path)
-    printed = subprocess.check_output(
-        [sys.executable, '-c', OLD_ROBOT, *arguments], env=environment, text=True
-    )
-    assert printed.split() == [OUTCOMES.encode(settle(SIGNS, ballots)).hex(), 'None']
+@pytest.mark.parametrize('revision', STORED_OUTCOMES)
+def test_stored_ballots_keep_their_bytes_and_their_outcome(revision):
+    stored = [bytes.fromhex(each.format(revision)) for each in STORED_BALLOTS * 2]
+    ballots = [BALLOTS.decode(data) for data in stored]
+    assert [BALLOTS.encode(ballot) for ballot in ballots] == stored
+    assert OUTCOMES.encode(settle(SIGNS, ballots)).hex() == STORED_OUTCOMES[revision]
+
+
+def test_liar_cannot_switch_the_check_off_beside_a_proposal():
+    honest = [Ballot(choice='cat'), sees(1e-9, 0.99, 0.01)]
+    cast = [ballot.with_contradiction_check() for ballot in honest]
+    outcome = settle(SIGNS, [*cast, sees(1e-12, 1e-12, 1.0), None])
+    assert outcome.status is Status.UNDECIDED and 'disagree' in outcome.reason

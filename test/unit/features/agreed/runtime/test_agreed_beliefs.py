@@ -9,6 +9,7 @@ from swarm_testing.agreed_subjects import (
     agreement_frames,
     in_force,
     is_quiet,
+    policies,
     published,
     settled_epoch,
     start_agreed,
@@ -187,12 +188,8 @@ def _policies_of(swarm: VirtualSwarm) -> tuple:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(('format_max', 'epochs'), [(0, range(1)), (28, range(5, 12))])
-def test_persistent_dissenter_causes_bounded_number_of_epochs(
-    format_max: int, epochs: range
-) -> None:
-    """A dissenter costs no epoch; without the tables of format 29, each retry costs one."""
-    swarm = start_agreed(4, subject={'revise': True}, format_max=format_max)
+def test_persistent_dissenter_causes_no_epoch() -> None:
+    swarm = start_agreed(4, subject={'revise': True})
     for robot in swarm.robots[:3]:
         swarm.believe(robot, *SURE_OF_CAT)
     swarm.run(0.5)
@@ -204,8 +201,7 @@ def test_persistent_dissenter_causes_bounded_number_of_epochs(
             swarm.believe(robot, *SURE_OF_CAT)
         swarm.run(0.02)
     assert in_force(swarm, 'r4', 'animal') == (1, 'cat')
-    # belief_resend is 0.2 s.
-    assert settled_epoch(swarm, 'r1', 'animal') - before in epochs
+    assert settled_epoch(swarm, 'r1', 'animal') == before
 
 
 def test_evidence_that_changes_revises_the_decision() -> None:
@@ -317,3 +313,15 @@ def test_decide_ends_at_its_deadline_with_the_reason() -> None:
     assert decision is not None
     assert decision.status is Status.UNDECIDED
     assert decision.reason == 'deadline passed, evidence of 1 robot; none of r2, r3, r4'
+
+
+def test_rejected_label_is_not_decided_while_a_robot_has_never_started() -> None:
+    swarm = VirtualSwarm(3, policies=policies(3), agreed_lies=False, agreed_faults=1)
+    swarm.world.crash('r3')
+    swarm.run(1.0)
+    # The product of the two beliefs is sure of the third label.
+    swarm.believe('r1', 0.99, 1e-9, 0.01)
+    swarm.believe('r2', 1e-9, 0.99, 0.01)
+    swarm.run(1.0)
+    assert settled_epoch(swarm, 'r1', 'animal') > 0
+    assert not any(each.status is Status.DECIDED for each in published(swarm, 'r1', 'animal'))

@@ -12,7 +12,7 @@ from swarm_testing.finding_codes import produces
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import LIVE_FORMAT, Status
+from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.subjects.messages import DecisionReadResponse, ProposeResponse
 from swarm_consensus.core.transport.frame import Frame, TrafficClass
@@ -144,17 +144,6 @@ def test_liar_that_runs_censuses_neither_removes_nor_blocks_an_instance() -> Non
     swarm.run(3.0)
     assert 4 <= liar.latest_outcome(census)[0] <= 10
     assert held(swarm, 'goal/a') == {(1, 'x')}
-
-
-def test_nothing_is_forgotten_while_a_robot_has_an_older_format() -> None:
-    swarm = start(own={'r4': {'format_max': LIVE_FORMAT - 1}})
-    decide(swarm, 'r1', 'goal/a', 'x')
-    swarm.run(2 * KEEP_S)
-    assert held(swarm, 'goal/a') == {(1, 'x')}
-    assert all(level(swarm, robot).idle for robot in swarm.robots)
-    swarm.reconfigure('r4', format_max=0)
-    reboot(swarm, 'r4')
-    swarm.run_until(lambda: held(swarm, 'goal/a') == {NOTHING}, 10.0)
 
 
 @produces('agreed-subjects-full')
