@@ -11,7 +11,6 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import NEVER, Feature
-from swarm_consensus.core.runtime.wire import KINDS
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.transport.guard import Receipt
 from swarm_consensus.features.recall.messages import (
@@ -37,7 +36,6 @@ from swarm_consensus.features.recall.protocol.effects import (
 )
 from swarm_consensus.features.recall.protocol.messages import Message, RecallQuestion, RecallReply
 from swarm_consensus.features.recall.protocol.team import TeamRecall
-from swarm_consensus.features.recall.protocol.words import analyzer_for
 from swarm_consensus.features.recall.settings import RecallSettings
 
 # Interval at which a question is resent to robots that have not answered.
@@ -57,7 +55,6 @@ class RecallFeature(Feature):
         self._robots = config.robots
         self._has_memory = config.of(RecallSettings).memory
         self._tick_ns = config.tick_ns
-        self._state = core.state
         self._members = core.members
         self._sender = core.sender
         # Deadline of each pending sketch sync request, by key.
@@ -86,11 +83,10 @@ class RecallFeature(Feature):
         elif reason := self._refusal_reason(request):
             outputs.append(RecallResponse(request.key, Status.REFUSED, reason))
         else:
-            there = self._there(now_ns)
+            there = self._members.configured_alive(now_ns)
             absent = set(self._robots) - {self._robot, *there}
             ticks = request.timeout_ns // self._tick_ns
-            analyzer = analyzer_for(self._state.format)
-            self.team.ask(request.key, request.question, there, absent, ticks, analyzer)
+            self.team.ask(request.key, request.question, there, absent, ticks)
         self._carry_out(outputs)
 
     def _refusal_reason(self, request: RecallRequest) -> str:
@@ -98,11 +94,6 @@ class RecallFeature(Feature):
             if robot != self._robot and robot not in self._robots:
                 return f"there is no robot '{robot}'; there are {', '.join(self._robots)}"
         return '' if self._has_memory else NO_MEMORY
-
-    def _there(self, now_ns: int) -> tuple[str, ...]:
-        # Robots of an older release would not understand the question.
-        asked = self._state.format >= KINDS[RecallQuestion].format
-        return self._members.configured_alive(now_ns) if asked else ()
 
     def receive(
         self, receipt: Receipt[object], message: Message, now_ns: int, outputs: list[Output]
@@ -131,9 +122,11 @@ class RecallFeature(Feature):
         sketches.stretch = self._sender.overlay.stretch
         due = sketches.ticks_until_due()
         if due is not None and due <= 0:
-            sketches.send(self._there(now_ns))
+            sketches.send(self._members.configured_alive(now_ns))
         for key, until_ns in tuple(self._syncing.items()):
-            if now_ns >= until_ns or sketches.is_acknowledged(self._there(now_ns)):
+            if now_ns >= until_ns or sketches.is_acknowledged(
+                self._members.configured_alive(now_ns)
+            ):
                 del self._syncing[key]
                 outputs.append(SketchSyncResponse(key))
         self._carry_out(outputs)

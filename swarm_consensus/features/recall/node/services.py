@@ -21,7 +21,6 @@ from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.patches.packet_marks import pause_marks_for
 from swarm_consensus.core.patches.parking import YieldingFuture
 from swarm_consensus.core.settings.problems import did_you_mean
-from swarm_consensus.core.storage.journal import JOURNAL_FORMAT
 from swarm_consensus.features.recall.messages import (
     MemoryCheck,
     MemoryChecked,
@@ -46,7 +45,6 @@ from swarm_consensus.features.recall.protocol.messages import (
     RecallReply,
 )
 from swarm_consensus.features.recall.protocol.plan import unknown_place
-from swarm_consensus.features.recall.protocol.words import UNICODE, Analyzer, analyzer_for
 from swarm_consensus.features.recall.settings import KindRules, RecallSettings
 from swarm_consensus.features.recall.store.database import MemoryStore
 from swarm_consensus.features.recall.store.sketcher import SketchChange
@@ -75,21 +73,19 @@ TIMEOUT_DEFAULT_NS = 2_000_000_000
 SYNC_NS = 1_000_000_000
 
 
-def carry_out(
-    job: MemoryJob, store: MemoryStore, now_ns: int, analyzer: Analyzer = UNICODE
-) -> JobResult:
+def carry_out(job: MemoryJob, store: MemoryStore, now_ns: int) -> JobResult:
     """
     Run a job and return its result for the runtime.
 
     :raises MemoryStoreError: disk access failed.
     """
     if isinstance(job, MemorySearch):
-        found = store.search(job.query, job.asker, now_ns, analyzer)
+        found = store.search(job.query, job.asker, now_ns)
         return MemorySearched(job.asker, RecallReply(job.number, store.by_words, found))
     if isinstance(job, MemoryFetch):
         memories = store.read(job.numbers, job.asker, now_ns, job.pictures)
         return MemoryFetched(job.asker, job.number, tuple(memories.items()))
-    return MemoryChecked(job.number, store.overstated(job.text, job.claims, analyzer))
+    return MemoryChecked(job.number, store.overstated(job.text, job.claims))
 
 
 def failure(job: MemoryJob) -> JobResult:
@@ -186,7 +182,6 @@ class MemoryServices(NodePart):
         values = context.values
         config = context.config
         self._failed = context.failed
-        self._format_in_force = context.format_in_force
         self._locations = context.locations
         given = config.of(RecallSettings)
         self._settings = MemorySettings(
@@ -212,8 +207,7 @@ class MemoryServices(NodePart):
         """Open the memory store, now that this robot has locked the directory."""
         warn = self._node.get_logger().warning
         self._worker = MemoryWorker(
-            *(folder, self._settings, warn, self._publish_sketch, self._failed),
-            lambda: self._format_in_force() >= JOURNAL_FORMAT,
+            folder, self._settings, warn, self._publish_sketch, self._failed
         )
         return {}
 
@@ -250,9 +244,8 @@ class MemoryServices(NodePart):
         worker, driver = self._worker, self._driver
         if worker is None or driver is None:
             return
-        analyzer = analyzer_for(self._format_in_force())
         worker.read(
-            lambda store: carry_out(output, store, time.time_ns(), analyzer),
+            lambda store: carry_out(output, store, time.time_ns()),
             lambda result: driver.put(result or failure(output)),
         )
 
@@ -288,7 +281,7 @@ class MemoryServices(NodePart):
         if at := next((each for each in self._locations if each.name == question.near), None):
             query = replace(question.query, near=(at.x, at.y, question.within_m))
             question = replace(question, query=query, near='')
-        stems = word_stems(question.query.text, analyzer_for(self._format_in_force()))
+        stems = word_stems(question.query.text)
         timeout_ns = request.timeout_ns or TIMEOUT_DEFAULT_NS
         return RecallRequest(request.key, replace(question, stems=stems), timeout_ns)
 

@@ -19,7 +19,7 @@ from swarm_consensus.features.recall.protocol.messages import (
     Query,
     Sketch,
 )
-from swarm_consensus.features.recall.protocol.words import Analyzer
+from swarm_consensus.features.recall.protocol.words import required_words, word_shares
 
 # Cell sizes of the three grids.
 CELLS_M = (2, 16, 128)
@@ -77,9 +77,7 @@ def folded(bits: bytearray) -> bytes:
     return number.to_bytes(size, 'little')
 
 
-def may_know(
-    sketch: Sketch, query: Query, stems: Mapping[str, Sequence[str]], analyzer: Analyzer
-) -> bool:
+def may_know(sketch: Sketch, query: Query, stems: Mapping[str, Sequence[str]]) -> bool:
     """
     Return whether a robot may have a matching memory.
 
@@ -89,9 +87,9 @@ def may_know(
     def has_word(word: str) -> bool:
         return all(has_key(sketch.bits, stem_key(stem)) for stem in stems.get(word, ()))
 
-    if query.from_ns > sketch.until_ns or not all(map(has_word, analyzer.required(query.text))):
+    if query.from_ns > sketch.until_ns or not all(map(has_word, required_words(query.text))):
         return False
-    if query.text and sketch.by_words and not any(map(has_word, analyzer.shares(query.text))):
+    if query.text and sketch.by_words and not any(map(has_word, word_shares(query.text))):
         return False
     return all(any(has_key(sketch.bits, key) for key in keys) for keys in _conditions(query))
 

@@ -33,7 +33,6 @@ from swarm_consensus.features.recall.protocol.sketch import may_know
 from swarm_consensus.features.recall.protocol.sketch_exchange import SketchExchange
 from swarm_consensus.features.recall.protocol.steps import Question
 from swarm_consensus.features.recall.protocol.top_k import TopK
-from swarm_consensus.features.recall.protocol.words import UNICODE, Analyzer
 
 # Maximum number of requests handled per robot within `repeat_ticks`.
 REQUESTS_MAX = 100
@@ -51,7 +50,6 @@ class _Open:
     key: int
     queries: Queries[RecallFindings]
     stems: Mapping[str, tuple[str, ...]]
-    analyzer: Analyzer
     there: set[str]
     absent: set[str]
     ticks_left: int
@@ -110,13 +108,7 @@ class TeamRecall:
     # -- asking ------------------------------------------------------------------------------------
 
     def ask(
-        self,
-        key: int,
-        question: Question,
-        there: Iterable[str],
-        absent: Iterable[str],
-        ticks: int,
-        analyzer: Analyzer = UNICODE,
+        self, key: int, question: Question, there: Iterable[str], absent: Iterable[str], ticks: int
     ) -> None:
         """
         Start a question to this robot and its peers.
@@ -126,7 +118,7 @@ class TeamRecall:
         :param ticks: timeout after which the results so far are returned.
         """
         queries, stems = QueryPlan(question).run(), dict(question.stems)
-        asked = _Open(key, queries, stems, analyzer, {self._robot, *there}, set(absent), ticks)
+        asked = _Open(key, queries, stems, {self._robot, *there}, set(absent), ticks)
         self._go_on(asked, None)
 
     def _go_on(self, question: _Open, found: list[Recollection] | None) -> None:
@@ -153,7 +145,7 @@ class TeamRecall:
         asked = []
         for robot in sorted(meant - question.silent - question.rejected):
             held = self.sketches.held(robot)
-            if held is None or may_know(held[0], query, question.stems, question.analyzer):
+            if held is None or may_know(held[0], query, question.stems):
                 asked.append(robot)
                 continue
             sketch, age_ticks = held

@@ -1,19 +1,25 @@
 """
 Splits memories and questions into words.
 
-Robots compare and verify each other's scores, so all robots of a swarm must use the same analyzer.
+Words may have any length and script; case and accents are ignored. A word can be a phrase of
+several tokens, such as `red_box`. In scripts without spaces each character is a token, and a
+question looks for pairs of adjacent characters, like the CJK bigram filter of Lucene. This needs no
+dictionary.
+
+Robots compare and verify each other's scores, so these rules are part of the wire version.
 """
 
 from __future__ import annotations
 
-from abc import ABC, abstractmethod
 from functools import lru_cache
 from itertools import pairwise
 import re
 import unicodedata
 
-# Release 0.2 exchanges questions in these formats, and only has the legacy analyzer.
-LEGACY_FORMATS = (11, 12)
+# SQLite FTS5 tokenizer for `indexed_text` and for query words. `ascii` keeps all other
+# characters in their token; `unicode61` splits at combining marks.
+TOKENIZER = 'porter ascii'
+WORDS_MAX = 64
 # An identifier such as B4 is short, but more specific than the noun next to it.
 IDENTIFIER_WEIGHT = 8
 
@@ -41,94 +47,33 @@ _CHARACTER = re.compile(rf'[{_UNSPACED}][^\w ]*')
 _RUN = re.compile(rf'(?:{_CHARACTER.pattern})+|[^ {_UNSPACED}]+')
 
 
-class Analyzer(ABC):
-    """Tokenization rules. A word can be a phrase of several tokens, such as `red_box`."""
-
-    # SQLite FTS5 tokenizer for the result of `indexed` and for query words.
-    tokenizer: str
-
-    @abstractmethod
-    def indexed(self, text: str) -> str:
-        """Return the text of a memory as stored in the full-text index."""
-
-    @abstractmethod
-    def required(self, text: str) -> list[str]:
-        """Return the words in double quotes, which a memory must contain."""
-
-    @abstractmethod
-    def _weights(self, text: str) -> dict[str, int]:
-        """Return the words of a question with their weights, the required ones included."""
-
-    def shares(self, text: str) -> dict[str, float]:
-        """
-        Return the words of a question, each with its share of the score.
-
-        Longer words weigh more. This is less precise than word frequency, but independent of the
-        robot's other memories.
-        """
-        weights = self._weights(text)
-        total = sum(weights.values())
-        return {word: weight / total for word, weight in weights.items()}
+def indexed_text(text: str) -> str:
+    """Return a memory's text for the full-text index: folded, with spaces between its tokens."""
+    return ' '.join(map(_phrase, _runs(text)))
 
 
-class UnicodeAnalyzer(Analyzer):
+def required_words(text: str) -> list[str]:
+    """Return the quoted words, which a memory must contain; unspaced text must match as a whole."""
+    runs = _runs(' '.join(_QUOTED.findall(text)))
+    return list(dict.fromkeys(map(_phrase, runs)))[:WORDS_MAX]
+
+
+def word_shares(text: str) -> dict[str, float]:
     """
-    Analyzer for words of any length and script; ignores case and accents.
+    Return the words of a question, the required ones included, each with its share of the score.
 
-    In scripts without spaces each character is a token, and a question looks for pairs of adjacent
-    characters, like the CJK bigram filter of Lucene. This needs no dictionary.
+    Longer words weigh more. This is less precise than word frequency, but independent of the
+    robot's other memories.
     """
-
-    # `ascii` keeps all other characters in their token; `unicode61` splits at combining marks.
-    tokenizer = 'porter ascii'
-    WORDS_MAX = 64
-
-    def indexed(self, text: str) -> str:
-        """Return the folded text, with spaces between its tokens."""
-        return ' '.join(map(_phrase, _runs(text)))
-
-    def required(self, text: str) -> list[str]:
-        """Return the quoted words; text without spaces must match as a whole."""
-        runs = _runs(' '.join(_QUOTED.findall(text)))
-        return list(dict.fromkeys(map(_phrase, runs)))[: self.WORDS_MAX]
-
-    def _weights(self, text: str) -> dict[str, int]:
-        runs = _runs(text)
-        ignored = _STOP_WORDS - {each.lower() for each in _CAPITALS.findall(text)}
-        words, syllables = self.required(text), []
-        for run in [each for each in runs if each not in ignored] or runs:
-            words += [' '.join(pair) for pair in pairwise(_CHARACTER.findall(run))] or [run]
-            syllables += _SYLLABLE.findall(run)
-        words = list(dict.fromkeys(words + syllables))[: self.WORDS_MAX]
-        return {word: _weight(word) for word in words}
-
-
-class LegacyAnalyzer(Analyzer):
-    """Analyzer of release 0.2: numbers and words of three or more characters."""
-
-    tokenizer = 'porter unicode61'
-    WORDS_MAX = 32
-
-    def indexed(self, text: str) -> str:
-        """Return the text unchanged."""
-        return text
-
-    def required(self, text: str) -> list[str]:
-        """Return the quoted words, including short ones."""
-        quoted = ' '.join(_QUOTED.findall(text.lower()))
-        return list(dict.fromkeys(re.findall(r'\w+', quoted)))[: self.WORDS_MAX]
-
-    def _weights(self, text: str) -> dict[str, int]:
-        words = dict.fromkeys(self.required(text) + re.findall(r'\w{3,}|\d+', text.lower()))
-        return {word: len(word) for word in list(words)[: self.WORDS_MAX]}
-
-
-UNICODE, LEGACY = UnicodeAnalyzer(), LegacyAnalyzer()
-
-
-def analyzer_for(format_in_force: int) -> Analyzer:
-    """Return the swarm's analyzer. Before format 11, robots do not query each other."""
-    return LEGACY if format_in_force in LEGACY_FORMATS else UNICODE
+    runs = _runs(text)
+    ignored = _STOP_WORDS - {each.lower() for each in _CAPITALS.findall(text)}
+    words, syllables = required_words(text), []
+    for run in [each for each in runs if each not in ignored] or runs:
+        words += [' '.join(pair) for pair in pairwise(_CHARACTER.findall(run))] or [run]
+        syllables += _SYLLABLE.findall(run)
+    weights = {word: _weight(word) for word in list(dict.fromkeys(words + syllables))[:WORDS_MAX]}
+    total = sum(weights.values())
+    return {word: weight / total for word, weight in weights.items()}
 
 
 def _runs(text: str) -> list[str]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager
 from dataclasses import replace
 from itertools import zip_longest
@@ -15,18 +15,18 @@ import numpy as np
 
 from swarm_consensus.features.recall.protocol.effects import ClaimedScore
 from swarm_consensus.features.recall.protocol.messages import SCORE, Found, Memory, Query, Relation
-from swarm_consensus.features.recall.protocol.words import LEGACY, UNICODE, Analyzer
+from swarm_consensus.features.recall.protocol.words import indexed_text, required_words, word_shares
 from swarm_consensus.features.recall.settings import KindRules
 from swarm_consensus.features.recall.store.columns import Array
 from swarm_consensus.features.recall.store.errors import MemoryStoreDamaged, MemoryStoreError
 from swarm_consensus.features.recall.store.index import WORDS_WEIGHT, Index
 from swarm_consensus.features.recall.store.journal import MemoryJournal
+from swarm_consensus.features.recall.store.migrations import migrate
 from swarm_consensus.features.recall.store.stems import stems_of, word_stems
 
 if TYPE_CHECKING:
     from swarm_consensus.features.recall.store.embedding import Embedder
 
-SCHEMA_VERSION = 1
 # Tolerance for a claimed score above the local one, since exports of a model differ.
 SCORE_SLACK = 0.2
 # Posting cache size. Looking up common words takes nearly as long as comparing all vectors.
@@ -36,23 +36,6 @@ BATCH = 16
 _DAMAGED = (sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB)
 _COLUMNS = 'number, kind, text, time_ns, x, y, about, event, confidence, gone, relations'
 _TABLES = 'memories LEFT JOIN details USING (number)'
-# Release 0.2 needs its own index to open the file after a downgrade, and ignores the other one.
-_FULL_TEXT = {LEGACY: 'words', UNICODE: 'terms'}
-
-_SCHEMA = f"""
-PRAGMA journal_mode = WAL;
-CREATE TABLE IF NOT EXISTS memories (
-    number INTEGER PRIMARY KEY AUTOINCREMENT, kind TEXT, text TEXT, time_ns INTEGER, x REAL, y REAL,
-    about TEXT, event TEXT, vector BLOB);
-CREATE TABLE IF NOT EXISTS details (
-    number INTEGER PRIMARY KEY, confidence REAL, gone INTEGER, relations TEXT, picture BLOB);
-CREATE UNIQUE INDEX IF NOT EXISTS events ON memories (event) WHERE event != '';
-CREATE VIRTUAL TABLE IF NOT EXISTS words USING fts5 (
-    text, content = 'memories', content_rowid = 'number', tokenize = '{LEGACY.tokenizer}');
-CREATE VIRTUAL TABLE IF NOT EXISTS terms USING fts5 (text, tokenize = '{UNICODE.tokenizer}');
-CREATE TABLE IF NOT EXISTS model (name TEXT);
-PRAGMA user_version = {SCHEMA_VERSION};
-"""
 
 
 class MemoryStore:
@@ -84,7 +67,7 @@ class MemoryStore:
         self.forgotten = 0
         self._asked: tuple[str, Array] | None = None
         # LRU cache by word: the last memory covered, and the memories that contain the word.
-        self._postings: dict[tuple[Analyzer, str], tuple[int, Array]] = {}
+        self._postings: dict[str, tuple[int, Array]] = {}
         self._embedder = embedder
         self._count_max = count_max
         self._journal = MemoryJournal(path)
@@ -99,11 +82,7 @@ class MemoryStore:
                 raise
 
     def _begin(self, model: str) -> None:
-        version = self._connection.execute('PRAGMA user_version').fetchone()[0]
-        if version > SCHEMA_VERSION:
-            raise MemoryStoreError(f'{self._path}: written by a newer version of this package')
-        self._connection.executescript(_SCHEMA)
-        self._update_terms()
+        migrate(self._connection, self._path)
         self._recover()
         if self._embedder is not None and self._model() != model:
             with self._transaction():
@@ -122,20 +101,6 @@ class MemoryStore:
                 vectors = np.frombuffer(data, np.float16).reshape(len(found), -1)
             self._index.add([_memory(row) for row in found], vectors)
 
-    def _update_terms(self) -> None:
-        """Update `terms` for the memories that release 0.2 has added or deleted."""
-        with self._transaction():
-            self._connection.execute(
-                'DELETE FROM terms WHERE rowid NOT IN (SELECT number FROM memories)'
-            )
-            # Numbers only increase, so the missing memories are at the end.
-            last = self._connection.execute('SELECT max(rowid) FROM terms').fetchone()[0] or 0
-            self._add_terms(
-                self._connection.execute(
-                    'SELECT number, text FROM memories WHERE number > ? ORDER BY number', (last,)
-                )
-            )
-
     @property
     def damage(self) -> str:
         """The damage to the journal that was found when the store was opened, or ''."""
@@ -149,12 +114,6 @@ class MemoryStore:
                 if row[0] > (last or 0):
                     self._insert(_memory(row, row[-1]), None, row[0])
         self._journal.remove()
-
-    def _add_terms(self, texts: Iterable[tuple[int, str]]) -> None:
-        self._connection.executemany(
-            'INSERT INTO terms (rowid, text) VALUES (?, ?)',
-            ((number, UNICODE.indexed(text)) for number, text in texts),
-        )
 
     def _model(self) -> str:
         found = self._connection.execute('SELECT name FROM model').fetchone()
@@ -207,7 +166,7 @@ class MemoryStore:
 
         :param memories: memories to store; their numbers are ignored, and duplicate events are
             skipped.
-        :param journal: write fewer pages, in a form that release 0.2 does not read after a crash.
+        :param journal: write fewer pages, by keeping the memories in the journal while they fit.
         :returns: the number of each memory.
         :raises MemoryStoreError: the disk is full or failed; nothing is stored.
         """
@@ -267,9 +226,8 @@ class MemoryStore:
         ).lastrowid
         assert number is not None
         self._connection.execute(
-            'INSERT INTO words (rowid, text) VALUES (?, ?)', (number, memory.text)
+            'INSERT INTO terms (rowid, text) VALUES (?, ?)', (number, indexed_text(memory.text))
         )
-        self._add_terms([(number, memory.text)])
         if memory.confidence < 1.0 or memory.gone or memory.relations or memory.picture:
             relations = json.dumps([(each.name, each.target) for each in memory.relations])
             self._connection.execute(
@@ -284,11 +242,6 @@ class MemoryStore:
         if gone:
             with self._typed_errors(), self._transaction():
                 for number in gone:
-                    self._connection.execute(
-                        "INSERT INTO words (words, rowid, text) SELECT 'delete', number, text "
-                        'FROM memories WHERE number = ?',
-                        (number,),
-                    )
                     self._connection.execute('DELETE FROM terms WHERE rowid = ?', (number,))
                     self._connection.execute('DELETE FROM memories WHERE number = ?', (number,))
                     self._connection.execute('DELETE FROM details WHERE number = ?', (number,))
@@ -299,9 +252,7 @@ class MemoryStore:
 
     # -- searching ---------------------------------------------------------------------------------
 
-    def search(
-        self, query: Query, asker: str, now_ns: int, analyzer: Analyzer = UNICODE
-    ) -> tuple[Found, ...]:
+    def search(self, query: Query, asker: str, now_ns: int) -> tuple[Found, ...]:
         """
         Return the best matches for a query.
 
@@ -309,7 +260,7 @@ class MemoryStore:
         :raises MemoryStoreError: the disk failed.
         """
         with self._typed_errors():
-            words = self._with_words(query.text, analyzer)
+            words = self._with_words(query.text)
         told = {asker}
         if query.audience is not None:
             told |= set(query.audience or self.peers).intersection(self.peers)
@@ -327,40 +278,36 @@ class MemoryStore:
     def _allowed(self, robots: set[str], now_ns: int) -> Array:
         return self._index.may_know(robots - {''}, self.rules, now_ns)
 
-    def _with_words(self, text: str, analyzer: Analyzer) -> list[tuple[Array, float, bool]]:
+    def _with_words(self, text: str) -> list[tuple[Array, float, bool]]:
         """Return the words of a text in the form that `Index.search` expects."""
-        required = analyzer.required(text)
+        required = required_words(text)
         return [
-            (self._with_word(word, analyzer), share, word in required)
-            for word, share in analyzer.shares(text).items()
+            (self._with_word(word), share, word in required)
+            for word, share in word_shares(text).items()
         ]
 
-    def _with_word(self, word: str, analyzer: Analyzer) -> Array:
+    def _with_word(self, word: str) -> Array:
         """Return the numbers of the memories that contain a word."""
-        until, known = self._postings.pop((analyzer, word), (0, np.empty(0, np.int64)))
-        table = _FULL_TEXT[analyzer]
+        until, known = self._postings.pop(word, (0, np.empty(0, np.int64)))
         # Fetch one string, because a common word would return tens of thousands of rows.
         (new,) = self._connection.execute(
-            f'SELECT group_concat(rowid) FROM {table}(?) WHERE rowid > ?',  # noqa: S608
-            (f'"{word}"', until),
+            'SELECT group_concat(rowid) FROM terms(?) WHERE rowid > ?', (f'"{word}"', until)
         ).fetchone()
         numbers = np.append(known, np.fromstring(new, np.int64, sep=',')) if new else known
-        self._postings[analyzer, word] = self.last_number, numbers
+        self._postings[word] = self.last_number, numbers
         if len(self._postings) > POSTINGS_MAX:
             del self._postings[next(iter(self._postings))]
         return numbers
 
-    def overstated(
-        self, text: str, claims: Sequence[ClaimedScore], analyzer: Analyzer = UNICODE
-    ) -> tuple[str, ...]:
+    def overstated(self, text: str, claims: Sequence[ClaimedScore]) -> tuple[str, ...]:
         """Return the robots whose claimed score clearly exceeds the score of their text."""
         texts = [each.text for each in claims]
         similar, vectors = self._meaning(text), self._vectors(texts)
         # Without a model, a similarity score cannot be verified.
         meanings = np.ones(len(texts)) if similar is None or vectors is None else vectors @ similar
-        shares, words = analyzer.shares(text), word_stems(text, analyzer)
+        shares, words = word_shares(text), word_stems(text)
         robots = set()
-        for claim, stems, meaning in zip(claims, stems_of(texts, analyzer), meanings, strict=True):
+        for claim, stems, meaning in zip(claims, stems_of(texts), meanings, strict=True):
             score = sum(shares[word] for word, parts in words if stems.issuperset(parts))
             if not claim.by_words:
                 score = WORDS_WEIGHT * score + meaning

@@ -19,7 +19,6 @@ from swarm_consensus.features.recall.protocol.sketch import (
     memory_keys,
     stem_key,
 )
-from swarm_consensus.features.recall.protocol.words import LEGACY, UNICODE
 from swarm_consensus.features.recall.store.database import MemoryStore
 from swarm_consensus.features.recall.store.stems import stems_of
 
@@ -111,9 +110,6 @@ class Sketcher:
             audience.newest_ns = max(audience.newest_ns, memory.time_ns)
         audience.number = self._store.last_number
         if words:
-            # With the stems of both analyzers, a sketch stays valid when the swarm switches
-            # analyzer.
-            for analyzer in (UNICODE, LEGACY):
-                keys.update(map(stem_key, stems_of([' '.join(words)], analyzer)[0]))
+            keys.update(map(stem_key, stems_of([' '.join(words)])[0]))
         add_keys(audience.bits, keys)
         return keys

@@ -69,7 +69,6 @@ class MemoryWorker:
     :param warn: callback for warnings.
     :param publish: callback for each sketch change; it runs before a new memory's `done`.
     :param failed: callback for an error that stops the thread.
-    :param may_journal: returns whether the swarm's format allows a journal.
     """
 
     def __init__(
@@ -79,9 +78,7 @@ class MemoryWorker:
         warn: Callable[[str], object],
         publish: Callable[[SketchChange], object],
         failed: Callable[[Exception], object],
-        may_journal: Callable[[], bool] = lambda: False,
     ) -> None:
-        self._may_journal = may_journal
         self._path = folder / FILE
         self._settings = settings
         self._warn = warn
@@ -206,7 +203,7 @@ class MemoryWorker:
         try:
             if self._store is None:
                 raise MemoryStoreError(self._warned or 'the memories are closed')
-            results = list(self._store.add([memory for memory, _ in added], self._may_journal()))
+            results = list(self._store.add([memory for memory, _ in added], journal=True))
             self._warned = ''
         except MemoryStoreError as error:
             results = [str(error)] * len(added)

@@ -23,7 +23,6 @@ from swarm_consensus.features.recall.protocol.sketch_exchange import (
     RENEWAL,
     SketchExchange,
 )
-from swarm_consensus.features.recall.protocol.words import UNICODE
 from swarm_consensus.features.recall.settings import KindRules
 from swarm_consensus.features.recall.store.database import MemoryStore
 from swarm_consensus.features.recall.store.sketcher import QUIET_NS, REBUILD_NS, Sketcher
@@ -38,7 +37,7 @@ def opened(**rules: KindRules) -> closing[MemoryStore]:
 
 
 def knows(sketch: Sketch, query: Query) -> bool:
-    return may_know(sketch, query, dict(word_stems(query.text)), UNICODE)
+    return may_know(sketch, query, dict(word_stems(query.text)))
 
 
 @pytest.mark.slow
