@@ -114,7 +114,7 @@ class Player:
         return kind == self._type
 
     def _newest_qos(self, first: Channel) -> str:
-        """Return the newest record's QoS; older releases did not record it."""
+        """Return the newest record's QoS; a stream's oldest records may lack it."""
         self._worker.read(self._stream, _newest, 1, self._answers.put, 0.0)
         answer = self._answers.get()
         newest = answer.records if isinstance(answer, StreamPage) else ()

@@ -78,7 +78,6 @@ class StreamServices(NodePart):
         super().__init__(context)
         self._config = context.config
         self._failed = context.failed
-        self._format_in_force = context.format_in_force
         self._settings = stream_settings(context.values)
         self._folder: Path | None = None
         self._store: StreamStore | None = None
@@ -254,7 +253,6 @@ class StreamServices(NodePart):
                     warn=self._node.get_logger().warning,
                     failed=self._failed,
                     send=self._put,
-                    format_in_force=self._format_in_force,
                 )
                 for name, topic in self._played.items():
                     speed = self._settings[name].play_speed

@@ -19,7 +19,6 @@ from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.core.geometry.types import Point3
 from swarm_consensus.core.ros.definitions import type_name
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.storage.journal import JOURNAL_FORMAT
 from swarm_consensus.features.event_log.channel import (
     AppendRecordsResponse,
     ListedStream,
@@ -165,7 +164,6 @@ class StreamStore:
     :param topics: stream names, keyed by captured topic.
     :param failed: called with an error that stops the stream thread or a player thread.
     :param send: passes messages for other robots to the runtime.
-    :param format_in_force: returns the swarm's format.
     """
 
     def __init__(
@@ -179,7 +177,6 @@ class StreamStore:
         warn: Callable[[str], object],
         failed: Callable[[Exception], object],
         send: Callable[[StreamLetters], object],
-        format_in_force: Callable[[], int],
     ) -> None:
         self._topics = topics
         self._failed = failed
@@ -202,7 +199,6 @@ class StreamStore:
             failed,
             self._copying(config, incarnation) if config.of(EventLogSettings).copies else None,
             lambda letters: send(StreamLetters(letters, any(map(self._is_awaited, letters)))),
-            lambda: format_in_force() >= JOURNAL_FORMAT,
         )
 
     def _copying(self, config: RuntimeConfig, incarnation: int) -> MakeCopies:

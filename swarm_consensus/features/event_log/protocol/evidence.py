@@ -65,7 +65,7 @@ class EvidenceRecord:
     A decision as in msg/Decision.msg, and its evidence as in `EvidenceNotification`.
 
     :param robot: robot that wrote the record.
-    :param policy: None in the records of older releases, which also lack the next two fields.
+    :param policy: None in old stored records, which also lack the next two fields.
     :param missing: the first robots of swarm.yaml that are not among the voters.
     :param missing_count: the number of such robots, including those that are not named.
     :param summarized: whether votes may come from summaries of the beliefs.

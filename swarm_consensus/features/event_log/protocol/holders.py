@@ -13,16 +13,12 @@ class ReplicationView:
     """
     One robot's view of the swarm.
 
-    :param members: robots that may hold copies.
+    :param members: robots that may hold copies; () until the swarm is known.
     :param heard: other robots that are reachable.
-    :param shared: whether all robots support the stream replication messages.
-    :param has_quorum: whether this robot is the leader or is in contact with one.
     """
 
     members: tuple[str, ...] = ()
     heard: tuple[str, ...] = ()
-    shared: bool = False
-    has_quorum: bool = False
 
 
 def holders(writer: str, stream: str, copies: int, members: Iterable[str]) -> tuple[str, ...]:

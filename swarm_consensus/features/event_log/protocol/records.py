@@ -225,8 +225,7 @@ def join_qos(channel: Channel) -> bytes:
     """
     Return the schema of a channel, with its QoS as a comment in the first line.
 
-    Release 0.2.0 drops the metadata of a channel, and its message StreamChannel has no field for
-    it. Both keep the comment.
+    The comment is stored with the schema, and reaches the copies in the message StreamChannel.
     """
     comment = _QOS_COMMENT + channel.qos.encode() + b'\n' if channel.qos else b''
     return comment + channel.schema

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import NEVER, Feature
-from swarm_consensus.core.runtime.wire import KINDS
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.transport.budget import Budget
@@ -21,12 +20,7 @@ from swarm_consensus.features.event_log.messages import (
     SwarmSeen,
 )
 from swarm_consensus.features.event_log.protocol.holders import ReplicationView
-from swarm_consensus.features.event_log.protocol.messages import (
-    Letter,
-    StreamHoldings,
-    StreamMessage,
-    StreamPiece,
-)
+from swarm_consensus.features.event_log.protocol.messages import Letter, StreamMessage, StreamPiece
 
 # Limits of the send queue. With a byte budget the limit is 0.1 s of budget, but at least two
 # frames, so that short messages do not wait long behind stream data.
@@ -60,7 +54,6 @@ class EventLogFeature(Feature):
     def __init__(self, core: Core) -> None:
         self._robot = core.config.robot
         self._raft = core.raft
-        self._state = core.state
         self._members = core.members
         self._sender = core.sender
         self._view: ReplicationView | None = None
@@ -99,8 +92,6 @@ class EventLogFeature(Feature):
             view = ReplicationView(
                 tuple(self._raft.membership.robots),
                 tuple([robot for robot in alive if robot != self._robot]),
-                self._state.format >= KINDS[StreamHoldings].format,
-                bool(self._raft.leader),
             )
             if view != self._view:
                 self._view = view

@@ -24,12 +24,13 @@ from swarm_consensus.core.storage.folder import (
 )
 from swarm_consensus.features.event_log.settings import StreamSettings
 from swarm_consensus.features.event_log.store.errors import StreamError
+from swarm_consensus.features.event_log.store.migrations import migrate
 from swarm_consensus.features.event_log.store.stream import Stream
 
 # Prefix of the per-writer directories that hold copies; no stream name starts with it.
 COPIES = '@'
-# A stream name cannot start with a dot. Release 0.2.0 used a valid stream name.
-LOCK_FILE, OLD_LOCK_FILE = '.lock', 'lock'
+# A stream name cannot start with a dot.
+LOCK_FILE = '.lock'
 
 
 @value
@@ -106,8 +107,6 @@ class Folders:
             if self._lock is None:
                 make_folder(self._folder)
                 self._lock = self._locked()
-            if folder == self._folder / OLD_LOCK_FILE and folder.is_file():
-                folder.unlink()
             make_folder(folder)
         except (StorageError, OSError) as error:
             raise StreamError(str(error)) from None
@@ -116,6 +115,7 @@ class Folders:
     def _locked(self) -> FolderLock:
         lock = FolderLock(self._folder, self._robot, LOCK_FILE)
         try:
+            migrate(self._folder)
             self._recover()
         except BaseException:
             lock.release()

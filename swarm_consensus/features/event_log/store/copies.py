@@ -140,7 +140,6 @@ class Copies:
                 partition.waiting.pop(robot, None)
             if partition.incoming is not None and partition.incoming.source in gone:
                 partition.incoming = None
-        self._question.see(view, now_ns)
         self._view = view
         self._tell_soon(now_ns, 0)
 
@@ -177,10 +176,10 @@ class Copies:
         for partition in tuple(self._partitions.values()):
             with self._minding(partition, now_ns):
                 self._look_at(partition, now_ns)
-        if now_ns >= self._tell_ns and self._view.shared:
+        if now_ns >= self._tell_ns and self._view.members:
             self._tell(now_ns)
         self.due_ns = min([self._tell_ns, *map(self._due_ns, self._partitions.values())])
-        if closed or not self._view.shared:
+        if closed or not self._view.members:
             self.due_ns = now_ns + ASK_NS
 
     def _due_ns(self, partition: Partition) -> int:

@@ -10,11 +10,9 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.features.event_log.protocol.holders import ReplicationView
 from swarm_consensus.features.event_log.store.partition import NEVER
 
-# Timeout for the peers' responses, and for finding a leader.
+# Timeout for the peers' responses.
 ANSWER_NS = 5 * SECOND
 ASK_NS = SECOND // 4
-# After this long with a leader, a swarm that uses copies will have announced it.
-SETTLED_NS = 4 * SECOND
 
 
 class CopyQuery:
@@ -26,18 +24,9 @@ class CopyQuery:
 
     def __init__(self, number: int, now_ns: int) -> None:
         self.number = number
-        self._begun_ns = now_ns
         self._ask_ns = now_ns
         self._until_ns = NEVER
-        self._quorum_ns = NEVER
         self._answered: set[str] = set()
-
-    def see(self, view: ReplicationView, now_ns: int) -> None:
-        """Update the view of the swarm."""
-        if not view.has_quorum:
-            self._quorum_ns = NEVER
-        elif self._quorum_ns == NEVER:
-            self._quorum_ns = now_ns
 
     def answered(self, robot: str) -> None:
         """Record a robot's response."""
@@ -45,7 +34,7 @@ class CopyQuery:
 
     def is_due(self, view: ReplicationView, now_ns: int) -> bool:
         """Return whether to send or resend the query now, and if so restart the timer."""
-        if not view.shared or now_ns < self._ask_ns:
+        if not view.members or now_ns < self._ask_ns:
             return False
         self._ask_ns = now_ns + ASK_NS
         return True
@@ -58,12 +47,6 @@ class CopyQuery:
         """
         if not view.members:
             return None
-        if not view.shared:
-            # If the swarm does not use copies, no peer holds any.
-            if now_ns - self._quorum_ns >= SETTLED_NS:
-                return True
-            late = not view.has_quorum and now_ns - self._begun_ns >= ANSWER_NS
-            return False if late else None
         if self._until_ns == NEVER:
             self._until_ns = now_ns + ANSWER_NS
         if holders.union(view.heard) <= self._answered or now_ns >= self._until_ns:

@@ -150,8 +150,7 @@ class Stream(StreamReader):
         for segment in self._leftover:
             self._files.remove(segment.name)
         for name in self._files.names():
-            # Releases up to 0.5 used the suffix `.new`.
-            if name.endswith((UNFINISHED, '.new')):
+            if name.endswith(UNFINISHED):
                 self._files.remove(name)
 
     def _recover(self) -> None:

@@ -148,7 +148,6 @@ class StreamWorker:
     :param failed: callback for an error that stops the thread.
     :param copying: factory for stream replication; None disables it.
     :param send: sends replication messages to other robots.
-    :param may_journal: returns whether the swarm's format allows a journal.
     """
 
     def __init__(
@@ -161,14 +160,12 @@ class StreamWorker:
         failed: Callable[[Exception], object],
         copying: MakeCopies | None = None,
         send: Callable[[tuple[Letter, ...]], object] = lambda letters: None,
-        may_journal: Callable[[], bool] = lambda: False,
     ) -> None:
         self.settings = settings
         self._folder = folder
         self._robot = robot
         self._warn = warn
         self._journal = StreamJournal(folder, warn)
-        self._may_journal = may_journal
         shelf = Folders(folder, robot, self._journal.recover)
         self._book = StreamBook(shelf, robot, settings, profile, warn)
         self._copying = copying
@@ -424,7 +421,7 @@ class StreamWorker:
         settings = self.settings[stream]
         if settings.compacted or settings.copies > 1 or any(each.done for each, _ in batch):
             return None
-        return partial(self._journal.take, stream) if self._may_journal() else None
+        return partial(self._journal.take, stream)
 
     def _is_open(self, each: _Append) -> bool:
         """Return whether an append can be written now; otherwise queue or refuse it."""

@@ -2,16 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
-
 import pytest
 from swarm_testing.simulations.event_log.robots import BOOT_RECORDS, RobotLogs
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.runtime.wire import KINDS
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.features.event_log.protocol.holders import holders
-from swarm_consensus.features.event_log.protocol.messages import StreamHoldings
 from swarm_consensus.features.event_log.protocol.records import (
     Appended,
     Channel,
@@ -25,14 +21,13 @@ ROBOTS = ('r1', 'r2', 'r3')
 OTHER = holders('r1', 'notes', 2, ROBOTS)[1]
 
 
-def swarm(format_max: int = 0) -> RobotLogs:
+def swarm() -> RobotLogs:
     configs = [
-        RuntimeConfig(
-            swarm='zoo', robot=robot, robots=ROBOTS, policies=(), name_probe_ns=0,
-            format_max=format_max if robot == 'r3' else 0,
-        ).having(EventLogSettings(copies=True))
+        RuntimeConfig(swarm='zoo', robot=robot, robots=ROBOTS, policies=(), name_probe_ns=0).having(
+            EventLogSettings(copies=True)
+        )
         for robot in ROBOTS
-    ]  # fmt: skip
+    ]
     logs = RobotLogs(1, configs, {'notes': 2}, StreamSettings())
     run(logs, 10)
     return logs
@@ -56,19 +51,6 @@ def copy(logs: RobotLogs, robot: str) -> dict[int, bytes]:
     stream = logs.logs[robot].book.opened(Key('r1', 'notes'), 0, make=False)
     records = () if stream is None else stream.read(stream.start).records
     return {record.offset: record.data for record in records}
-
-
-def test_copies_start_only_when_all_robots_support_the_format() -> None:
-    logs = swarm(format_max=KINDS[StreamHoldings].format - 1)
-    assert append(logs, 'a', 1) == [Appended(0)]
-    assert append(logs, 'b', 2) == []
-    assert copy(logs, OTHER) == {}
-    logs.world.configure('r3', lambda config: replace(config, format_max=0))
-    logs.world.crash('r3')
-    logs.world.start('r3')
-    run(logs, 10)
-    assert copy(logs, OTHER) == {0: b'a', 1: b'b'}
-    assert append(logs, 'c', 2) == [Appended(2)]
 
 
 @pytest.mark.slow

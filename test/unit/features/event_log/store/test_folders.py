@@ -6,7 +6,7 @@ from contextlib import closing
 
 import pytest
 
-from swarm_consensus.features.event_log.store.book import Folders, Key
+from swarm_consensus.features.event_log.store.book import LOCK_FILE, Folders, Key
 from swarm_consensus.features.event_log.store.errors import StreamError
 
 
@@ -23,6 +23,17 @@ def test_a_stream_can_be_named_lock(tmp_path, names, left_behind):
     with closing(Folders(tmp_path, 'r')) as folders:
         for name in names:
             assert folders.files(Key('r', name), make=False).read('data') == name.encode()
+
+
+def test_files_of_older_releases_are_removed_when_the_store_is_opened(tmp_path):
+    kept = ['orders/0.mcap', 'a.new/0.mcap', '@peer/b.new/0.mcap']
+    for name in (*kept, 'lock', 'orders/1.mcap.new', '@peer/b.new/1.mcap.new'):
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).touch()
+    with closing(Folders(tmp_path, 'r')) as folders:
+        folders.files(Key('r', 'orders'), make=False)
+    files = {str(path.relative_to(tmp_path)) for path in tmp_path.rglob('*') if path.is_file()}
+    assert files == {*kept, LOCK_FILE}
 
 
 def test_locked_store_directory_is_refused(tmp_path):

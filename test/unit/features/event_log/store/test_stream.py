@@ -225,7 +225,7 @@ def test_mcap_library_reads_open_and_closed_segments(disk: FragileFolder) -> Non
 
 
 def test_new_channel_gets_unused_id_despite_duplicate_channels(disk: FragileFolder) -> None:
-    # Release 0.2.0 reads the placeholder schema as another channel, and so defines NOTES again.
+    # The placeholder schema is read back as NOTES, so the file defines that channel twice.
     placeholder = Channel('/notes', 'json', '', 'jsonschema', b'{}')
     for channels in ((placeholder, NOTES), (WORDS,)):
         stream = Stream(disk, 'notes', StreamSettings())

@@ -59,11 +59,8 @@ def synced(monkeypatch: pytest.MonkeyPatch) -> SyncedFiles:
     return files
 
 
-def started(folder: Path, warnings: list[Any], may_journal: bool = True) -> StreamWorker:
-    return StreamWorker(
-        *(folder, 'r', SETTINGS, {}, warnings.append, warnings.append),
-        may_journal=lambda: may_journal,
-    )
+def started(folder: Path, warnings: list[Any]) -> StreamWorker:
+    return StreamWorker(folder, 'r', SETTINGS, {}, warnings.append, warnings.append)
 
 
 def append_of(data: bytes) -> RecordAppend:
@@ -87,15 +84,12 @@ def keep_in_both(worker: StreamWorker, data: bytes) -> None:
     read(worker, 'a')
 
 
-@pytest.mark.parametrize('may_journal', [True, False])
-def test_streams_share_one_sync_if_the_format_allows_it(
-    tmp_path: Path, synced: SyncedFiles, may_journal: bool
-) -> None:
-    with closing(started(tmp_path, [], may_journal)) as worker:
+def test_streams_share_one_sync(tmp_path: Path, synced: SyncedFiles) -> None:
+    with closing(started(tmp_path, [])) as worker:
         keep_in_both(worker, b'first')
         synced.names.clear()
         keep_in_both(worker, b'second')
-        assert synced.names == ([JOURNAL_FILE] if may_journal else [f'{0:020}.mcap'] * 2)
+        assert synced.names == [JOURNAL_FILE]
     assert not (tmp_path / JOURNAL_FILE).exists()
 
 
@@ -114,7 +108,7 @@ def test_a_power_failure_loses_no_record_that_was_readable(
             copy = synced.after_power_failure(folder, random)
             offline = StreamReader(RecoveredFolder(copy / 'b')).read(0)
             assert [record.data for record in offline.records] == expected['b'], step
-            with closing(started(copy, warnings, False)) as again:
+            with closing(started(copy, warnings)) as again:
                 assert {stream: read(again, stream) for stream in SETTINGS} == expected, step
     assert not warnings
 
