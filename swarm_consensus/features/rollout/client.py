@@ -25,7 +25,6 @@ from swarm_consensus.core.ros.same_fields import from_message
 from swarm_consensus.core.settings.size_limits import VALUE
 from swarm_consensus.features.rollout.agreement import disagreement
 from swarm_consensus.features.rollout.messages import (
-    NEEDS_UPDATE,
     TRIAL_S,
     UPLOAD_INCOMPLETE,
     ModelListing,
@@ -42,8 +41,6 @@ if TYPE_CHECKING:
 POLL_S = 0.5
 # The robots report within about two seconds of the first listing.
 REPORTS_S = 10.0
-# How a robot of release 0.5.0 refuses a `PushDescription`.
-_UNKNOWN_DESCRIPTION = 'missing required field `name`'
 _NOT_SEEN = 'its decision was not seen; list the models'
 _Request = ChangeModel.Request
 
@@ -105,7 +102,6 @@ class RolloutMethods(ClientMethods):
         :param refuse_disagreement: refuse a file with the same labels that disagrees with the
             running one on most live images.
         :param confirm: awaited with the warning about such a file; returns whether to adopt it.
-            Beside older releases it is not called, and the outcome has the warning.
         :raises ValueError: when awaited, if the file or a setting is invalid.
         """
         push = _Push(
@@ -142,7 +138,6 @@ class RolloutMethods(ClientMethods):
             otherwise=lambda why: ModelListing(Status.UNKNOWN, why),
             timeout=timeout,
             retry=Resend.READ,
-            optional=True,
         )
 
     def _change(
@@ -161,7 +156,6 @@ class RolloutMethods(ClientMethods):
             timeout=timeout,
             # Only one robot has the upload.
             retry=Resend.SAME_ROBOT,
-            optional=True,
         )
 
 
@@ -224,9 +218,6 @@ class _Push:
         file = bundle.describe(blobs)
         holds = self.refuses_disagreement or self.confirm is not None
         begun = await self._begin(calls, bundle, file, holds=holds)
-        if holds and begun.reason == NEEDS_UPDATE and not self.refuses_disagreement:
-            holds = False
-            begun = await self._begin(calls, bundle, file, holds=False)
         if not begun.done:
             return begun
         if begun.revision == found.choice(self.model).revision:
@@ -271,21 +262,15 @@ class _Push:
         return await self._request_trial(calls, described)
 
     async def _request_trial(self, calls: Any, described: PushDescription) -> RolloutOutcome:
-        request = partial(
-            calls._change,
+        outcome: RolloutOutcome = await calls._change(
             _Request.PUSH,
             self.model,
             self.timeout_s,
+            description=msgspec.json.encode(described).decode(),
             time_max=self.time_max_s,
             deadline=self._expected_deadline_s(described.file),
         )
-        outcome: RolloutOutcome = await request(description=_json(described))
-        if _UNKNOWN_DESCRIPTION not in outcome.reason:
-            return outcome
-        if described.holds or described.file.extension is not None:
-            return RolloutOutcome(Status.REFUSED, NEEDS_UPDATE)
-        as_released: RolloutOutcome = await request(description=_json(described.file))
-        return as_released
+        return outcome
 
     def _expected_deadline_s(self, file: PushedFile) -> float:
         if self.deadline_s is None:
@@ -345,10 +330,6 @@ class _Push:
         if not begun.done:
             return begun
         return await self._decision(calls, loop, file, begun.revision, holds=False)
-
-
-def _json(description: PushDescription | PushedFile) -> str:
-    return msgspec.json.encode(description).decode()
 
 
 def _measure(request: ChangeModel.Request) -> Iterator[Measure]:

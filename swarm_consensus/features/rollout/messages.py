@@ -15,13 +15,9 @@ from swarm_consensus.features.rollout.protocol.values import (
 from swarm_consensus.inference.pushed.offers import RunnerStatus
 
 UPLOAD_CHUNKS_MAX = 8
-# Two reasons for refusing a push that the client acts on. All releases use the first.
+# The client answers this refusal of a push with an upload.
 UPLOAD_INCOMPLETE = 'the upload is incomplete; push the file again'
-NEEDS_UPDATE = (
-    'update all robots, and remove `format_max`: older releases take only a single file of up to '
-    '64 MiB, and cannot refuse one that disagrees'
-)
-# The default deadline of all releases, for a model of up to 64 MiB.
+# The default deadline for a model of up to 64 MiB.
 SINGLE_BLOB_DEADLINE_S = 1800.0
 # A larger model gets this long for its trial and its engine, plus the time of a slow transfer.
 TRIAL_S = 3600.0
@@ -38,7 +34,7 @@ def default_deadline_s(file: PushedFile, bytes_per_second: int) -> float:
 @value
 class PushDescription:
     """
-    A `description` of srv/ChangeModel.srv. Older robots refuse it, and take only a `PushedFile`.
+    A `description` of srv/ChangeModel.srv. A bare `PushedFile` stands for the defaults.
 
     :param holds: as in `PushFile`.
     :param has_default_deadline: the robot replaces `deadline` with the default for its own rate.

@@ -15,7 +15,6 @@ from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.features.models.protocol.messages import CHUNK_OVERHEAD_BYTES
 from swarm_consensus.features.rollout.protocol.table import RolloutTable
 from swarm_consensus.features.rollout.protocol.values import (
-    EXTENDED_FORMAT,
     PREPROCESSING_CHARACTERS_MAX,
     RUNNERS_MAX,
     VERDICT_CHARACTERS_MAX,
@@ -81,7 +80,7 @@ class OwnRunners:
             text if text == _text(text, PREPROCESSING_CHARACTERS_MAX) else ''
             for text in (self._statuses[node].preprocessing for node in self._models)
         )
-        return texts if any(texts) and self._core.state.format >= EXTENDED_FORMAT else ()
+        return texts if any(texts) else ()
 
     def _runner(self, status: RunnerStatus, fetched: int, is_silent: bool) -> ModelRunner:
         policy = self._core.coordinator.policy(status.subject)

@@ -12,7 +12,7 @@ from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import Feature, ticks_until
-from swarm_consensus.core.runtime.proposals import NOT_ALL_KNOW, OperationKind
+from swarm_consensus.core.runtime.proposals import OperationKind
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.transport.budget import TokenBucket
 from swarm_consensus.core.transport.guard import Receipt
@@ -23,7 +23,6 @@ from swarm_consensus.features.models.runtime.courier import ChunkCourier
 from swarm_consensus.features.rollout import messages
 from swarm_consensus.features.rollout.agreement import disagreement
 from swarm_consensus.features.rollout.finding_kinds import MODEL_BEHIND
-from swarm_consensus.features.rollout.manifest import FORMAT
 from swarm_consensus.features.rollout.protocol.messages import FileChunks
 from swarm_consensus.features.rollout.protocol.table import RolloutTable
 from swarm_consensus.features.rollout.protocol.values import (
@@ -106,7 +105,9 @@ class RolloutFeature(Feature):
     def handle(self, request: messages.RolloutInput, now_ns: int, outputs: list[Output]) -> None:
         """Handle a service request, the status of an inference node, or missing files."""
         if isinstance(request, messages.ModelChangeRequest):
-            self._core.proposals.request(ROLLOUT, request, now_ns, outputs, self._refusal())
+            self._core.proposals.request(
+                ROLLOUT, request, now_ns, outputs, self._core.log_members.guest_reason
+            )
         elif isinstance(request, messages.ModelListRequest):
             outputs.append(messages.ModelListResponse(request.key, self._listing(now_ns)))
         elif isinstance(request, messages.RunnerUpdate):
@@ -145,7 +146,9 @@ class RolloutFeature(Feature):
             return
         self._check_due_ns = now_ns + CHECK_NS
         if is_current and not (
-            self._is_proposing or self._refusal() or core.log_writer.paused_by_full_disk
+            self._is_proposing
+            or self._core.log_members.guest_reason
+            or core.log_writer.paused_by_full_disk
         ):
             if operation := self._new_report(now_ns) or self._end_of_trial(now_ns):
                 self._is_proposing = True
@@ -228,10 +231,6 @@ class RolloutFeature(Feature):
 
     # -- the log -----------------------------------------------------------------------------------
 
-    def _refusal(self) -> str:
-        too_old = NOT_ALL_KNOW if self._core.state.format < FORMAT else ''
-        return self._core.log_members.guest_reason or too_old
-
     def _report(self, now_ns: int) -> RunnersReport:
         return self._runners.report(self._fetched, self._disk_problem, now_ns)
 
@@ -271,7 +270,7 @@ class RolloutFeature(Feature):
         self._is_proposing = False
 
     def _listing(self, now_ns: int) -> messages.ModelListing:
-        if reason := self._refusal():
+        if reason := self._core.log_members.guest_reason:
             return messages.ModelListing(Status.REFUSED, reason)
         table = self._table
         members = set(self._core.log_members.robots)

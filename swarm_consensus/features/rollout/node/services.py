@@ -24,7 +24,6 @@ from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.features.rollout import messages
 from swarm_consensus.features.rollout.manifest import DIRECTORY
 from swarm_consensus.features.rollout.protocol.values import (
-    EXTENDED_FORMAT,
     EndTrial,
     ModelChange,
     PushedFile,
@@ -198,12 +197,9 @@ class RolloutServices(NodePart):
         if described.has_default_deadline:
             rate = self._context.config.of(RolloutSettings).push_bytes_per_second
             deadline_s = messages.default_deadline_s(described.file, rate)
-        push = PushFile(
+        return PushFile(
             request.model, described.file, request.time_max, deadline_s, described.holds
         )
-        if push.is_extended and self._context.format_in_force() < EXTENDED_FORMAT:
-            raise ValueError(messages.NEEDS_UPDATE)
-        return push
 
     async def _needs_upload(self, file: PushedFile) -> bool:
         """Run `FileStore.prepare_upload` in the thread, since a file may have 16,000 chunks."""

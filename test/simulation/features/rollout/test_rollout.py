@@ -7,7 +7,6 @@ from swarm_testing.finding_codes import produces
 from swarm_consensus.core.base.blobs import BLOB_BYTES_MAX, Blob, cut
 from swarm_consensus.core.subjects.messages import BeliefSeen
 from swarm_consensus.core.transport.hashes import labels_hash
-from swarm_consensus.features.rollout.manifest import FORMAT
 from swarm_consensus.features.rollout.messages import (
     MissingFiles,
     ModelChangeRequest,
@@ -16,7 +15,6 @@ from swarm_consensus.features.rollout.messages import (
 )
 from swarm_consensus.features.rollout.protocol.table import RolloutTable
 from swarm_consensus.features.rollout.protocol.values import (
-    EXTENDED_FORMAT,
     EndTrial,
     FileExtension,
     PushedFile,
@@ -146,20 +144,6 @@ def test_new_labels_and_a_tuned_policy_hold_together():
     assert depot.change(TuningRequest, TuningAction.UNDO, b'')
     depot.run(3)
     assert depot.state.ledger.current('sign').choice == 'go'
-
-
-def test_push_is_refused_beside_an_older_release():
-    assert 'older release' in push(fleet(consensus=f'format_max: {FORMAT - 1}')).reason
-
-
-def test_older_release_takes_a_single_file_but_nothing_of_the_newer_format():
-    depot = fleet(consensus=f'format_max: {EXTENDED_FORMAT - 1}')
-    report(depot, ROBOTS, 0, preprocessing='mean')
-    assert 'older release' in push(depot, file=LARGE).reason
-    assert 'older release' in push(depot, holds=True).reason
-    revision = push(depot).revision
-    report(depot, ROBOTS, revision, preprocessing='mean')
-    assert row(depot).current.revision == revision and row(depot).current.file.extension is None
 
 
 def test_held_file_that_disagrees_waits_for_a_confirmation_or_its_deadline():

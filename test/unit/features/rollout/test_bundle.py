@@ -50,7 +50,7 @@ def choosing(file, directory):
     return store
 
 
-def test_single_file_is_described_as_older_robots_expect(single):
+def test_single_file_is_described_without_an_extension(single):
     _, file = read(single)
     assert file.extension is None and file.blob == cut(single.read_bytes())[0]
 

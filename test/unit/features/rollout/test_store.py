@@ -6,7 +6,6 @@ import msgspec
 import pytest
 
 from swarm_consensus.core.base.blobs import cut, join
-from swarm_consensus.core.recording.comparer import same_output
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.features.models import chunks as chunk_store
 from swarm_consensus.features.rollout.messages import ChosenFiles
@@ -104,13 +103,6 @@ def test_values_without_the_newer_fields_are_encoded_as_released():
     for operation, fields in released.items():
         command = RolloutCommand('id', 0, 0, operation)
         assert codec.encode(command) == msgspec.msgpack.encode([24, ['id', 0, 0, fields]])
-
-
-def test_push_replays_as_release_0_5_recorded_it():
-    blob = cut(b'model')[0]
-    file = f"PushedFile(name='a.onnx', blob={blob}, side_sizes=(0, 0), labels=(), settings='{{}}')"
-    recorded = f"PushFile(model='m', file={file}, time_max_s=0.0, deadline_s=1.0)"
-    assert same_output(recorded, repr(PushFile('m', PushedFile('a.onnx', blob), 0.0, 1.0)))
 
 
 def test_kept_preprocessing_outlasts_a_power_cut(tmp_path):
