@@ -263,7 +263,7 @@ def _model_entries(swarm: Swarm, robot: Robot) -> Values:
 
     Two robots have the same model if the file gives both the same path or the same entry. The
     second finds a path that was changed in the files of only some robots. Each weight file has
-    names of its own, so that the hash of the graph stays comparable with earlier releases.
+    names of its own, so that the hash of the graph does not depend on them.
     """
     drafts = (each for each in swarm.source.robots if text(each.name) == robot.name)
     nodes = next(drafts, swarm.source.common).nodes[INFERENCE.key]

@@ -78,7 +78,7 @@ class Offer:
     :param urgent: whether its calls bypass all others; this is for stops.
     :param caller: for a service: the request's field that is set to the name of the caller's key.
     :param optional: for a service: whether callers can do without it. A station then reports no
-        failure, and stops calling a robot that does not offer it.
+        failure.
     """
 
     rights: tuple[Right, ...]

@@ -62,7 +62,6 @@ class KeyReport:
     :param holders: the members with a valid key.
     :param robots: the standing of each live robot, including this one.
     :param absent: the robots with a valid key that are not alive.
-    :param format: the format in force; 0 if this robot has no log.
     :param problems: why this robot may lack changes.
     """
 
@@ -73,7 +72,6 @@ class KeyReport:
     robots: Annotated[tuple[KeyStanding, ...], _LONG] = ()
     absent: Annotated[tuple[str, ...], _LONG] = ()
     voters: Annotated[tuple[str, ...], _LONG] = ()
-    format: int = 0
     problems: tuple[Annotated[str, _LONG], ...] = ()
 
 

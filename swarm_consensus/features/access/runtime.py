@@ -84,7 +84,6 @@ class AccessFeature(Feature):
         self._problems: tuple[str, ...] = ()
         # The proposals of each change that are in flight or have an unknown outcome.
         self._undecided: Counter[KeyringChange] = Counter()
-        self._reports_uncertainty = core.behaviour.reports_uncertain_key_changes
         self._exclude_revoked()
 
     # -- requests ----------------------------------------------------------------------------------
@@ -136,7 +135,7 @@ class AccessFeature(Feature):
         change = request.change
         if self._holds(change):
             return KeyChangeResponse(request.key, Status.DECIDED)
-        is_open = change.number > self._history.count and self._reports_uncertainty
+        is_open = change.number > self._history.count
         if is_open and status is not Status.UNKNOWN and self._may_hold(change):
             status, reason = Status.UNKNOWN, f'{reason}; an earlier request for it may take effect'
         return KeyChangeResponse(request.key, status, reason)
@@ -156,11 +155,7 @@ class AccessFeature(Feature):
         voters, count = self._core.raft.membership.voters, self._history.count
         standings = (self._gossip.standing(*boot) for boot in self._alive(now_ns).items())
         ahead = sorted(x.robot for x in standings if x.count > count and x.robot in voters)
-        if (
-            not self._reports_uncertainty
-            or not ahead
-            or len(voters) - len(ahead) >= majority(len(voters))
-        ):
+        if not ahead or len(voters) - len(ahead) >= majority(len(voters)):
             return ''
         return f'this robot lacks changes of keys; ask {ahead[0]}'
 
@@ -188,7 +183,6 @@ class AccessFeature(Feature):
             robots=(KeyStanding(robot, history.count), *others),
             absent=tuple(sorted(self._robots.keys() - {robot, *alive})),
             voters=tuple(core.raft.membership.voters),
-            format=0 if core.log_members.is_guest else core.state.format,
             problems=self._problems,
         )
 
@@ -237,7 +231,7 @@ class AccessFeature(Feature):
         for message in receipt.messages:
             if isinstance(message, KeyNews):
                 self._gossip.asked_by_station(message.count, now_ns)
-        if not receipt.messages and self._history.count and self._reports_uncertainty:
+        if not receipt.messages and self._history.count:
             # An operator who has revoked their own key learns the outcome only from broadcasts.
             last = self._history.changes[-1]
             if last.revoked and header.sender == last.name == last.author:
@@ -270,9 +264,8 @@ class AccessFeature(Feature):
 
     def _answer_settled(self, outputs: list[Output]) -> None:
         """Answer for changes that came by gossip. A revoked leader cannot report their commit."""
-        if self._core.behaviour.answers_gossiped_key_changes:
-            settled = self._core.proposals.withdraw(self, lambda each: self._holds(each.change))
-            outputs += [KeyChangeResponse(each.key, Status.DECIDED) for each in settled]
+        settled = self._core.proposals.withdraw(self, lambda each: self._holds(each.change))
+        outputs += [KeyChangeResponse(each.key, Status.DECIDED) for each in settled]
 
     def _exclude_revoked(self) -> None:
         """Stop counting robots without a valid key, and drop the evidence of revoked keys."""

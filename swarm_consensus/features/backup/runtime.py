@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-import math
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.core import Core
@@ -35,7 +34,6 @@ class BackupFeature(Feature):
         self._barriers: dict[str, _Barrier] = {}
         # The responses whose state is being encoded, in turn; the node limits their number.
         self._encoding: list[tuple[BackupResponse, Steps[bytes]]] = []
-        self._step_work = _STEP_WORK if core.behaviour.encodes_state_in_steps else math.inf
 
     def handle(self, request: BackupRequest, now_ns: int, outputs: list[Output]) -> None:
         """Respond at once, or start the linearizable read."""
@@ -81,7 +79,7 @@ class BackupFeature(Feature):
     def _encode(self, response: BackupResponse, steps: Steps[bytes], outputs: list[Output]) -> None:
         """Encode more of a state, and respond if that was all."""
         try:
-            data = advance(steps, self._step_work)
+            data = advance(steps, _STEP_WORK)
         except EncodeError as error:
             reason = f'the state does not fit into a snapshot: {error}'
             outputs.append(BackupResponse(response.key, Status.REFUSED, reason))

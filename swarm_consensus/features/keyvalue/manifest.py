@@ -56,7 +56,7 @@ MANIFEST = Manifest(
             'runtime:KeyValueRequests',
             order=30,
             requests=('messages:KeyValueInput',),
-            # It commits the format, and buffers changes for watches that start in the past.
+            # It buffers changes for watches that start in the past.
             needed=lambda core: True,
         ),
     ),

@@ -6,17 +6,13 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.features.site.object_places import ObjectPlace
 
-# Page body kinds: 32-bit coordinates and wider coordinates.
-PAGE_KIND, WIDE_PAGE_KIND = 1, 2
-WIDE_PAGE_FORMAT = 15
-
 
 @value
 class ObjectPagesUpdate(FeatureInput):
     """
     Pages of this robot's tracks to send to its peers.
 
-    :param pages: number and content of each new page; the runtime reads only its kind.
+    :param pages: number and content of each new page.
     """
 
     pages: tuple[tuple[int, bytes], ...]
@@ -51,14 +47,3 @@ class ObjectPageNotification(FeatureOutput):
     incarnation: int
     number: int
     page: bytes
-
-
-@value
-class WidePagesNotification(FeatureOutput):
-    """
-    Notification that wide pages have started or stopped waiting for their format.
-
-    :param waiting: whether any page is held back and therefore missing at the peers.
-    """
-
-    waiting: bool

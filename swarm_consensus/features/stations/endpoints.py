@@ -31,7 +31,6 @@ if TYPE_CHECKING:
 # The payload that opens a topic: with the messages that a latched topic keeps, or without them.
 WITH_HISTORY = b'\1'
 LIVE_ONLY = b''
-# The refusal of an unknown endpoint. Stations compare it, and all releases give the same text.
 UNKNOWN_ENDPOINT = (
     'the robot does not offer this: its release or its `station_topics` differ from those of the '
     'station'

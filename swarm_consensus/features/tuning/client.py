@@ -50,7 +50,6 @@ class PolicyMethods(ClientMethods):
             otherwise=lambda why: PolicyListing(Status.UNKNOWN, why),
             timeout=timeout,
             retry=Resend.READ,
-            optional=True,
         )
 
     def tune(

@@ -9,7 +9,7 @@ import onnxruntime
 from swarm_consensus.core.ros.managed import StartError
 from swarm_consensus.inference.node.inference_node import InferenceNode
 
-# Older releases hold Python's global lock while they load a model, which stops the heartbeats.
+# Older ONNX Runtimes hold Python's global lock while loading a model, which stops the heartbeats.
 ONNXRUNTIME_MIN = (1, 31)
 
 

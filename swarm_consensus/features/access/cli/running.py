@@ -19,7 +19,6 @@ from swarm_consensus.core.transport.rights import ROBOT
 from swarm_consensus.features.access.history.changes import describe, digest, signed
 from swarm_consensus.features.access.history.key_history import KeyHistory
 from swarm_consensus.features.access.history.messages import KeyringChange, KeyStanding
-from swarm_consensus.features.access.manifest import FORMAT
 from swarm_consensus.features.access.messages import KeyReport
 
 if TYPE_CHECKING:
@@ -236,7 +235,7 @@ async def _read(client: AsyncioBaseClient, timeout: float) -> KeyReport:
     while True:
         answer = await _keys(client).read(len(changes), timeout=timeout)
         if (report := answer.report) is None:
-            hint = 'a robot without keys, or of an older release, does not list keys'
+            hint = 'a robot without keys does not list keys'
             raise ValueError(escaped(f'{answer.status.name}: {answer.reason}; {hint}'))
         changes += report.changes
         if len(changes) >= report.count or not report.changes:
@@ -280,11 +279,6 @@ def _notes(swarm: Swarm, report: KeyReport, change: KeyringChange) -> Iterator[s
     """Yield what the user still has to do or to know."""
     name = change.name
     named = any(robot.name == name for robot in swarm.robots)
-    if 0 < report.format < FORMAT:
-        yield (
-            f'WARNING: the swarm uses format {report.format}, so a robot may run a release that '
-            'ignores changes of keys; such a robot never confirms'
-        )
     if change.role == ROBOT and not named and not change.revoked:
         if any(robot.consensus.get('membership') == 'open' for robot in swarm.robots):
             yield f'{name} can now join: swarm up {swarm.file.name} --guests {name}'
@@ -314,7 +308,7 @@ def _confirmations(report: KeyReport, number: int) -> list[str]:
     confirmed = sorted(each.robot for each in report.robots if each.robot not in missing)
     groups = (
         (f'change {number} holds on', confirmed),
-        ('NOT CONFIRMED (older release, other swarm.yaml or bad link)', missing),
+        ('NOT CONFIRMED (other swarm.yaml or bad link)', missing),
         ('not in reach; it holds there only after they are back', report.absent),
     )
     return [f'{text}: {", ".join(robots)}' for text, robots in groups if robots]

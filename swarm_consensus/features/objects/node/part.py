@@ -38,11 +38,7 @@ from swarm_consensus.features.objects.map.absences import Visibility
 from swarm_consensus.features.objects.map.identities import Remembered
 from swarm_consensus.features.objects.map.matching import LikelyObjects
 from swarm_consensus.features.objects.map.object_map import MapSettings
-from swarm_consensus.features.objects.messages import (
-    ObjectPageNotification,
-    ObjectPagesUpdate,
-    WidePagesNotification,
-)
+from swarm_consensus.features.objects.messages import ObjectPageNotification, ObjectPagesUpdate
 from swarm_consensus.features.objects.node.convert import (
     detections_to_serialized,
     look_from_serialized,
@@ -126,7 +122,7 @@ class MapFollower(Protocol):
 class ObjectPart(NodePart):
     """Node part for this robot's tracks and, with `objects`, the map shared with its peers."""
 
-    outputs: ClassVar[tuple[type, ...]] = (ObjectPageNotification, WidePagesNotification)
+    outputs: ClassVar[tuple[type, ...]] = (ObjectPageNotification,)
 
     def __init__(self, context: PartContext) -> None:
         super().__init__(context)
@@ -268,7 +264,7 @@ class ObjectPart(NodePart):
 
     # -- input -------------------------------------------------------------------------------------
 
-    def deliver(self, output: ObjectPageNotification | WidePagesNotification) -> None:
+    def deliver(self, output: ObjectPageNotification) -> None:
         """Pass an output of the runtime to the map."""
         if self._mapper is not None:
             self._mapper.deliver(output)

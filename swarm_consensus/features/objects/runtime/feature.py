@@ -12,38 +12,27 @@ from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import Feature
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.features.objects.messages import (
-    WIDE_PAGE_FORMAT,
-    WIDE_PAGE_KIND,
     ObjectInput,
     ObjectPageNotification,
     ObjectPlacesUpdate,
     ObjectSubjectsUpdate,
-    WidePagesNotification,
 )
 from swarm_consensus.features.objects.settings import ObjectSettings
 from swarm_consensus.features.site.object_places import ObjectPlaceListener
 
 NAME = 'objects'
-# Format that introduced object pages.
-FORMAT = 4
 PAGES_MAX = 64
 PAGE_BYTES_MAX = 8_192
-# MessagePack header of a two-item array, followed by the kind.
-WIDE_PREFIX = bytes((0x92, WIDE_PAGE_KIND))
 
 
 class ObjectFeature(Feature):
     """Runtime feature that exchanges object map pages."""
 
     def __init__(self, core: Core) -> None:
-        self._state = core.state
         self._place_listener = core.shared(ObjectPlaceListener)
         self._carried = core.carried
         self._carried.listen(NAME, self._take)
         self._dropped = core.coordinator.dropped
-        # Latest page of each number, held back until all robots support its format.
-        self._held: dict[int, bytes] = {}
-        self._wide_waiting = False
         self._came: list[ObjectPageNotification] = []
         self._subject_prefix = f'{core.config.of(ObjectSettings).objects_subject}/object_'
         # None until the map has started; until then, any object may be on it.
@@ -63,25 +52,13 @@ class ObjectFeature(Feature):
         if isinstance(request, ObjectSubjectsUpdate):
             self._subjects = frozenset(request.subjects)
             return
-        self._held.update(request.pages)
-        # The relay sends before `step` runs, so pages released there wait for the next wake-up.
-        self._release(outputs)
+        for number, page in request.pages:
+            self._carried.put(NAME, str(number), page)
 
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
-        """Forward incoming and outgoing pages."""
+        """Forward the pages that have arrived."""
         outputs += self._came
         self._came.clear()
-        self._release(outputs)
-
-    def _release(self, outputs: list[Output]) -> None:
-        """Pass the pages whose format is in force to the relay."""
-        if self._held and self._state.format >= FORMAT:
-            for number, page in tuple(self._held.items()):
-                if self._state.format >= WIDE_PAGE_FORMAT or not page.startswith(WIDE_PREFIX):
-                    self._carried.put(NAME, str(number), self._held.pop(number))
-            if self._wide_waiting != bool(self._held):
-                self._wide_waiting = bool(self._held)
-                outputs.append(WidePagesNotification(self._wide_waiting))
 
     def _take(self, item: RelayItem) -> bool:
         number = item.topic.rpartition('/')[2]

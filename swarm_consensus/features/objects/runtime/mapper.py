@@ -27,7 +27,7 @@ from swarm_consensus.features.objects.map.frames import MAP_FRAME, FrameName
 from swarm_consensus.features.objects.map.identities import Remembered
 from swarm_consensus.features.objects.map.matching import LikelyObjects, Matched
 from swarm_consensus.features.objects.map.object_map import MapSettings
-from swarm_consensus.features.objects.messages import ObjectPageNotification, WidePagesNotification
+from swarm_consensus.features.objects.messages import ObjectPageNotification
 from swarm_consensus.features.objects.perception.detections import Detections
 from swarm_consensus.features.objects.perception.tracking import FrameTracks, Tracking
 from swarm_consensus.features.objects.runtime.localization import MapLocalizer, Submit, run_now
@@ -111,7 +111,7 @@ class ObjectMapper:
 
     def reset(self) -> None:
         """Forget the map, and queue all input until `start`."""
-        self.is_started = self._is_held_back = False
+        self.is_started = False
         self._pages: deque[ObjectPageNotification] = deque(maxlen=WAITING_MAX)
         self._seen: FrameTracks | None = None
         self._objects: LikelyObjects | None = None
@@ -140,12 +140,9 @@ class ObjectMapper:
 
     # -- input -------------------------------------------------------------------------------------
 
-    def deliver(self, output: ObjectPageNotification | WidePagesNotification) -> None:
-        """Queue a peer's page, or record whether this robot's pages are held back; thread-safe."""
-        if isinstance(output, WidePagesNotification):
-            self._is_held_back = output.waiting
-        else:
-            self._pages.append(output)
+    def deliver(self, output: ObjectPageNotification) -> None:
+        """Queue a peer's page; thread-safe."""
+        self._pages.append(output)
 
     def take(self, known: FrameTracks, now_ns: int) -> list[Input]:
         """Take the tracks after an observation; return the inputs for the runtime."""
@@ -162,7 +159,6 @@ class ObjectMapper:
         return []
 
     def _update_sharing(self) -> None:
-        self.sharing.is_held_back = self._is_held_back
         if self._localizer is None:
             place = self._tracking.place
             self.sharing.pose = () if place is None else (*place.tolist(), 0.0)

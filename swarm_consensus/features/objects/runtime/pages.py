@@ -1,7 +1,7 @@
 """
 Serialization of object map pages (docs/wire.md, "Map of objects").
 
-Pages use kind 1, which all releases can read, unless a coordinate exceeds 32 bits.
+Pages use kind 1 unless a coordinate exceeds 32 bits.
 """
 
 from __future__ import annotations
@@ -11,8 +11,9 @@ from contextlib import suppress
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.features.objects.map.pages import MapPage, is_wide
-from swarm_consensus.features.objects.messages import PAGE_KIND, WIDE_PAGE_KIND
 
+# Page body kinds: 32-bit coordinates and wider coordinates.
+PAGE_KIND, WIDE_PAGE_KIND = 1, 2
 _NARROW: Codec[MapPage] = Codec({PAGE_KIND: MapPage})
 _WIDE: Codec[MapPage] = Codec({WIDE_PAGE_KIND: MapPage})
 

@@ -19,7 +19,6 @@ from swarm_consensus.features.objects.map.identities import Identity, Remembered
 from swarm_consensus.features.objects.map.matching import LikelyObjects
 from swarm_consensus.features.objects.map.object_map import MapSettings, ObjectMap
 from swarm_consensus.features.objects.messages import (
-    WIDE_PAGE_FORMAT,
     ObjectPageNotification,
     ObjectPagesUpdate,
     ObjectPlacesUpdate,
@@ -36,10 +35,6 @@ REPEAT_NS = 500_000_000
 # Each report of positions lists all objects, so a large map is reported less often.
 PLACES_S, PLACES_S_MAX, PLACES_PER_S = 0.1, 0.5, 500
 MOVED_M = 0.1
-OLD_FORMAT = (
-    'the tracks of this robot are not shared: coordinates beyond 2,147 km need format '
-    f'{WIDE_PAGE_FORMAT}. Update all robots and unset `format_max`, or move the origin of the map'
-)
 
 
 class MapSharing:
@@ -50,7 +45,6 @@ class MapSharing:
     :ivar pose: x, y, z and heading of the robot in the frame of its tracks; () if unknown.
     :ivar latest: the newest tracks and their stamp.
     :ivar amend: changes the tracks before they are shared, for example by a person's answer.
-    :ivar is_held_back: whether the runtime holds pages back until all robots support their format.
     """
 
     def __init__(
@@ -71,7 +65,6 @@ class MapSharing:
         self.pose: Sequence[float] = ()
         self.latest: tuple[Tracks, int] | None = None
         self.amend: Callable[[Tracks], Tracks] = lambda tracks: tracks
-        self.is_held_back = False
         self._places = ObjectPlaces()
         self._shared_ns = 0
 
@@ -93,8 +86,6 @@ class MapSharing:
             self.map.look(tracks, view, stamp_ns)
         tracks = self.amend(tracks)
         due = self.map.publish(tracks, stamp_ns, now_ns, self.pose)
-        if self.is_held_back:
-            self.problems.add(PerceptionError('old_format', OLD_FORMAT))
         pages = tuple((number, encode_page(page)) for number, page in due)
         beliefs = self.labels.beliefs(evidence or tracks, self.map.taken_for(), now_ns)
         return [ObjectPagesUpdate(pages), *beliefs] if pages else [*beliefs]

@@ -60,8 +60,6 @@ UNTAKEN_MAX = 1_000
 # Request key of this robot's settlement proposal; user request keys are never negative.
 PROPOSAL = -1
 REQUEST_ID_CHARACTERS_MAX = 256
-# From this format on, robots exchange the ids of completed counter requests.
-REQUESTS_FORMAT = 9
 # Maximum number of pending writes; further writes are refused.
 WAITING_MAX = 4096
 # Limits of one read response; the reader continues after the last key.
@@ -245,10 +243,9 @@ class SharedFeature(Feature):
         if requests.outcome(request_id) is not None or requests.has_expired(request_id):
             self._change(request, '', now_ns, outputs)
             return
-        known = self._state.format >= REQUESTS_FORMAT
         try:
             now_ms = self._milliseconds(now_ns)
-            found = self.replica.apply(request.operation, now_ms, request_id if known else '')
+            found = self.replica.apply(request.operation, now_ms, request_id)
         except WriteRefusedError as error:
             outputs.append(SharedResponse(request.key, Status.REFUSED, str(error)))
             return

@@ -92,8 +92,6 @@ class RobotMirror:
         rebooted = incarnation != self._incarnation
         self.heard, self._incarnation = True, incarnation
         for service in self._services.values():
-            if rebooted:
-                service.is_unknown = False
             service.update(called=False)
         for topic in self._topics.values():
             topic.advertise(rebooted=rebooted)

@@ -20,7 +20,7 @@ from rclpy.service import Service
 
 from swarm_consensus.core.node.name_conflicts import refuse
 from swarm_consensus.core.ros.qos import REQUESTS
-from swarm_consensus.features.stations.endpoints import UNKNOWN_ENDPOINT, ActionPart, Endpoint
+from swarm_consensus.features.stations.endpoints import ActionPart, Endpoint
 from swarm_consensus.features.stations.messages import CallEnded, CallStatus
 from swarm_consensus.features.stations.node.attempts import RequestAttempts
 from swarm_consensus.features.stations.node.calls import StationCalls
@@ -64,8 +64,6 @@ class MirroredService:
         self._type = endpoint.load_type()
         self._service: Service | None = None
         self._called_at: float | None = None
-        # Whether the robot has refused an optional service as unknown, as older releases do.
-        self.is_unknown = False
         # The open calls of each request id, oldest first; each with the requests that wait for it.
         self._attempts: dict[str, list[list[Any]]] = {}
         # By goal id: the call for the result, and the requests that wait for it.
@@ -107,9 +105,6 @@ class MirroredService:
     def _on_request(self, request: Any, header: Any) -> None:
         if self._service is None:
             return  # an executor may still hold a request of a destroyed service
-        if self.is_unknown:
-            self._respond(self._service, self._refusal(request, UNKNOWN_ENDPOINT), header)
-            return
         context = self._context
         context.before_request()
         if self._endpoint.part is ActionPart.GET_RESULT:
@@ -140,7 +135,6 @@ class MirroredService:
 
     def _response(self, items: list[bytes], end: CallEnded) -> Any:
         if not items and self._endpoint.offer.optional:
-            self.is_unknown |= end.reason == UNKNOWN_ENDPOINT
             return None
         if not items:
             word = 'refused' if end.status is CallStatus.REFUSED else 'no response'

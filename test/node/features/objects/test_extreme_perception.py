@@ -34,14 +34,11 @@ from vision_msgs.msg import Detection3DArray
 from swarm_consensus.core.node.node_part import PartContext
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.settings.consensus_parameters import CONSENSUS_PARAMETERS
-from swarm_consensus.features.objects.messages import (
-    WIDE_PAGE_KIND,
-    ObjectPageNotification,
-    ObjectPagesUpdate,
-)
+from swarm_consensus.features.objects.messages import ObjectPageNotification, ObjectPagesUpdate
 from swarm_consensus.features.objects.node import part as object_part
 from swarm_consensus.features.objects.node import thumbnails as object_pictures
 from swarm_consensus.features.objects.node.part import ObjectPart
+from swarm_consensus.features.objects.runtime.pages import WIDE_PAGE_KIND
 from swarm_consensus.inference.node.place_topics import PlaceTopics
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
 from swarm_consensus.msg import ObjectMap

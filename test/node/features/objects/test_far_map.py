@@ -12,7 +12,6 @@ import pytest
 from rclpy.qos import qos_profile_sensor_data
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
-from swarm_testing.released import SECOND_RELEASE, sources_of
 from swarm_testing.robot_processes import RobotProcesses
 from tf2_msgs.msg import TFMessage
 from vision_msgs.msg import Detection3D, Detection3DArray, ObjectHypothesisWithPose
@@ -85,21 +84,3 @@ def test_utm_positions_of_objects_and_tasks_are_exact_to_the_millimetre(processe
         asyncio.run(asyncio.wait_for(use(), WAIT_S))
     assert main(['objects', '--robot', 'robot_2', '--timeout', str(WAIT_S)]) == 0
     assert ' 691237.567  9334567.891 ' in capsys.readouterr().out
-
-
-@pytest.mark.every_third_run
-def test_utm_map_warns_about_a_robot_of_the_second_release(processes, repository, tmp_path):
-    swarm = RobotProcesses(processes, 2, {'objects': True})
-    swarm.start('robot_1')
-    swarm.start('robot_2', environment=sources_of(SECOND_RELEASE, repository, tmp_path / 'old'))
-
-    async def first_object() -> tuple[float, ...]:
-        async with SwarmClient.connect('robot_2', timeout=WAIT_S) as client:
-            return (await anext(client.objects.changes())).object.position
-
-    with seeing([0.0]):
-        swarm['robot_1'].wait_for_output('need format 15. Update all robots')
-        assert swarm['robot_2'].interrupt() == 0
-        swarm.start('robot_2')
-        position = asyncio.run(asyncio.wait_for(first_object(), WAIT_S))
-    assert position[:2] == pytest.approx((EAST + AHEAD, NORTH), abs=1e-3, rel=0)

@@ -55,7 +55,7 @@ def time_of(swarm: VirtualSwarm, kind: type, **fields: object) -> int:
 
 
 @pytest.mark.parametrize('keyed', [False, True])
-def test_call_works_without_quorum_or_negotiated_format(keyed: bool) -> None:
+def test_call_works_without_quorum(keyed: bool) -> None:
     swarm = VirtualSwarm(3, stations=True, keys=KEYS if keyed else None)
     stations = StationDriver(swarm)
     swarm.world.crash('r2')
@@ -78,7 +78,7 @@ def test_call_works_without_quorum_or_negotiated_format(keyed: bool) -> None:
         **dict.fromkeys(names(3)[1:], 'it does not answer'),
     }
     status = swarm.status('r1').status
-    assert (status.format, status.has_quorum, status.alive) == (1, False, ('r1',))
+    assert (status.has_quorum, status.alive) == (False, ('r1',))
 
 
 @pytest.mark.slow

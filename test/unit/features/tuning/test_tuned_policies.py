@@ -15,7 +15,6 @@ from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.features.event_log.messages import EvidenceNotification, TrailRequest
 from swarm_consensus.features.tuning.differences import policy_findings
-from swarm_consensus.features.tuning.manifest import FORMAT
 from swarm_consensus.features.tuning.messages import (
     PolicyListRequest,
     PolicyListResponse,
@@ -49,10 +48,7 @@ class Team:
         self.swarm = VirtualSwarm.of_settings(settings, seed, slot_ns=MILLISECOND)
         self.world = self.swarm.world
         self.robots = self.swarm.robots
-        self.swarm.run_until(lambda: min(self.formats()) > 1)
-
-    def formats(self):
-        return [self.swarm.runtime(robot).state.format for robot in self.robots]
+        self.swarm.elect()
 
     def send(self, robot, action='TUNE', data=b'', request_id='', **keys):
         data = data or json.dumps({'door': keys}).encode()
@@ -166,14 +162,6 @@ def test_invalid_request_changes_nothing():
         response = team.change(**options)
         assert response.status is Status.REFUSED and reason in response.reason
     assert team.listing().revision == 0
-
-
-def test_change_is_refused_until_all_robots_know_the_format():
-    team = Team(consensus=f'format_max: {FORMAT - 1}')
-    team.restart(team.robots[:2])
-    assert 'older release' in team.change(confidence=0.9).reason
-    team.restart(team.robots[2:])
-    assert team.change(confidence=0.9).status is Status.DECIDED
 
 
 @produces('policy-overridden')

@@ -11,7 +11,6 @@ from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.features.agreed.protocol.ballots import Ballot, TunedBallot
 from swarm_consensus.features.agreed.runtime.outcomes import BALLOTS, ballot_of
 from swarm_consensus.features.agreed.runtime.tuning import epoch_ballots
-from swarm_consensus.features.tuning.manifest import FORMAT
 from swarm_consensus.features.tuning.messages import TuningRequest, TuningResponse
 from swarm_consensus.features.tuning.protocol import TuningAction
 from swarm_consensus.simulation.probe import Probe
@@ -26,7 +25,7 @@ def judged(*inputs):
     return epoch_ballots(dict(zip('abcd', inputs, strict=True)), honest=2)
 
 
-def test_lone_tuned_ballot_is_invalid_as_for_an_older_release():
+def test_lone_tuned_ballot_is_invalid():
     assert judged(PLAIN, PLAIN, PLAIN, LIE) == judged(PLAIN, PLAIN, PLAIN, None)
 
 
@@ -59,7 +58,7 @@ def test_only_robots_that_allow_it_take_the_policy_from_the_log():
         agreed_lies=True,
         agreed_faults=1,
     )
-    swarm.run_until(lambda: swarm.runtime('r1').state.format >= FORMAT)
+    swarm.elect()
 
     def tune(robot):
         keys = b'{"animal": {"confidence": 0.1}}'

@@ -486,11 +486,9 @@ def test_request_included_in_snapshot_is_not_proposed_again() -> None:
 
 
 @pytest.mark.slow
-def test_transaction_is_refused_until_all_robots_support_it() -> None:
-    """Once all robots support it, a transaction is applied once, at a single index."""
-    swarm = VirtualSwarm(3, own={'r3': {'format_max': 2}})
+def test_repeated_transaction_is_applied_once_at_a_single_index() -> None:
+    swarm = VirtualSwarm(3)
     swarm.elect()
-    swarm.run(8)
 
     def transact(key: int) -> KeyValueResponse:
         both = Transaction((Put('a', b'1', expected=Expected(version=0)), Put('b', b'2')))
@@ -499,13 +497,7 @@ def test_transaction_is_refused_until_all_robots_support_it() -> None:
         (answer,) = [o for o in swarm.outputs('r2', KeyValueResponse) if o.key == key]
         return answer
 
-    refused = transact(101)
-    assert refused.status is Status.REFUSED and 'know' in refused.reason, refused.reason
     watch = swarm.watch('r1')
-    swarm.reconfigure('r3', format_max=0)
-    swarm.world.crash('r3')
-    swarm.world.start('r3')
-    swarm.run(12)
     assert transact(102).status is transact(103).status is Status.DECIDED
     events = swarm.watched(watch)
     assert [event.key for event in events] == ['a', 'b'] and len({e.index for e in events}) == 1

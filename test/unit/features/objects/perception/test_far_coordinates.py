@@ -3,13 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import replace
-import os
-import subprocess
-import sys
 
 import numpy as np
 import pytest
-from swarm_testing.released import SECOND_RELEASE, sources_of
 
 from swarm_consensus.core.base.problems import Problems
 from swarm_consensus.core.base.units import SECOND
@@ -129,34 +125,14 @@ def pages_at(millimetres):
     ]
 
 
-READ_WITH_RELEASE = """
-import sys
-from swarm_consensus.perception.object_map.pages import Page
-from swarm_consensus.transport.codec import Codec
-from swarm_consensus.transport.errors import MalformedError
-pages = Codec({1: Page})
-for body in sys.argv[1:]:
-    try:
-        print(pages.encode(pages.decode(bytes.fromhex(body))).hex())
-    except MalformedError:
-        print('malformed')
-"""
-
-
-@pytest.mark.slow
-def test_second_release_encodes_same_bytes_and_drops_wide_pages(repository, tmp_path):
-    narrow = [encode_page(page).hex() for at in (0, 2**31 - 1, -(2**31)) for page in pages_at(at)]
-    wide = [encode_page(page).hex() for at in (2**31, -(2**31) - 1) for page in pages_at(at)]
-    printed = subprocess.check_output(
-        [sys.executable, '-c', READ_WITH_RELEASE, *narrow, *wide],
-        env={**os.environ, **sources_of(SECOND_RELEASE, repository, tmp_path)},
-        text=True,
-    )
-    assert printed.split() == narrow + ['malformed'] * len(wide)
+@pytest.mark.parametrize('millimetres', [0, 2**31 - 1, -(2**31)])
+def test_pages_within_32_bits_have_kind_1(millimetres):
+    for page in pages_at(millimetres):
+        assert encode_page(page) == Codec({1: MapPage}).encode(page)
 
 
 @pytest.mark.parametrize('page', pages_at(2**31))
-def test_a_wide_page_of_kind_1_is_malformed_as_in_older_releases(page):
+def test_a_wide_page_of_kind_1_is_malformed(page):
     assert decode_page(encode_page(page)) == page
     with pytest.raises(MalformedError, match='32 bits'):
         decode_page(Codec({1: MapPage}).encode(page))

@@ -6,11 +6,7 @@ import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.features.objects.map.pages import MapPage
-from swarm_consensus.features.objects.messages import (
-    ObjectPageNotification,
-    ObjectPagesUpdate,
-    WidePagesNotification,
-)
+from swarm_consensus.features.objects.messages import ObjectPageNotification, ObjectPagesUpdate
 from swarm_consensus.features.objects.runtime.pages import encode_page
 from swarm_consensus.simulation.network import Faults
 
@@ -40,32 +36,14 @@ def test_newest_pages_reach_all_robots_despite_loss_and_via_relay() -> None:
     assert not pages(swarm, 'r1')
 
 
-def test_pages_are_withheld_until_all_members_support_the_format() -> None:
-    swarm = VirtualSwarm(3, objects=True, own={'r3': {'format_max': 2}})
-    swarm.elect()
-    swarm.world.put('r1', ObjectPagesUpdate(((0, b'early'),)))
-    swarm.run(12.0)
-    assert not pages(swarm, 'r2')
-
-
-@pytest.mark.slow
-def test_wide_pages_wait_for_format_support_and_are_reported() -> None:
-    def waiting() -> list[bool]:
-        return [each.waiting for *_, each in swarm.told if isinstance(each, WidePagesNotification)]
-
+def test_wide_and_narrow_pages_are_shared_while_a_robot_has_never_started() -> None:
     wide, narrow = encode_page(MapPage(0, pose=(0, 2**31, 0, 0))), encode_page(MapPage(0))
-    swarm = VirtualSwarm(3, objects=True, own={'r3': {'format_max': 14}})
-    swarm.elect()
-    swarm.run(8.0)
-    swarm.world.put('r1', ObjectPagesUpdate(((0, wide), (1, narrow))))
-    swarm.run(3.0)
-    assert (pages(swarm, 'r2'), waiting()) == ({('r1', 1): narrow}, [True])
-    swarm.reconfigure('r3', format_max=0)
+    swarm = VirtualSwarm(3, objects=True)
     swarm.world.crash('r3')
-    swarm.run(0.5)
-    swarm.world.start('r3')
-    swarm.run(8.0)
-    assert (pages(swarm, 'r3')['r1', 0], waiting()) == (wide, [True, False])
+    swarm.elect()
+    swarm.world.put('r1', ObjectPagesUpdate(((0, wide), (1, narrow))))
+    swarm.run(1.0)
+    assert pages(swarm, 'r2') == {('r1', 0): wide, ('r1', 1): narrow}
 
 
 @pytest.mark.slow

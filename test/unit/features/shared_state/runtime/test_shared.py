@@ -27,11 +27,7 @@ from swarm_consensus.features.shared_state.protocol.operations import (
     SharedItem,
     SharedOperation,
 )
-from swarm_consensus.features.shared_state.runtime.feature import (
-    REQUESTS_FORMAT,
-    SETTLED_KEY,
-    SharedFeature,
-)
+from swarm_consensus.features.shared_state.runtime.feature import SETTLED_KEY, SharedFeature
 from swarm_consensus.features.shared_state.runtime.requests import REMEMBERED_MAX
 from swarm_consensus.simulation.network import Faults
 
@@ -443,11 +439,10 @@ def test_restart_keeps_replica_name() -> None:
 
 @pytest.mark.slow
 def test_increment_retried_on_another_robot_counts_once() -> None:
-    """Once all robots support it, a repeated increment counts once, even across a partition."""
+    """A repeated increment counts once, even across a partition."""
     swarm = VirtualSwarm(3)
     user = SharedUser(swarm)
     swarm.run(8.0)
-    assert swarm.status('r1').status.format >= REQUESTS_FORMAT
 
     def ask(robot: str, request_id: str) -> None:
         operation = SharedOperation(Action.INCREMENT, 'parcels', amount=5)
