@@ -111,7 +111,7 @@ def _verb_row(name: str, text: str) -> tuple[str, str, str]:
 
 def _usage(argument: argparse.Action) -> str:
     word = '|'.join(argument.choices or ()) or str(argument.metavar or argument.dest).upper()
-    return f'[{word}]' if argument.nargs in ('?', '*') else word
+    return word if argument.required else f'[{word}]'
 
 
 # Each function takes the present text of its file, and returns the new one.

@@ -103,7 +103,7 @@ def check_swarm_span(span: str) -> None:
     given = {word.partition('=')[0] for word in arguments if word.startswith('-')}
     assert given <= set(options_of(parser))
     if arguments and (actions := actions_of(parser)):
-        assert set(arguments[0].split('|')) <= actions
+        assert set(arguments[0].strip('[]').split('|')) <= actions
 
 
 @pytest.mark.parametrize('span', cases(swarm_spans))

@@ -25,16 +25,6 @@ class Parser(argparse.ArgumentParser):
         # An argument without a type is text.
         self.register('type', None, _utf8_text)
         self.register('type', Path, lambda text: Path(file_name(text)))
-        # `VerbActions` sets this to the parser of the action on the command line.
-        self.help_parser: argparse.ArgumentParser | None = None
-
-    def format_help(self) -> str:
-        """Return the help of `help_parser`, if there is one."""
-        return self.help_parser.format_help() if self.help_parser else super().format_help()
-
-    def format_usage(self) -> str:
-        """Return the usage of `help_parser`, if there is one."""
-        return self.help_parser.format_usage() if self.help_parser else super().format_usage()
 
 
 def _utf8_text(text: str) -> str:

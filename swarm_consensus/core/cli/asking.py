@@ -9,7 +9,7 @@ import sys
 from typing import Any
 
 from swarm_consensus.core.base.garbage import paused_garbage_collector
-from swarm_consensus.core.cli.arguments import file_name, seconds
+from swarm_consensus.core.cli.arguments import Parser, file_name, seconds
 from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.core.cli.silence import silence_hint
 
@@ -78,27 +78,36 @@ def add_robot_arguments(
     )
     parser.add_argument('--namespace', help="the robot's namespace, if it differs from its name")
     parser.add_argument(
-        '--timeout', type=seconds, default=timeout, help='timeout in seconds (default: %(default)s)'
+        '--timeout',
+        type=seconds,
+        default=parser.argument_default or timeout,
+        help=f'timeout in seconds (default: {timeout})',
     )
 
 
 def add_robot_actions(
-    parser: argparse.ArgumentParser, timeout: float
+    parser: argparse.ArgumentParser, timeout: float, *, default: str = ''
 ) -> Callable[[str, str], argparse.ArgumentParser]:
     """
     Add subcommands that address a robot; the chosen one is in `arguments.action`.
 
     :param timeout: as in `add_robot_arguments`.
+    :param default: the action if the command line has none; '' requires one.
     :returns: a function that adds one subcommand, given its name and help text.
     """
+    # A default of the subparser would replace an option that is given before the action.
+    shared = Parser(add_help=False, argument_default=argparse.SUPPRESS if default else None)
+    add_robot_arguments(shared, timeout)
     actions = parser.add_subparsers(
-        title='actions', dest='action', metavar='<action>', required=True
+        title='actions', dest='action', metavar='<action>', required=not default
     )
+    if default:
+        add_robot_arguments(parser, timeout)
+        parser.set_defaults(action=default)
+        parser.epilog = f'The default is {default}. Each action has its own --help.'
 
     def add_action(name: str, text: str) -> argparse.ArgumentParser:
-        subparser = actions.add_parser(name, help=text, description=text)
-        add_robot_arguments(subparser, timeout)
-        return subparser
+        return actions.add_parser(name, help=text, description=text, parents=[shared])
 
     return add_action
 

@@ -13,9 +13,8 @@ import termios
 import time
 from typing import TYPE_CHECKING, Any
 
-from swarm_consensus.core.cli.actions import VerbActions
 from swarm_consensus.core.cli.arguments import Parser, seconds
-from swarm_consensus.core.cli.asking import ask, exit_code
+from swarm_consensus.core.cli.asking import add_robot_actions, ask, exit_code
 from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.inference.labels import read_label_file
 from swarm_consensus.inference.pushed.offers import BUILDING_ENGINE, FILE_SETTINGS
@@ -27,12 +26,6 @@ if TYPE_CHECKING:
 
 GROUP = 'operate'
 MANUAL = 'rollout.md'
-_ACTIONS = {
-    'list': 'Show which model files the robots run.',
-    'push': 'Roll out a new file of a model.',
-    'rollback': 'Return to the previous file of a model.',
-    'cancel': 'Cancel a push that is in progress.',
-}
 HASH_SHOWN = 12
 # How long the command waits for the robots that are up to switch.
 SWITCH_S = 60.0
@@ -42,54 +35,50 @@ _ADVICE = 'Check its preprocessing, and the order of its labels.'
 
 def add_arguments(parser: Parser) -> None:
     """Declare the arguments of the verb."""
-    add = VerbActions(parser, _ACTIONS, timeout=30.0).add_argument
-    add(
-        'name',
-        required_by=['push'],
-        used_by=['list', 'rollback', 'cancel'],
-        default='',
-        help='the model; rollback and cancel need none if there is one',
+    add_action = add_robot_actions(parser, timeout=30.0, default='list')
+    parser.set_defaults(name='')
+    show = add_action('list', 'Show which model files the robots run.')
+    show.add_argument('name', nargs='?', default='', metavar='NAME', help='only this model')
+    push = add_action('push', 'Roll out a new file of a model.')
+    push.add_argument('name', metavar='NAME', help='the model')
+    push.add_argument('onnx', type=Path, metavar='FILE', help='the new ONNX file')
+    push.add_argument(
+        '--labels', type=Path, metavar='FILE', help='its labels, one per line or as JSON'
     )
-    add('onnx', required_by=['push'], type=Path, metavar='FILE', help='the new ONNX file')
-    add(
-        '--labels',
-        used_by=['push'],
-        type=Path,
-        metavar='FILE',
-        help='its labels, one per line or as JSON',
-    )
-    add(
+    push.add_argument(
         '--set',
-        used_by=['push'],
         action='append',
         default=[],
         type=_setting,
         metavar='KEY=VALUE',
         help=f'a setting of this file; repeatable. Keys: {", ".join(FILE_SETTINGS)}',
     )
-    add(
+    push.add_argument(
         '--time-max',
-        used_by=['push'],
         type=seconds,
         default=0.0,
         metavar='SECONDS',
         help='limit per image (default: twice the present time, and at least 0.1 s)',
     )
-    add(
+    push.add_argument(
         '--deadline',
-        used_by=['push'],
         type=seconds,
         metavar='SECONDS',
         help='time for the transfer and the trials (default: 1800; above 64 MiB, 3600 plus twice '
         'the transfer)',
     )
-    add(
+    push.add_argument(
         '--refuse-disagreement',
-        used_by=['push'],
         action='store_true',
         help='refuse a file with the same labels that disagrees on most live images',
     )
-    add('--original', used_by=['rollback'], action='store_true', help='use the file of swarm.yaml')
+    rollback = add_action('rollback', 'Return to the previous file of a model.')
+    cancel = add_action('cancel', 'Cancel a push that is in progress.')
+    for action in (rollback, cancel):
+        action.add_argument(
+            'name', nargs='?', default='', metavar='NAME', help='the model, if there are several'
+        )
+    rollback.add_argument('--original', action='store_true', help='use the file of swarm.yaml')
 
 
 def _setting(text: str) -> tuple[str, object]:
@@ -102,22 +91,8 @@ def _setting(text: str) -> tuple[str, object]:
         return key, given
 
 
-def _misuse(arguments: argparse.Namespace) -> str:
-    pushes = arguments.action == 'push'
-    if pushes and not arguments.onnx:
-        return 'give a model and a file: swarm models push NAME FILE'
-    if not pushes and (arguments.onnx or arguments.labels or arguments.set):
-        return 'only push takes a file, labels or settings'
-    if arguments.original and arguments.action != 'rollback':
-        return 'only rollback takes --original'
-    return ''
-
-
 def run(arguments: argparse.Namespace) -> int:
     """Run the verb."""
-    if problem := _misuse(arguments):
-        print(problem, file=sys.stderr)
-        return 2
     action = {'list': _list, 'push': _push}.get(arguments.action, _take_back)
     return ask(arguments, lambda client: action(client.rollout, arguments))
 

@@ -7,9 +7,8 @@ import math
 import sys
 from typing import TYPE_CHECKING
 
-from swarm_consensus.core.cli.actions import VerbActions
 from swarm_consensus.core.cli.arguments import Parser, metres
-from swarm_consensus.core.cli.asking import ask
+from swarm_consensus.core.cli.asking import add_robot_actions, ask
 from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.charging.protocol.board import HOLDERS
@@ -21,14 +20,6 @@ if TYPE_CHECKING:
 
 GROUP = 'operate'
 MANUAL = 'routes.md#see-who-waits'
-_ACTIONS = {
-    'list': 'Show the routes, the waiting robots and the closed areas.',
-    'close': 'Close an area to new routes.',
-    'reopen': 'Reopen a closed area.',
-    'clear': 'Free the floor that a lost robot holds.',
-    'manual': 'Let a person drive a robot.',
-    'auto': 'Let a robot drive on routes again.',
-}
 _DEFAULT_RADIUS_M = 1.0
 _DONE = {
     'reopen': 'Reopened {}.',
@@ -44,23 +35,26 @@ def _place(text: str) -> str | tuple[float, ...]:
 
 def add_arguments(parser: Parser) -> None:
     """Declare the arguments of the verb."""
-    add = VerbActions(parser, _ACTIONS, timeout=5.0).add_argument
-    add('name', required_by=_ACTIONS.keys() - {'list'}, default='', help='the area or robot')
-    add(
-        '--at',
-        required_by=['close'],
-        type=_place,
-        default='',
-        help='a location, or the corners x,y,x,y in metres',
+    add_action = add_robot_actions(parser, timeout=5.0, default='list')
+    parser.set_defaults(name='')
+    add_action('list', 'Show the routes, the waiting robots and the closed areas.')
+    close = add_action('close', 'Close an area to new routes.')
+    reopen = add_action('reopen', 'Reopen a closed area.')
+    clear = add_action('clear', 'Free the floor that a lost robot holds.')
+    manual = add_action('manual', 'Let a person drive a robot.')
+    auto = add_action('auto', 'Let a robot drive on routes again.')
+    for action in (close, reopen):
+        action.add_argument('name', metavar='NAME', help='the area')
+    for action in (clear, manual, auto):
+        action.add_argument('name', metavar='ROBOT', help='the robot')
+    close.add_argument(
+        '--at', required=True, type=_place, help='a location, or the corners x,y,x,y in metres'
     )
-    add(
-        '--radius',
-        used_by=['close'],
-        type=metres,
-        help='from the location to each side (default: 1 m)',
+    close.add_argument(
+        '--radius', type=metres, help='from the location to each side (default: 1 m)'
     )
-    add('--why', used_by=['close'], default='', help='reason to record')
-    add('--yes', used_by=['clear'], action='store_true', help='confirm that the robot is removed')
+    close.add_argument('--why', default='', help='reason to record')
+    clear.add_argument('--yes', action='store_true', help='confirm that the robot is removed')
 
 
 def route_row(route: RouteState) -> str:
@@ -90,14 +84,9 @@ def _row(name: str, state: str, details: str) -> str:
 
 
 def _misuse(arguments: argparse.Namespace) -> str:
-    """Return why the arguments do not fit the action, or ''."""
-    needs_name = arguments.action != 'list'
-    if bool(arguments.name) != needs_name:
-        return 'give a name after close, reopen, clear, manual or auto, and only there'
-    needs_place = arguments.action == 'close'
-    if bool(arguments.at) != needs_place:
-        return 'give --at with close, and only there'
-    if arguments.radius is not None and not (arguments.at and isinstance(arguments.at, str)):
+    """Return why the arguments contradict each other, or ''."""
+    has_radius = arguments.action == 'close' and arguments.radius is not None
+    if has_radius and not isinstance(arguments.at, str):
         return '--radius needs --at with a location'
     return ''
 

@@ -7,9 +7,8 @@ from datetime import datetime
 import sys
 from typing import Any
 
-from swarm_consensus.core.cli.actions import VerbActions
 from swarm_consensus.core.cli.arguments import Parser
-from swarm_consensus.core.cli.asking import ask, exit_code
+from swarm_consensus.core.cli.asking import add_robot_actions, ask, exit_code
 from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.schedules.cron import surprises
@@ -18,25 +17,27 @@ from swarm_consensus.features.schedules.listing import ScheduleState
 
 GROUP = 'operate'
 MANUAL = 'schedules.md'
-_ACTIONS = {
-    'list': 'List the schedules.',
-    'create': 'Create a schedule.',
-    'delete': 'Delete a schedule.',
-    'pause': 'Pause a schedule.',
-    'resume': 'Resume a paused schedule.',
-    'trigger': 'Start a run of a schedule now.',
-}
 _KEYS = ScheduleSettings.parameters()
 
 
 def add_arguments(parser: Parser) -> None:
     """Declare the arguments of the verb."""
-    add = VerbActions(parser, _ACTIONS, timeout=5.0).add_argument
-    add('name', required_by=_ACTIONS.keys() - {'list'}, default='', help='the schedule')
+    add_action = add_robot_actions(parser, timeout=5.0, default='list')
+    parser.set_defaults(name='')
+    add_action('list', 'List the schedules.')
+    create = add_action('create', 'Create a schedule.')
+    for action in (
+        create,
+        add_action('delete', 'Delete a schedule.'),
+        add_action('pause', 'Pause a schedule.'),
+        add_action('resume', 'Resume a paused schedule.'),
+        add_action('trigger', 'Start a run of a schedule now.'),
+    ):
+        action.add_argument('name', metavar='NAME', help='the schedule')
     for key in _KEYS:
         flag = '--' + key.name.replace('_', '-')
         count = '+' if key.default == [] else None
-        add(flag, used_by=['create'], nargs=count, help=key.description)
+        create.add_argument(flag, nargs=count, help=key.description)
 
 
 def schedule_row(schedule: ScheduleState) -> str:
@@ -84,14 +85,8 @@ def run(arguments: argparse.Namespace) -> int:
     action = arguments.action
     name = arguments.name
     timeout = arguments.timeout
-    options = {key.name: getattr(arguments, key.name) for key in _KEYS}
+    options = {key.name: getattr(arguments, key.name) for key in _KEYS if action == 'create'}
     definition = {key: option for key, option in options.items() if option is not None}
-    needs_name = action != 'list'
-    if bool(name) != needs_name or (definition and action != 'create'):
-        print(
-            'give a name with every action but list, and settings only with create', file=sys.stderr
-        )
-        return 2
     for text in surprises(definition.get('cron', ''), definition.get('time_zone', '')):
         print(f'warning: {text}', file=sys.stderr)
 

@@ -1,4 +1,4 @@
-"""Each action of a verb has its own help, and options may stand anywhere."""
+"""Each action of a verb has its own help and options, and some verbs have a default action."""
 
 from __future__ import annotations
 
@@ -10,24 +10,24 @@ from swarm_consensus.features.routes import cli as routes
 
 
 @pytest.mark.parametrize(
-    ('command', 'usage', 'shown', 'hidden'),
+    ('command', 'shown', 'hidden'),
     [
-        ('routes', 'routes [<action>]', 'reopen', '--radius'),
-        ('routes list', 'routes list', '--robot', '--radius'),
-        ('routes close', 'routes close NAME --at AT', '--radius', '--yes'),
-        ('routes --robot close clear a', 'routes clear NAME', '--yes', '--radius'),
-        ('models push', 'models push NAME FILE', '--labels', '--original'),
-        ('models rollback', 'models rollback [NAME]', '--original', '--labels'),
-        ('robots charge', 'robots charge ROBOT', '--hand-back', '--why'),
-        ('locations remove', 'locations remove NAME', '--force', '--heading'),
-        ('schedules pause', 'schedules pause NAME', '--timeout', '--cron'),
+        ('routes', 'reopen', '--radius'),
+        ('routes list', '--robot', '--radius'),
+        ('routes close', '--radius', '--yes'),
+        ('routes clear', '--yes', '--radius'),
+        ('models push', '--labels', '--original'),
+        ('models rollback', '--original', '--labels'),
+        ('robots charge', '--hand-back', '--why'),
+        ('locations remove', '--force', '--heading'),
+        ('schedules pause', '--timeout', '--cron'),
     ],
 )
-def test_help_shows_only_the_arguments_of_the_action(command, usage, shown, hidden, capsys):
+def test_help_shows_only_the_arguments_of_the_action(command, shown, hidden, capsys):
     with pytest.raises(SystemExit, match='0'):
         main([*command.split(), '--help'])
     text = capsys.readouterr().out
-    assert text.startswith(f'usage: swarm {usage} [options]\n')
+    assert text.startswith(f'usage: swarm {command} [-h]')
     assert shown in text
     assert hidden not in text
 
@@ -35,18 +35,28 @@ def test_help_shows_only_the_arguments_of_the_action(command, usage, shown, hidd
 def test_an_error_shows_the_usage_of_the_action(capsys):
     with pytest.raises(SystemExit, match='2'):
         main(['routes', 'close', 'spill', '--radius', 'wide'])
-    assert capsys.readouterr().err.startswith('usage: swarm routes close NAME')
+    assert capsys.readouterr().err.startswith('usage: swarm routes close [-h]')
 
 
 @pytest.mark.parametrize(
     ('line', 'expected'),
     [
         ('--robot close', {'action': 'list', 'robot': 'close'}),
-        ('--at door close spill', {'action': 'close', 'name': 'spill', 'at': 'door'}),
-        ('--timeout 2 reopen spill --yes', {'action': 'reopen', 'timeout': 2.0, 'yes': True}),
+        ('close --at door spill', {'action': 'close', 'name': 'spill', 'at': 'door'}),
+        ('--timeout 2 --robot a reopen spill', {'timeout': 2.0, 'robot': 'a'}),
+        ('reopen spill --robot a', {'timeout': 5.0, 'robot': 'a', 'swarm_file': None}),
     ],
 )
-def test_released_command_lines_parse(line, expected):
+def test_options_that_select_the_robot_may_precede_or_follow_the_action(line, expected):
     parser = Parser()
     routes.add_arguments(parser)
     assert expected.items() <= vars(parser.parse_args(line.split())).items()
+
+
+@pytest.mark.parametrize(
+    'command', ['routes reopen a --yes', 'models cancel --deadline 5', 'robots charge a --why b']
+)
+def test_option_of_another_action_is_an_error(command, capsys):
+    with pytest.raises(SystemExit, match='2'):
+        main(command.split())
+    assert 'unrecognized arguments' in capsys.readouterr().err

@@ -3,23 +3,15 @@
 from __future__ import annotations
 
 import argparse
-import sys
 from typing import Any
 
-from swarm_consensus.core.cli.actions import VerbActions
 from swarm_consensus.core.cli.arguments import Parser, place_or_name
-from swarm_consensus.core.cli.asking import ask, exit_code, use_robot
+from swarm_consensus.core.cli.asking import add_robot_actions, ask, exit_code, use_robot
 from swarm_consensus.features.controls.locations_yaml import locations_yaml
 from swarm_consensus.features.site.checks import heading_from
 
 GROUP = 'operate'
 MANUAL = 'controls.md#locations'
-_ACTIONS = {
-    'list': 'Print the locations as YAML.',
-    'add': 'Add a location.',
-    'move': 'Move a location.',
-    'remove': 'Remove a location.',
-}
 _DONE = {'add': 'Added', 'move': 'Moved', 'remove': 'Removed'}
 
 
@@ -32,39 +24,32 @@ def _heading(text: str) -> float:
 
 def add_arguments(parser: Parser) -> None:
     """Declare the arguments of the verb."""
-    add = VerbActions(parser, _ACTIONS, timeout=5.0).add_argument
-    add('name', required_by=_ACTIONS.keys() - {'list'}, default='', help='the location')
-    add(
-        'at',
-        required_by=['add', 'move'],
-        type=place_or_name,
-        help='x,y in metres, or the robot that stands there',
-    )
-    add(
-        '--heading',
-        used_by=['add', 'move'],
-        type=_heading,
-        help='with x,y: the direction to face, such as 90deg',
-    )
-    add('--force', used_by=['move', 'remove'], action='store_true', help='even if work uses it')
-
-
-def _misuse(arguments: argparse.Namespace) -> str:
-    if bool(arguments.name) != (arguments.action != 'list'):
-        return 'give a name after every action but list'
-    if bool(arguments.at) != (arguments.action in ('add', 'move')):
-        return 'give x,y or a robot with add and move, and only there'
-    return ''
+    add_action = add_robot_actions(parser, timeout=5.0, default='list')
+    add_action('list', 'Print the locations as YAML.')
+    add = add_action('add', 'Add a location.')
+    move = add_action('move', 'Move a location.')
+    remove = add_action('remove', 'Remove a location.')
+    for action in (add, move, remove):
+        action.add_argument('name', metavar='NAME', help='the location')
+    for action in (add, move):
+        action.add_argument(
+            'at',
+            type=place_or_name,
+            metavar='AT',
+            help='x,y in metres, or the robot that stands there',
+        )
+        action.add_argument(
+            '--heading', type=_heading, help='with x,y: the direction to face, such as 90deg'
+        )
+    for action in (move, remove):
+        action.add_argument('--force', action='store_true', help='even if work uses it')
 
 
 def run(arguments: argparse.Namespace) -> int:
     """Run the verb."""
-    if problem := _misuse(arguments):
-        print(problem, file=sys.stderr)
-        return 2
     if arguments.action == 'list':
         return ask(arguments, lambda client: _list(client, arguments.timeout))
-    if isinstance(arguments.at, str):
+    if arguments.action != 'remove' and isinstance(arguments.at, str):
         # Only that robot knows its pose.
         use_robot(arguments, arguments.at)
         arguments.at = None
