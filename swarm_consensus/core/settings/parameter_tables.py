@@ -20,17 +20,34 @@ from swarm_consensus.core.settings.value_check import describe_range
 BEGIN = '<!-- parameters:begin -->'
 END = '<!-- parameters:end -->'
 
+# Parameters of consensus_node that no guide tells a user to change.
+PROTOCOL_CONSTANTS = (
+    'trailing_entries', 'presence_period', 'member_keep', 'probe_period', 'probe_timeout',
+    'sync_period', 'propose_patience', 'compress_min_bytes', 'tasks_renew_period',
+    'tasks_rebid_period', 'tasks_compare_period', 'tasks_relay_window', 'tasks_relay_heard',
+)  # fmt: skip
+# Prefixes of the parameters of consensus_node that repeat a section with a table of its own.
+_REPEATED = ('network.', 'storage_', 'keys_')
+
 
 def parameter_tables() -> str:
     """Return all tables, as Markdown."""
-    owned = ['swarm', 'robot', 'robots', 'members_commands', 'weights', 'storage_...']
-    owned += ['keys_folder', *(name for each in schemas() for name in each.owned)]
-    last = owned.pop()
+    consensus = sections()['consensus']
+    derived = {'members_commands', *(name for each in schemas() for name in each.owned)}
+    shown = [
+        each
+        for each in consensus.parameters
+        if each.name not in derived and not each.name.startswith(_REPEATED)
+    ]
+    *owned, last = (each.name for each in shown if each.name in consensus.owned)
     tables = (
         ParameterTable(
             '`consensus_node` (section `consensus`)',
-            sections()['consensus'].parameters,
-            f'The launch files and `swarm up` set `{"`, `".join(owned)}` and `{last}`.',
+            tuple(each for each in shown if each.name not in PROTOCOL_CONSTANTS),
+            f'The launch files and `swarm up` set `{"`, `".join(owned)}` and `{last}`. They also '
+            'pass the sections `network`, `storage`, `keys` and `site` as `network.<key>`, '
+            '`storage_<key>`, `keys_<key>` and `site_<key>`, and derive further parameters that '
+            '`ros2 param describe` explains.',
             rank=0,
         ),
         ParameterTable(
@@ -45,6 +62,11 @@ def parameter_tables() -> str:
             for s in (NETWORK, STORAGE, KEYS, PROCESSES)
         ),
         ParameterTable('Section `topics`, for each name', TOPIC.parameters),
+        ParameterTable(
+            'For experts: protocol constants (section `consensus`)',
+            tuple(each for each in shown if each.name in PROTOCOL_CONSTANTS),
+            'Change these only with a measurement that shows the need.',
+        ),
     )
     return '\n'.join(map(_table, sorted(tables, key=lambda table: table.rank)))
 

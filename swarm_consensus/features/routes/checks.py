@@ -41,7 +41,8 @@ _SECTION = RobotSection(
 )
 _TABLE = ParameterTable(
     '`route_driver` (section `route_driver`)',
-    _SECTION.parameters,
+    _SECTION.writable(),
+    'The launch files and `swarm up` set `robot`, `has_worker` and `site_<key>`. '
     '`enabled` is a key of `swarm.yaml` alone. Keys that `worker` also has default to its values.',
     rank=71,
 )

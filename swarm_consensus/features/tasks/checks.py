@@ -56,8 +56,9 @@ def _sizes_have_their_own_bids(draft: SwarmDraft) -> Iterator[Problem]:
 
 _TABLE = ParameterTable(
     '`nav_worker` (section `worker`)',
-    WORKER.parameters,
-    'The launch files and `swarm up` set `robot`. `type` is a key of `swarm.yaml` alone.',
+    WORKER.writable(),
+    'The launch files and `swarm up` set `robot` and `site_<key>`. '
+    '`type` is a key of `swarm.yaml` alone.',
     rank=70,
 )
 SCHEMA = YamlSchema(

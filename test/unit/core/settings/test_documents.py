@@ -13,6 +13,7 @@ from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.settings.parameter_tables import (
     BEGIN,
     END,
+    PROTOCOL_CONSTANTS,
     parameter_tables,
     replace_tables,
 )
@@ -104,11 +105,17 @@ def test_parameter_names_are_unique_per_section() -> None:
         assert len(names) == len(set(names)), section.where
 
 
-def test_tables_name_every_parameter() -> None:
+def test_tables_name_every_parameter_that_the_file_may_set() -> None:
     tables = parameter_tables()
     for section in SECTIONS:
-        for parameter in section.parameters:
+        for parameter in section.writable():
             assert f'| `{parameter.name}` |' in tables
+
+
+def test_protocol_constants_are_listed_only_for_experts() -> None:
+    others, experts = parameter_tables().split('#### For experts')
+    for name in PROTOCOL_CONSTANTS:
+        assert f'| `{name}` |' in experts and f'| `{name}` |' not in others
 
 
 def test_every_name_in_the_ros_graph_is_documented(repository: Path) -> None:
