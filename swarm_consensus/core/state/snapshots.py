@@ -43,11 +43,16 @@ def may_descend_from(newer: AnyImage, older: AnyImage) -> bool:
     Return whether the newer state can descend from the older one; this is a best-effort check.
 
     Everything that a command stores is tagged with its log index. If the newer state holds an item
-    from an entry that the older state has also applied, the older state must hold it too.
+    from an entry that the older state has also applied, the older state must hold it too. And
+    the newer state must hold the older one's decisions, as far back as its history is complete.
     """
+    old = _core_image(older)
     known = set(_indexed_items(older))
-    last = _core_image(older).index
-    return all(item in known for item in _indexed_items(newer) if item[0] <= last)
+    if not all(item in known for item in _indexed_items(newer) if item[0] <= old.index):
+        return False
+    ledger = _core_image(newer).ledger
+    kept = {row[6] for row in ledger.history}
+    return all(row[6] in kept for row in old.ledger.history if row[6] >= ledger.history_from)
 
 
 def _core_image(image: AnyImage) -> CoreImage:
@@ -70,7 +75,7 @@ def _indexed_items(image: AnyImage) -> Iterator[tuple[int, object, object]]:
 
 
 VERSION = 3
-# Written while older releases may read the snapshot. They report any other version as newer.
+# A state that has applied no request since format 18 has no table of the clients' ids.
 _VERSION_WITHOUT_CLIENT_IDS = 2
 # The work on a snapshot that one step of a robot's loop does, in the unit of `Steps`.
 STEP_WORK = 10_000
