@@ -11,12 +11,7 @@ from typing import TYPE_CHECKING
 from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.cli.arguments import file_name, seconds
-from swarm_consensus.core.recovery.generation import (
-    GENERATION_FORMAT,
-    Generation,
-    Standing,
-    stored_generation,
-)
+from swarm_consensus.core.recovery.generation import Generation, Standing, stored_generation
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.core.storage.errors import StorageDamaged, StorageError, StorageLocked
@@ -105,8 +100,6 @@ def _allowed(swarm: Swarm) -> list[str] | None:
 
 
 def _recover(swarm: Swarm, arguments: argparse.Namespace) -> None:
-    if any(x.consensus.get('format_max') in range(1, GENERATION_FORMAT) for x in swarm.robots):
-        raise RecoveryError(f'a recovery needs format {GENERATION_FORMAT}: remove `format_max`')
     stored, running = _read_machine(swarm, arguments.robot)
     local = {robot: stored_survivor(robot, content) for robot, content in stored.items()}
     robot = arguments.robot or max(local, key=lambda name: _rank(local[name]))

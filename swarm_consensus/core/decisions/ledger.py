@@ -77,7 +77,7 @@ class Ledger:
     Decisions, indexed by subject and in log order.
 
     :ivar history_from: log index from which `history_page` returns every decision.
-    :ivar is_limited: whether `apply` enforces `capacity_problem`, which older releases do not.
+    :ivar is_limited: whether `apply` enforces `capacity_problem`; see `ApplyRules`.
     :ivar _history: decisions in log order, starting at `_start`.
     :ivar _older: the decisions in force that precede the history, in log order.
     :ivar _forgotten: log indexes of the forgotten decisions in the history.

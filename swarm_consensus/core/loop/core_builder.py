@@ -135,7 +135,7 @@ class CoreBuilder:
             restore_state(self._state, snapshot.data)
 
         self._formats = Formats(config, self._state, now_ns)
-        self.decoder = LogDecoder(self._state, options.commands, self._formats, self._dropped)
+        self.decoder = LogDecoder(self._state, options.commands, self._dropped)
         state_bytes = 0 if snapshot is None else len(snapshot.data)
         self.limits = StateLimits(self._state, options.commands, state_bytes)
         self.allowances = Allowances()

@@ -19,13 +19,12 @@ from swarm_consensus.core.loop.snapshot_taker import SnapshotTaker
 from swarm_consensus.core.loop.state_limits import StateLimits
 from swarm_consensus.core.raft.entry import Entry, EntryKind, Snapshot
 from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.formats import NEWEST_FORMAT, Formats
 from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.state.commands import (
     AnyCommand,
     ForgetCommand,
     KeyValueCommand,
-    format_of,
+    is_skipped,
 )
 from swarm_consensus.core.state.replicated import Event, ReplicatedState, new_state
 from swarm_consensus.core.state.snapshots import (
@@ -34,6 +33,7 @@ from swarm_consensus.core.state.snapshots import (
     is_continuation,
     restore_state,
 )
+from swarm_consensus.core.state.storage_format import ApplyRules, newer_format_reason
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.errors import MalformedError
 
@@ -72,9 +72,8 @@ class LogApplier:
         self._limits = limits
         self._snapshots = snapshots
         self._forgetting = forgetting
-        self._in_log_order = core.behaviour.publishes_in_log_order
         self._bytes_since_snapshot = 0
-        self._linger_ns = core.config.linger_ns if core.behaviour.delays_commit_notices else 0
+        self._linger_ns = core.config.linger_ns
         self._series_until_ns = 0
         self.commit_notice_due_ns = 0
 
@@ -92,14 +91,14 @@ class LogApplier:
         all_local = bool(own_commands)
         for entry in entries:
             data = entry.data
-            in_force = state.format
+            rules = state.rules
             self._bytes_since_snapshot += len(data)
             self._limits.log_bytes += len(data)
             command = None
             if entry.kind is _COMMAND:
                 command = own_commands.get(data) if own_commands else None
                 if command is None:
-                    command = self._decoder.decode_command(entry, in_force, outputs)
+                    command = self._decoder.decode_command(entry, rules, outputs)
             all_local = all_local and type(command) is KeyValueCommand and data in own_commands
             applied = state.apply(entry.index, entry.term, data, command)
             if applied is not None and type(command) is ForgetCommand:
@@ -117,7 +116,7 @@ class LogApplier:
                     for feature in self._observers:
                         if not (is_decision and feature.dormant):
                             feature.on_applied(applied, now_ns, outputs)
-            if state.format != in_force:
+            if state.rules is not rules:
                 self._decoder.check_format()
             if self._decoder.outdated_reason:
                 break
@@ -145,9 +144,8 @@ class LogApplier:
         decisions = [
             new for name, new in self._state.ledger.in_force.items() if before.get(name) != new
         ]
-        if self._in_log_order:
-            # Subscribers take a decision with a lower index than the last one for a duplicate.
-            decisions.sort(key=lambda decision: decision.index)
+        # Subscribers take a decision with a lower index than the last one for a duplicate.
+        decisions.sort(key=lambda decision: decision.index)
         for decision in decisions:
             self._results.publish_decision(decision, now_ns, outputs)
 
@@ -161,38 +159,29 @@ class LogDecoder:
     """
 
     def __init__(
-        self,
-        state: ReplicatedState,
-        codec: Codec[AnyCommand],
-        formats: Formats,
-        dropped: Counter[str],
+        self, state: ReplicatedState, codec: Codec[AnyCommand], dropped: Counter[str]
     ) -> None:
         self._state = state
         self._codec = codec
-        self._formats = formats
         self._dropped = dropped
-        self.outdated_reason = formats.outdated_reason
+        self.outdated_reason = newer_format_reason(state.format)
 
     def check_format(self) -> None:
-        """Update `outdated_reason` after the format in force has changed."""
-        self.outdated_reason = self._formats.outdated_reason
+        """Update `outdated_reason` after the format of the log has changed."""
+        self.outdated_reason = newer_format_reason(self._state.format)
 
     def decode_command(
-        self, entry: Entry, in_force: int, outputs: list[Output]
+        self, entry: Entry, rules: ApplyRules, outputs: list[Output]
     ) -> AnyCommand | None:
-        """
-        Decode an entry's command; return None unless all robots can decode it identically.
-
-        :param in_force: the newest format that may be used.
-        """
+        """Decode an entry's command; return None if every robot skips it."""
         try:
             command = self._codec.decode(entry.data)
         except MalformedError as error:
             reason = str(error)
         else:
-            if in_force >= NEWEST_FORMAT or format_of(command) <= in_force:
+            if not is_skipped(command, rules):
                 return command
-            reason = f'{type(command).__name__} needs a format that the swarm does not use yet'
+            reason = f'{type(command).__name__} was logged before its format'
         # A faulty leader wrote this entry; every robot skips it, regardless of release.
         outputs.append(Notice(f'log entry {entry.index} is unreadable: {reason}', warning=True))
         return None
@@ -211,7 +200,7 @@ class LogDecoder:
         for entry in entries:
             # Unreadable entries are reported later, when they are applied.
             command = (
-                self.decode_command(entry, state.format, []) if entry.kind is _COMMAND else None
+                self.decode_command(entry, state.rules, []) if entry.kind is _COMMAND else None
             )
             state.apply(entry.index, entry.term, entry.data, command)
         try:

@@ -112,7 +112,7 @@ class RaftDriver:
         if committed:
             # Before the write, the stored log could still have other entries at these places.
             last = committed[-1]
-            self._core.storage.note_committed(last.index, last.term, self._state.format)
+            self._core.storage.note_committed(last.index, last.term)
             changed = self.applier.apply_entries(committed, now_ns, outputs)
         if self.decoder.outdated_reason:
             return

@@ -8,10 +8,8 @@ little in each tick, while the log goes on. A snapshot that is due meanwhile is 
 from __future__ import annotations
 
 from collections.abc import Iterable
-import math
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import LIVE_FORMAT
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.health.finding_kinds import SNAPSHOT_FAILED
 from swarm_consensus.core.loop.state_limits import StateLimits
@@ -20,7 +18,7 @@ from swarm_consensus.core.raft.effects import Persist
 from swarm_consensus.core.raft.entry import SnapshotPart
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import NEVER, Feature, ticks_until
-from swarm_consensus.core.runtime.raft_settings import snapshot_bytes_max
+from swarm_consensus.core.runtime.raft_settings import SNAPSHOT_BYTES_MAX
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.state.snapshots import STEP_WORK, encode_state_in_steps
 from swarm_consensus.core.storage.errors import StorageFull
@@ -38,7 +36,6 @@ class SnapshotTaker(Feature):
     def __init__(self, core: Core, limits: StateLimits) -> None:
         self._core = core
         self._limits = limits
-        self._step_work = STEP_WORK if core.behaviour.encodes_state_in_steps else math.inf
         # The work in progress; its result is the reason for its failure, or ''.
         self._steps: Steps[str] | None = None
         self._compacts = False
@@ -90,7 +87,7 @@ class SnapshotTaker(Feature):
     def _run_next_step(self, now_ns: int) -> None:
         assert self._steps is not None
         try:
-            problem = advance(self._steps, self._step_work)
+            problem = advance(self._steps, STEP_WORK)
         except (EncodeError, StorageFull) as error:
             problem = str(error)
         if problem is not None:
@@ -102,15 +99,16 @@ class SnapshotTaker(Feature):
     def _snapshot_steps(self) -> Steps[str]:
         state = self._core.state
         index = state.index
-        in_force = state.format
         log_bytes = self._limits.log_bytes
         data = yield from encode_state_in_steps(state)
         self._limits.record_size(len(data), log_bytes)
-        if len(data) > (bytes_max := snapshot_bytes_max(in_force)):
-            return f'the state has {len(data)} bytes, but a snapshot is limited to {bytes_max}'
+        if len(data) > SNAPSHOT_BYTES_MAX:
+            return (
+                f'the state has {len(data)} bytes, but a snapshot is limited to '
+                f'{SNAPSHOT_BYTES_MAX}'
+            )
         if self._compacts:
-            # Until this format is in force, the robot may return to a release that reads no parts.
-            in_parts = in_force >= LIVE_FORMAT and len(data) > PART_BYTES
+            in_parts = len(data) > PART_BYTES
             digest = (yield from self._write_parts(index, data)) if in_parts else b''
             self._core.raft.snapshot(index, data, digest)
         return ''

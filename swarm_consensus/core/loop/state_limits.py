@@ -3,7 +3,7 @@ Refuses this robot's proposals that would fill the replicated state, and warns e
 
 Each table limits its rows, but all tables together may hold more bytes than a snapshot. So the
 state is measured, and additions stop well before that. A refused command never enters the log, so
-robots need not agree on the measurement, and may run different releases.
+robots need not agree on the measurement.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from swarm_consensus.core.decisions.ledger import FULL_FIX
-from swarm_consensus.core.decisions.types import LIVE_FORMAT, Command
+from swarm_consensus.core.decisions.types import Command
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.health.finding_kinds import (
     DECISIONS_FILLING,
@@ -20,7 +20,7 @@ from swarm_consensus.core.health.finding_kinds import (
     STATE_FULL,
 )
 from swarm_consensus.core.runtime.features import Feature
-from swarm_consensus.core.runtime.raft_settings import snapshot_bytes_max, state_bytes_max
+from swarm_consensus.core.runtime.raft_settings import SNAPSHOT_BYTES_MAX, STATE_BYTES_MAX
 from swarm_consensus.core.state.commands import AnyCommand
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.transport.codec import Codec
@@ -56,17 +56,16 @@ class StateLimits(Feature):
     def needs_measurement(self) -> bool:
         """Whether the state has changed since it was measured, and may be full."""
         added = self.log_bytes - self._measured_at_bytes
-        return added > 0 and self._state_bytes + added >= state_bytes_max(self._state.format)
+        return added > 0 and self._state_bytes + added >= STATE_BYTES_MAX
 
     def _is_full(self) -> bool:
-        return self._state_bytes >= state_bytes_max(self._state.format)
+        return self._state_bytes >= STATE_BYTES_MAX
 
     def _may_be_full(self) -> bool:
-        limit = state_bytes_max(self._state.format)
         # A measurement takes time, during which additions may use half of the reserve.
-        reserve = snapshot_bytes_max(self._state.format) - limit
+        reserve = SNAPSHOT_BYTES_MAX - STATE_BYTES_MAX
         added = self.log_bytes - self._measured_at_bytes
-        return self._state_bytes + max(0, added - reserve // 2) >= limit
+        return self._state_bytes + max(0, added - reserve // 2) >= STATE_BYTES_MAX
 
     def objection(self, data: bytes) -> str:
         """Return why a command of this robot must not enter the log, or ''."""
@@ -83,15 +82,11 @@ class StateLimits(Feature):
         if not may_be_full or not state.is_addition(command):
             return ''
         if self._is_full():
-            return f'the replicated state is full ({self._usage_text()}): {self._remedy_text()}'
+            return f'the replicated state is full ({self._usage_text()}): {_FIX}'
         return 'OVERLOADED: the replicated state may be full, and is being measured; try again'
 
     def _usage_text(self) -> str:
-        limit = state_bytes_max(self._state.format)
-        return f'last measured at {self._state_bytes >> 20} of {limit >> 20} MiB'
-
-    def _remedy_text(self) -> str:
-        return _FIX if self._state.format >= LIVE_FORMAT else f'update all robots, or {_FIX}'
+        return f'last measured at {self._state_bytes >> 20} of {STATE_BYTES_MAX >> 20} MiB'
 
     def findings(self, now_ns: int) -> Iterable[Finding]:
         """Report the limits that are near or reached."""
@@ -104,7 +99,7 @@ class StateLimits(Feature):
             yield DECISIONS_FILLING.finding(text, FULL_FIX, shared=True)
         if self._is_full():
             text = f'the replicated state is full ({self._usage_text()}), so additions are refused'
-            yield STATE_FULL.finding(text, self._remedy_text(), Severity.ERROR)
-        elif self._state_bytes >= STATE_WARNING_SHARE * state_bytes_max(self._state.format):
+            yield STATE_FULL.finding(text, _FIX, Severity.ERROR)
+        elif self._state_bytes >= STATE_WARNING_SHARE * STATE_BYTES_MAX:
             text = f'the replicated state will refuse additions at its limit ({self._usage_text()})'
-            yield STATE_FILLING.finding(text, self._remedy_text())
+            yield STATE_FILLING.finding(text, _FIX)

@@ -204,7 +204,7 @@ class _RecordedPorts:
         if self._writes - 1 in self._full:
             raise StorageFull(Path('recording'), 'the disk was full')
 
-    def note_committed(self, index: int, term: int, format_in_force: int) -> None:
+    def note_committed(self, index: int, term: int) -> None:
         pass
 
     def write_records(self, records: Sequence[Record]) -> None:

@@ -7,10 +7,11 @@ from collections.abc import Sequence
 from swarm_consensus.core.base.records import INDEX_GAP, Record
 from swarm_consensus.core.raft.effects import Persist
 from swarm_consensus.core.raft.entry import HardState, Membership, Snapshot, SnapshotMark
-from swarm_consensus.core.recovery.generation import GENERATION_FORMAT, Generation, GenerationRecord
-from swarm_consensus.core.runtime.raft_settings import snapshot_bytes_max
+from swarm_consensus.core.recovery.generation import Generation, GenerationRecord
+from swarm_consensus.core.runtime.raft_settings import SNAPSHOT_BYTES_MAX
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state
+from swarm_consensus.core.state.storage_format import STORAGE_FORMAT
 from swarm_consensus.core.storage.port import Storage
 
 # The old generation may have used later terms.
@@ -27,20 +28,20 @@ def found_generation(
     """
     Replace the log with a snapshot of `state`, in one transaction; return the snapshot's mark.
 
-    Equal arguments give equal logs on all robots. The snapshot has GENERATION_FORMAT in force, so a
-    release that knows no generations refuses to run on it.
+    Equal arguments give equal logs on all robots. The snapshot has the current storage format.
 
     :param state: the state to start from; its index and term are advanced.
     :param records: further records to write in the same transaction.
     :raises ValueError: the state is too large for a snapshot; the storage is unchanged.
     :raises StorageError: see `Storage.write`.
     """
-    state.skip_entries(INDEX_GAP, TERM_GAP, GENERATION_FORMAT)
+    state.skip_entries(INDEX_GAP, TERM_GAP)
+    state.raise_format(STORAGE_FORMAT)
     state.new_generation()
     data = encode_state(state)
-    if len(data) > (bytes_max := snapshot_bytes_max(state.format)):
+    if len(data) > SNAPSHOT_BYTES_MAX:
         raise ValueError(
-            f'the state has {len(data)} bytes, but a snapshot is limited to {bytes_max}'
+            f'the state has {len(data)} bytes, but a snapshot is limited to {SNAPSHOT_BYTES_MAX}'
         )
     mark = SnapshotMark(state.index, state.term, membership)
     storage.write(

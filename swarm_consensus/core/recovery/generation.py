@@ -21,7 +21,6 @@ from swarm_consensus.core.raft.entry import HardState, Membership, Restored, Sna
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.hashes import FENCED_MARK, GENERATION_MAX
 
-GENERATION_FORMAT = 17
 # The number of a restore is below that of any recovery whose robot has a plausible clock.
 _RESTORED_BYTES = 5
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import replace
 
 from swarm_consensus.core.base.bounds import COMMAND_OVERHEAD_BYTES
-from swarm_consensus.core.decisions.types import LIVE_FORMAT
 from swarm_consensus.core.raft.config import RaftConfig
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 
@@ -15,9 +14,6 @@ FRAME_OVERHEAD_BYTES = 1_000
 SNAPSHOT_BYTES_MAX = 256 << 20
 # Size of the state from which additions are refused. The rest is a reserve for work in progress.
 STATE_BYTES_MAX = 128 << 20
-# The same limits while an earlier release may have to receive the snapshot.
-EARLIER_SNAPSHOT_BYTES_MAX = 64 << 20
-EARLIER_STATE_BYTES_MAX = 56 << 20
 # Limits under a byte budget: appends and snapshot chunks per second; uncommitted data in ms of
 # budget, which bounds a proposal's wait; and in-flight appends per robot.
 BUDGET_APPENDS_A_SECOND = 20
@@ -30,16 +26,6 @@ PIECE_BYTES_MIN = 1_000
 FOUNDING_PART = 3
 # One tick for the probe after a roaming gap, and one for its response.
 GRACE_TICKS = 2
-
-
-def snapshot_bytes_max(format_in_force: int) -> int:
-    """Return the size of the largest snapshot that all robots accept."""
-    return SNAPSHOT_BYTES_MAX if format_in_force >= LIVE_FORMAT else EARLIER_SNAPSHOT_BYTES_MAX
-
-
-def state_bytes_max(format_in_force: int) -> int:
-    """Return the size of the state from which additions are refused."""
-    return STATE_BYTES_MAX if format_in_force >= LIVE_FORMAT else EARLIER_STATE_BYTES_MAX
 
 
 def raft_config(config: RuntimeConfig) -> RaftConfig:

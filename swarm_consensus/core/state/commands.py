@@ -13,10 +13,10 @@ from typing import Annotated, final
 
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import LIVE_FORMAT, Command
+from swarm_consensus.core.decisions.types import Command
 from swarm_consensus.core.manifest import Manifest, check_unique, manifests, state_adapter
 from swarm_consensus.core.state.replicated_type import OperationCommand, ReplicatedType
-from swarm_consensus.core.state.storage_format import FORMAT_KEY
+from swarm_consensus.core.state.storage_format import FORMAT_KEY, ApplyRules
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.features.keyvalue.protocol.operations import ELAPSED_MS_MAX as ELAPSED_MS_MAX
 from swarm_consensus.features.keyvalue.protocol.operations import (
@@ -156,7 +156,7 @@ COMMAND_TABLE = COMMAND_KINDS | {number: kind.command for number, kind in REPLIC
 COMMANDS: Codec[AnyCommand] = Codec(COMMAND_TABLE)
 _FORMATS: dict[type, int] = {
     TransactionCommand: 5,
-    ForgetCommand: LIVE_FORMAT,
+    ForgetCommand: 29,
     **dict(_ADAPTER_COMMANDS.values()),
     **{
         REPLICATED_TYPES[kind.number].command: kind.format
@@ -167,11 +167,16 @@ _FORMATS: dict[type, int] = {
 
 
 def format_of(command: AnyCommand) -> int:
-    """Return the first format in which a command may be used."""
+    """Return the format that introduced a command."""
     first_format = _FORMATS.get(type(command), 1)
     if isinstance(command, OperationCommand):
         return max(first_format, command.operation_format())
     return first_format
+
+
+def is_skipped(command: AnyCommand, rules: ApplyRules) -> bool:
+    """Return whether a command was logged before its format, so that no robot has applied it."""
+    return rules.commands_up_to is not None and format_of(command) > rules.commands_up_to
 
 
 def format_command(storage_format: int, last_index: int) -> KeyValueCommand:

@@ -22,8 +22,8 @@ from swarm_consensus.core.state.sessions import (
     Sessions,
     parse_request_id,
 )
+from swarm_consensus.core.state.storage_format import ApplyRules
 
-CLIENT_IDS_FORMAT = 18
 # Limits for each class of ids; part of the state machine, so identical on every robot.
 CACHED_MAX = 10_000
 CACHED_BYTES_MAX = 4 << 20
@@ -87,14 +87,10 @@ class Deduplication(Generic[OutcomeT]):
         )
 
     def admit(
-        self, index: int, format_: int, request_id: str, acked: int, base_index: int
+        self, index: int, rules: ApplyRules, request_id: str, acked: int, base_index: int
     ) -> tuple[SessionAdmission, OutcomeT | None]:
-        """
-        Decide how to handle a command, like `Sessions.admit`; call `store_outcome` if it is NEW.
-
-        :param format_: the format in use.
-        """
-        if self._seen is None and format_ >= CLIENT_IDS_FORMAT:
+        """Decide how to handle a command, like `Sessions.admit`; `store_outcome` follows NEW."""
+        if self._seen is None and rules.separates_client_ids:
             self._migrate_client_outcomes()
         key = parse_request_id(request_id)
         name, number = key

@@ -24,7 +24,7 @@ from swarm_consensus.core.base.images import ImageError, RowMaker, rows_now
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.ledger import Ledger, decision_bytes, decision_row
-from swarm_consensus.core.decisions.types import LIVE_FORMAT, Command, Decision
+from swarm_consensus.core.decisions.types import Command, Decision
 from swarm_consensus.core.manifest import state_adapter
 from swarm_consensus.core.state.commands import (
     REPLICATED_TYPES,
@@ -51,7 +51,7 @@ from swarm_consensus.core.state.image import (
 from swarm_consensus.core.state.image import Outcome as Outcome
 from swarm_consensus.core.state.replicated_type import OperationCommand, ReplicatedType
 from swarm_consensus.core.state.sessions import SessionAdmission
-from swarm_consensus.core.state.storage_format import FORMAT_KEY, parse_format
+from swarm_consensus.core.state.storage_format import FORMAT_KEY, parse_format, rules_of
 from swarm_consensus.features.keyvalue.protocol.operations import (
     RESERVED_PREFIX,
     Put,
@@ -110,6 +110,7 @@ class ReplicatedState(ABC):
     :ivar index: index of the last applied entry.
     :ivar term: term of the last applied entry.
     :ivar format: storage format of the log at that entry (storage_format.py).
+    :ivar rules: the rules of that format, for the next entry.
     """
 
     image_types: ClassVar[Mapping[int, type[AdapterImage]]]
@@ -121,6 +122,7 @@ class ReplicatedState(ABC):
         self.index = 0
         self.term = 0
         self.format = 1
+        self.rules = rules_of(1)
         self._tables: dict[type[ReplicatedType], ReplicatedType] = {
             kind: kind() for kind in self.types.values()
         }
@@ -197,10 +199,10 @@ class ReplicatedState(ABC):
             return self._forget_decisions(command)
         if not command.request_id and type(command) is KeyValueCommand:
             if command.put is not None and command.put.key == FORMAT_KEY:
-                self._raise_format(parse_format(command.put.value))
+                self.raise_format(parse_format(command.put.value))
                 return None
         admission, outcome = self._requests.admit(
-            index, self.format, command.request_id, command.acked, command.base_index
+            index, self.rules, command.request_id, command.acked, command.base_index
         )
         if admission is not _NEW:
             if admission is SessionAdmission.EXPIRED:
@@ -216,13 +218,13 @@ class ReplicatedState(ABC):
             return self._finish_entry(applied)
         return applied
 
-    def skip_entries(self, entries: int, terms: int, format_min: int) -> None:
-        """Advance the index and the term without entries, and raise the format if it is lower."""
+    def skip_entries(self, entries: int, terms: int) -> None:
+        """Advance the index and the term without entries."""
         self.index += entries
         self.term += terms
-        self._raise_format(format_min)
 
-    def _raise_format(self, format_min: int) -> None:
+    def raise_format(self, format_min: int) -> None:
+        """Set the format, unless it is as high already."""
         if self.format < format_min:
             self.keyvalue.apply(self.index, Put(FORMAT_KEY, b'%d' % format_min))
             self._read_format()
@@ -233,10 +235,11 @@ class ReplicatedState(ABC):
             state.new_generation()
 
     def _read_format(self) -> None:
-        """Read the active format from its key."""
+        """Read the format from its key."""
         item = self.keyvalue.get(FORMAT_KEY)
         self.format = 1 if item is None else parse_format(item.value)
-        self.ledger.is_limited = self.format >= LIVE_FORMAT
+        self.rules = rules_of(self.format)
+        self.ledger.is_limited = self.rules.limits_ledger
 
     def _forget_decisions(self, command: ForgetCommand) -> Applied:
         takes_effect = command.step is ForgetStep.FORGET and command.term == self.term

@@ -456,7 +456,7 @@ class MemoryStorage:
         require_contiguous(persist, image.mark, image.last_index, image.term_at)
         self._disk.commit(_Batch(persist, tuple(records), self._committed))
 
-    def note_committed(self, index: int, term: int, format_in_force: int) -> None:
+    def note_committed(self, index: int, term: int) -> None:
         """Record the commit index; see `Storage`."""
         self._committed = index
 

@@ -149,13 +149,12 @@ class Storage(Protocol):
         :raises ValueError: a key cannot be encoded as UTF-8; nothing changed.
         """
 
-    def note_committed(self, index: int, term: int, format_in_force: int) -> None:
+    def note_committed(self, index: int, term: int) -> None:
         """
         Record the commit index without a sync; it becomes durable with a later write or `close`.
 
         :param index: a committed entry that was already written.
         :param term: the term of that entry.
-        :param format_in_force: the swarm's format, which limits how later writes may be stored.
         :raises StorageError: the disk failed; never StorageFull.
         """
 

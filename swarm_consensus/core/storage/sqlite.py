@@ -5,9 +5,9 @@ It uses a write-ahead log, with one transaction and one sync per batch. Zero-fil
 advance helps: syncing a growing file waits for the file system journal, up to 4 ms if other
 programs are writing.
 
-A transaction writes at least three pages. Once the swarm's format allows it, a small batch that
-only appends entries goes to a journal instead, which takes one page (tail.py). The next transaction
-that changes the log or the vote moves these entries into the database.
+A transaction writes at least three pages. A small batch that only appends entries goes to a journal
+instead, which takes one page (tail.py). The next transaction that changes the log or the vote moves
+these entries into the database.
 
 A snapshot replaces the previous one in a single transaction. The entries it covers leave the log
 immediately, but their rows are deleted a few at a time by later writes, so that no write stalls.
@@ -44,7 +44,6 @@ from swarm_consensus.core.storage.database import (
 )
 from swarm_consensus.core.storage.errors import StorageDamaged, StorageError, StorageFull
 from swarm_consensus.core.storage.folder import FolderLock, make_folder, sync_folder
-from swarm_consensus.core.storage.journal import JOURNAL_FORMAT
 from swarm_consensus.core.storage.port import RecordsCopy, Recovered, require_contiguous
 from swarm_consensus.core.storage.record_rows import RecordRows, read_records
 from swarm_consensus.core.storage.rows import (
@@ -96,7 +95,6 @@ class SqliteStorage:
         self._committed_age = 0
         self._commit_file = CommitFile(self._path)
         self._tail = LogTail(self._path, swarm, robot)
-        self._may_use_tail = False
         self._parts = WrittenParts()
         make_folder(folder)
         self._lock = FolderLock(folder, robot)
@@ -176,9 +174,8 @@ class SqliteStorage:
 
         return checked
 
-    def note_committed(self, index: int, term: int, format_in_force: int) -> None:
+    def note_committed(self, index: int, term: int) -> None:
         """Record the commit index; see `Storage`."""
-        self._may_use_tail = format_in_force >= JOURNAL_FORMAT
         if index <= self._committed:
             return
         self._committed = index
@@ -284,7 +281,7 @@ class SqliteStorage:
         """Make a batch durable in the journal if it only appends entries; return whether it did."""
         tail = self._tail
         entries = persist.entries
-        if not self._may_use_tail or persist.hard_state is not None or persist.snapshot is not None:
+        if persist.hard_state is not None or persist.snapshot is not None:
             return False
         last_index = self._state.last_index + len(tail.entries)
         if any(entry.index != index for index, entry in enumerate(entries, last_index + 1)):
@@ -302,7 +299,7 @@ class SqliteStorage:
             return False
 
     def _checkpoint_tail(self) -> None:
-        """Move the journal's entries into the database, which older releases can then read."""
+        """Move the journal's entries into the database."""
         with self._transaction() as connection:
             state = self._put_entries(connection, self._state, self._tail.entries)
             _put_state(connection, state)

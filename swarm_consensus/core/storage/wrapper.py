@@ -48,9 +48,9 @@ class StorageWrapper(ABC):
         """See the port."""
         self._around(self._storage.write_records, records)
 
-    def note_committed(self, index: int, term: int, format_in_force: int) -> None:
+    def note_committed(self, index: int, term: int) -> None:
         """See the port."""
-        self._storage.note_committed(index, term, format_in_force)
+        self._storage.note_committed(index, term)
 
     def close(self) -> None:
         """See the port."""

@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING, Any
 
 from swarm_consensus.core.base.images import RowMaker
 from swarm_consensus.core.base.values import fields_of, replace
-from swarm_consensus.core.decisions.types import LIVE_FORMAT
 from swarm_consensus.core.state.commands import AnyCommand
 from swarm_consensus.core.state.image import CoreImage, PlacedOutcome, outcomes_of_rows
 from swarm_consensus.core.state.replicated import (
@@ -28,7 +27,6 @@ from swarm_consensus.features.fleet_state.layout import (
     task_row,
 )
 from swarm_consensus.features.keyvalue.protocol.operations import Put
-from swarm_consensus.features.missions.protocol.activity_policy import TASK_STEP_FORMAT
 from swarm_consensus.features.missions.protocol.log_command import MissionCommand
 from swarm_consensus.features.missions.protocol.operations import (
     AttemptHeartbeat,
@@ -67,17 +65,12 @@ from swarm_consensus.features.tasks.protocol.operations import (
 from swarm_consensus.features.tasks.protocol.record import TaskRecord
 from swarm_consensus.features.tasks.protocol.roster import WorkerRoster
 from swarm_consensus.features.tasks.protocol.roster_values import RosterCommand
-from swarm_consensus.features.tasks.protocol.state import (
-    RESTORED_MISSIONS_FORMAT,
-    RESTORED_MISSIONS_KEY,
-)
+from swarm_consensus.features.tasks.protocol.state import RESTORED_MISSIONS_KEY
 
 if TYPE_CHECKING:
     from swarm_consensus.features.missions.protocol.rows import MissionRow
     from swarm_consensus.features.missions.protocol.table import Missions
 
-# First format in which `schedule_to_start` applies to every attempt of an activity.
-BOUNDED_STARTS_FORMAT = 3
 # The commands for the operations that a type performs within its own entry.
 _COMMAND_OF: dict[type, Callable[..., OperationCommand]] = {
     AddTaskWithPlaces: ItineraryCommand,
@@ -152,7 +145,7 @@ class FleetState(ReplicatedState):
         self.tasks.new_generation()
         super().new_generation()
         running = () if self._missions is None else self._missions.running.values()
-        if running and self.format >= RESTORED_MISSIONS_FORMAT:
+        if running:
             newest = max(row.begun for row in running)
             self.keyvalue.apply(self.index, Put(RESTORED_MISSIONS_KEY, b'%d' % newest))
 
@@ -161,8 +154,8 @@ class FleetState(ReplicatedState):
     def _read_format(self) -> None:
         super()._read_format()
         if self._missions is not None:
-            self._missions.bounds_each_start = self.format >= BOUNDED_STARTS_FORMAT
-            self._missions.bounds_parents = self.format >= LIVE_FORMAT
+            self._missions.bounds_each_start = self.rules.bounds_each_start
+            self._missions.bounds_parents = self.rules.bounds_parents
 
     def _execute_operation(self, command: OperationCommand) -> Applied:
         leases = self.keyvalue.leases
@@ -224,7 +217,7 @@ class FleetState(ReplicatedState):
 
     def _finish_entry(self, applied: Applied) -> Applied:
         """Add the tasks of missions to an entry, and report all changed work to dispatch."""
-        if self._missions is not None and self.format >= TASK_STEP_FORMAT:
+        if self._missions is not None and self.rules.missions_add_tasks:
             for tasks, events in self._missions.tasks.finish_entry(self, applied.records):
                 applied = _with_changes(applied, tasks, events)
         missions = () if self._missions is None else self._missions.take_progressed()
@@ -235,7 +228,7 @@ class FleetState(ReplicatedState):
         return applied
 
     def _forget_data(self, changed: Sequence[TaskRecord]) -> Sequence[Event]:
-        return forget_data(self.keyvalue, self.index, self.format, changed)
+        return forget_data(self.keyvalue, self.index, self.rules, changed)
 
     # -- images -----------------------------------------------------------------------------------
 

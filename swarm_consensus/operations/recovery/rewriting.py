@@ -12,9 +12,9 @@ from swarm_consensus.core.recovery.generation import (
     Standing,
     stored_generation,
 )
-from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
-from swarm_consensus.core.state.commands import COMMANDS, AnyCommand, format_of
+from swarm_consensus.core.state.commands import COMMANDS, AnyCommand, is_skipped
 from swarm_consensus.core.state.snapshots import SnapshotError, restore_state
+from swarm_consensus.core.state.storage_format import STORAGE_FORMAT, ApplyRules
 from swarm_consensus.core.storage.port import Recovered, Storage
 from swarm_consensus.core.storage.recovery import StorageLocation
 from swarm_consensus.core.transport.errors import MalformedError
@@ -37,9 +37,7 @@ def recover(storage: Storage, stored: Recovered, plan: RecoveryPlan) -> None:
     if kept.apart:
         # Start above the generation that fenced this robot, too.
         entries = max(0, kept.generation.last_index - state.index) + INDEX_GAP
-        state.skip_entries(
-            entries, max(0, kept.generation.last_term - state.term) + TERM_GAP, state.format
-        )
+        state.skip_entries(entries, max(0, kept.generation.last_term - state.term) + TERM_GAP)
     try:
         found_generation(storage, state, plan.generation, plan.membership)
     except ValueError as error:
@@ -54,20 +52,20 @@ def _final_state(stored: Recovered) -> FleetState:
         except SnapshotError as error:
             raise RecoveryError(str(error)) from None
     for entry in stored.entries:
-        command = _command(entry.data, state.format) if entry.kind is EntryKind.COMMAND else None
+        command = _command(entry.data, state.rules) if entry.kind is EntryKind.COMMAND else None
         state.apply(entry.index, entry.term, entry.data, command)
-    if state.format > NEWEST_FORMAT:
+    if state.format > STORAGE_FORMAT:
         raise RecoveryError(f'the log uses format {state.format}: recover it with a newer release')
     return state
 
 
-def _command(data: bytes, in_force: int) -> AnyCommand | None:
+def _command(data: bytes, rules: ApplyRules) -> AnyCommand | None:
     """Decode a command; return None for one that every robot skips (`LogDecoder`)."""
     try:
         command = COMMANDS.decode(data)
     except MalformedError:
         return None
-    return command if format_of(command) <= in_force else None
+    return None if is_skipped(command, rules) else command
 
 
 def join(

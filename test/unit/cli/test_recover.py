@@ -30,6 +30,7 @@ from swarm_consensus.core.recovery.generation import (
 )
 from swarm_consensus.core.state.commands import COMMANDS, KeyValueCommand
 from swarm_consensus.core.state.snapshots import restore_state
+from swarm_consensus.core.state.storage_format import STORAGE_FORMAT
 from swarm_consensus.core.storage.errors import StorageError
 from swarm_consensus.core.storage.recovery import SqlitePlace, open_recovering
 from swarm_consensus.features.fleet_state.state import FleetState
@@ -69,7 +70,7 @@ class Machine:
             storage.boot(1)
             storage.write(Persist(HardState(9), entries, first), records)
             if entries:
-                storage.note_committed(1, entries[0].term, 1)
+                storage.note_committed(1, entries[0].term)
         return self.load(robot)
 
     def load(self, robot, below=''):
@@ -100,7 +101,7 @@ def test_the_most_advanced_log_is_recovered_once_and_a_copy_is_kept(machine):
     restore_state(state, after.snapshot.data)
     assert after.snapshot.mark.membership == Membership(('r2',), ('r1', 'r3', 'r4', 'r5'))
     assert state.keyvalue.get('key2') and not state.keyvalue.get('key3')
-    assert (state.index, state.format) == (3 + INDEX_GAP, 17)
+    assert (state.index, state.format) == (3 + INDEX_GAP, STORAGE_FORMAT)
     assert stored_generation(after.records).generation.survivors == ('r1',)
     assert set(RECORDS) < set(after.records)
     assert machine.copies('r2') == [later] and machine.load('r1') == longer
@@ -151,12 +152,6 @@ def test_recover_does_not_use_running_empty_or_corrupt_robots_as_source(machine)
     assert 'recover from another robot' in machine.recover('--yes', '--robot', 'r3')[2]
     code, text, _ = machine.recover('--yes')
     assert code == 0 and 'unusable' in text and 'r2 has founded' in text
-
-
-def test_recover_refuses_a_swarm_pinned_to_an_older_format(tmp_path):
-    machine = Machine(tmp_path, 'consensus: {format_max: 16}\n')
-    machine.store('r1')
-    assert 'remove `format_max`' in machine.recover('--yes')[2]
 
 
 @pytest.mark.parametrize('words', [(), ('--robot', 'r1', '--join', '7')])

@@ -76,9 +76,9 @@ class Missions:
     :ivar timers: the missions' timers.
     :ivar activities: the missions' activity handling.
     :ivar tasks: the steps that are tasks.
-    :ivar bounds_each_start: whether `schedule_to_start` applies to every attempt (from format 3 on)
+    :ivar bounds_each_start: whether `schedule_to_start` applies to every attempt
         rather than only the first.
-    :ivar bounds_parents: whether the limits apply when a child ends (from format 29 on).
+    :ivar bounds_parents: whether the limits apply when a child ends.
     """
 
     def __init__(self) -> None:

@@ -15,7 +15,6 @@ from typing import TYPE_CHECKING, Any
 from swarm_consensus.features.keyvalue.protocol.operations import Event as KeyEvent
 from swarm_consensus.features.missions.protocol.activity_policy import (
     SEARCH_ACTIVITY,
-    SEARCH_STEP_FORMAT,
     TASK_ACTIVITY,
 )
 from swarm_consensus.features.missions.protocol.bounds import MESSAGE_CHARACTERS_MAX
@@ -153,13 +152,13 @@ class TaskSteps:
     ) -> Iterator[tuple[Sequence[TaskRecord], Sequence[KeyEvent]]]:
         """End the steps of ended tasks, cancel and add tasks, and yield what has changed."""
         self._note_ends(changed)
-        searches = state.format >= SEARCH_STEP_FORMAT
+        searches = state.rules.missions_begin_searches
         while self._cancels or self._new or (searches and self._searches.advance(state)):
             if self._cancels:
                 now_ms = state.keyvalue.leases.time_ms
                 cancel = self._cancels.pop(0)
                 _, tasks = state.roster.apply_to_book(state.tasks, state.index, now_ms, cancel)
-                events = forget_data(state.keyvalue, state.index, state.format, tasks)
+                events = forget_data(state.keyvalue, state.index, state.rules, tasks)
                 self._note_ends(tasks)
             elif self._new:
                 key = min(self._new)

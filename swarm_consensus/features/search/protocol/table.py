@@ -14,6 +14,7 @@ from swarm_consensus.core.base.images import ImageError
 from swarm_consensus.core.base.units import HOUR_MS, MS_PER_S
 from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.state.replicated_type import ReplicatedType
+from swarm_consensus.core.state.storage_format import ApplyRules
 from swarm_consensus.features.search.protocol import operations as op
 from swarm_consensus.features.search.protocol.operations import SearchStatus
 from swarm_consensus.features.search.protocol.rows import (
@@ -30,7 +31,6 @@ from swarm_consensus.features.search.protocol.rows import (
     SeenObject,
     Viewpoint,
 )
-from swarm_consensus.features.search.protocol.scores import SCORES_FORMAT
 from swarm_consensus.features.tasks.protocol.allocation.values import SPARE_TIME, Task
 from swarm_consensus.features.tasks.protocol.itinerary import AddTaskWithPlaces
 from swarm_consensus.features.tasks.protocol.operations import AddTask, CancelTask, TaskResultStatus
@@ -177,7 +177,7 @@ class SearchTable(ReplicatedType):
             case op.ReportFloor():
                 status = self._report(asked, now_ms)
             case op.OpenQuestion():
-                status = self._open(asked, now_ms, state.format)
+                status = self._open(asked, now_ms, state.rules)
             case op.SettleQuestion():
                 status = self._settle(asked, now_ms, perform)
             case op.GiveAnswer():
@@ -256,10 +256,10 @@ class SearchTable(ReplicatedType):
 
     # -- questions ---------------------------------------------------------------------------------
 
-    def _open(self, asked: op.OpenQuestion, now_ms: int, format_: int) -> SearchStatus:
+    def _open(self, asked: op.OpenQuestion, now_ms: int, rules: ApplyRules) -> SearchStatus:
         questions = in_force(self.questions.values(), now_ms)
         same = [each for each in questions if each.about.is_same(asked.about)]
-        if same and not (format_ >= SCORES_FORMAT and can_reopen(same)):
+        if same and not (rules.reopens_questions and can_reopen(same)):
             return SearchStatus.EXISTS
         if sum(not each.phase.ended for each in self.questions.values()) >= QUESTIONS_MAX:
             return SearchStatus.FULL

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 
+from swarm_consensus.core.state.storage_format import ApplyRules
 from swarm_consensus.features.keyvalue.protocol.operations import Delete, Event, Put, ResultStatus
 from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
 from swarm_consensus.features.tasks.protocol.book import TaskBook, placed
@@ -57,10 +58,10 @@ def apply_with_places(
 
 
 def forget_data(
-    store: KeyValueStore, index: int, format_: int, changed: Iterable[TaskRecord]
+    store: KeyValueStore, index: int, rules: ApplyRules, changed: Iterable[TaskRecord]
 ) -> Sequence[Event]:
     """Delete the keys of finished tasks and return the events."""
-    if format_ < TASK_DATA_FORMAT:
+    if not rules.deletes_task_data:
         return ()
     events: list[Event] = []
     for record in changed:

@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from typing import Protocol, TypeVar, cast
 
 from swarm_consensus.core.state.replicated_type import ReplicatedType
+from swarm_consensus.core.state.storage_format import ApplyRules
 from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
 from swarm_consensus.features.tasks.protocol.book import TaskBook
 from swarm_consensus.features.tasks.protocol.operator_controls import OperatorControls
@@ -24,6 +25,7 @@ class StateWithTasks(Protocol):
     index: int
     term: int
     format: int
+    rules: ApplyRules
     keyvalue: KeyValueStore
     tasks: TaskBook
 

@@ -11,8 +11,7 @@ from swarm_testing.finding_codes import produces
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions import ledger
 from swarm_consensus.core.decisions.types import ANY_REVISION, Command, Status
-from swarm_consensus.core.loop import snapshot_taker
-from swarm_consensus.core.runtime import raft_settings
+from swarm_consensus.core.loop import snapshot_taker, state_limits
 from swarm_consensus.core.state import deduplication, seen_ids, sessions
 from swarm_consensus.core.state.commands import REPLICATED_TYPES
 from swarm_consensus.core.state.snapshots import encode_state, encode_state_in_steps, restore_state
@@ -105,13 +104,12 @@ def command(subject: str) -> Command:
     return Command(subject, 'peer', subject, ANY_REVISION, Status.DECIDED, 'go', b'', 1.0, (), 0)
 
 
-@pytest.mark.parametrize('format_max', [28, 29])
 @produces('decisions-filling', 'decisions-full')
 def test_full_ledger_warns_early_and_refuses_only_new_subjects(
-    format_max: int, monkeypatch: pytest.MonkeyPatch
+    monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(ledger, 'SUBJECTS_MAX', 3)
-    swarm = DecidingSwarm(consensus=f'format_max: {format_max}', robots=1)
+    swarm = DecidingSwarm(robots=1)
     for number, codes in enumerate([set(), {'decisions-filling'}, {'decisions-full'}]):
         assert swarm.propose(f'sign/{number}').status is Status.DECIDED
         assert swarm.codes() == codes
@@ -122,10 +120,19 @@ def test_full_ledger_warns_early_and_refuses_only_new_subjects(
     answers += [each.decision for each in swarm.outputs if isinstance(each, DecisionMade)]
     assert [each.status for each in answers] == [Status.REFUSED] * 2
     assert all('3 of 3 subjects' in each.reason and '`keep`' in each.reason for each in answers)
-    # An entry that an older release would apply must be applied, and its state must open.
-    state = swarm.state()
-    applied = state.apply(state.index + 1, state.term, b'', command('sign/logged'))
-    assert applied.fresh == (format_max == 28)
+
+
+@pytest.mark.parametrize(('storage_format', 'subjects'), [(28, 4), (29, 3)])
+def test_ledger_limit_holds_for_entries_from_format_29_on(
+    storage_format: int, subjects: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(ledger, 'SUBJECTS_MAX', 3)
+    state = FleetState()
+    state.skip_entries(1, 1)
+    state.raise_format(storage_format)
+    for index in range(2, 6):
+        state.apply(index, 1, b'', command(f'sign/{index}'))
+    assert len(state.ledger.in_force) == subjects
     copy = FleetState()
     restore_state(copy, encode_state(state))
     assert copy.ledger.in_force == state.ledger.in_force
@@ -155,8 +162,8 @@ def test_ledger_limits_its_bytes(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_full_state_refuses_additions_until_data_is_deleted(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(raft_settings, 'STATE_BYTES_MAX', 100_000)
-    monkeypatch.setattr(raft_settings, 'SNAPSHOT_BYTES_MAX', 200_000)
+    monkeypatch.setattr(state_limits, 'STATE_BYTES_MAX', 100_000)
+    monkeypatch.setattr(state_limits, 'SNAPSHOT_BYTES_MAX', 200_000)
     swarm = DecidingSwarm(robots=1)
 
     def task(operation: AddTask | CancelTask) -> Status:
@@ -179,7 +186,7 @@ def test_full_state_refuses_additions_until_data_is_deleted(
 
 @produces('state-filling')
 def test_finding_comes_before_the_state_is_full(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(raft_settings, 'STATE_BYTES_MAX', 100_000)
+    monkeypatch.setattr(state_limits, 'STATE_BYTES_MAX', 100_000)
     swarm = DecidingSwarm(consensus='snapshot_entries: 10', robots=1)
     for number in range(90):
         assert change(swarm, Put(f'key/{number}', bytes(1_000))).status is Status.DECIDED
@@ -188,8 +195,8 @@ def test_finding_comes_before_the_state_is_full(monkeypatch: pytest.MonkeyPatch)
 
 
 def test_additions_cannot_outrun_the_measurement(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(raft_settings, 'STATE_BYTES_MAX', 100_000)
-    monkeypatch.setattr(raft_settings, 'SNAPSHOT_BYTES_MAX', 200_000)
+    monkeypatch.setattr(state_limits, 'STATE_BYTES_MAX', 100_000)
+    monkeypatch.setattr(state_limits, 'SNAPSHOT_BYTES_MAX', 200_000)
     monkeypatch.setattr(snapshot_taker, 'STEP_WORK', 0)
     swarm = DecidingSwarm(robots=1)
     answers = [change(swarm, Put(f'key/{number}', bytes(10_000))) for number in range(30)]

@@ -59,6 +59,8 @@ def test_two_voters_change_at_once_through_a_joint_membership() -> None:
 @pytest.mark.parametrize('away', ['de', 'bc'], ids=['old voters alone', 'new voters alone'])
 def test_joint_consensus_requires_both_majorities(away: str) -> None:
     swarm = elected()
+    # The learners answer their first heartbeat, so the leader keeps its quorum during the cut.
+    swarm.run(2)
     with swarm.cut(*away):
         change = swarm.change('a', 'ade', 'bc')
         swarm.run(7)

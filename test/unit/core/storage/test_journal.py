@@ -7,11 +7,8 @@ import os
 from pathlib import Path
 import random
 import shutil
-import subprocess
-import sys
 
 import pytest
-from swarm_testing.released import SECOND_RELEASE, sources_of
 
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.raft.effects import Persist
@@ -25,24 +22,18 @@ from swarm_consensus.core.raft.entry import (
 )
 from swarm_consensus.core.storage import tail
 from swarm_consensus.core.storage.errors import StorageDamaged
-from swarm_consensus.core.storage.journal import BLOCK_BYTES, JOURNAL_FORMAT, Journal, read_journal
+from swarm_consensus.core.storage.journal import BLOCK_BYTES, Journal, read_journal
 from swarm_consensus.core.storage.memory import MemoryStorage
 from swarm_consensus.core.storage.port import Recovered
 from swarm_consensus.core.storage.recovery import SqlitePlace, open_recovering
 from swarm_consensus.core.storage.sqlite import SqliteStorage
 
 TAIL = 'log.sqlite-tail'
-OLD_READER = """
-import pathlib, sys
-from swarm_consensus.storage.sqlite import SqliteStorage
-print(len(SqliteStorage(pathlib.Path(sys.argv[1]), swarm='team', robot='r1').load().entries))
-"""
 
 
-def started(folder: Path, format_in_force: int = JOURNAL_FORMAT) -> SqliteStorage:
+def started(folder: Path) -> SqliteStorage:
     storage = SqliteStorage(folder, swarm='team', robot='r1')
     storage.boot(0)
-    storage.note_committed(0, 0, format_in_force)
     return storage
 
 
@@ -189,37 +180,14 @@ def test_storage_copy_includes_journal_entries(tmp_path: Path) -> None:
     assert len(loaded(tmp_path / 'copy').entries) == 3
 
 
-@pytest.mark.parametrize('format_in_force', [JOURNAL_FORMAT - 1, JOURNAL_FORMAT])
-def test_the_commit_index_survives_a_kill(tmp_path: Path, format_in_force: int) -> None:
+def test_the_commit_index_survives_a_kill(tmp_path: Path) -> None:
     folder = tmp_path / 'r'
-    with closing(started(folder, format_in_force)) as storage:
+    with closing(started(folder)) as storage:
         append(storage, range(1, 4))
-        storage.note_committed(2, 1, format_in_force)
+        storage.note_committed(2, 1)
         assert loaded(killed(folder)).committed == 2
     # The file says nothing about a log that has another entry there.
     with closing(started(tmp_path / 'other')) as other:
         append(other, range(1, 4), term=2)
     shutil.copy(folder / 'log.sqlite-committed', tmp_path / 'other')
     assert loaded(tmp_path / 'other').committed == 0
-
-
-@pytest.mark.slow
-def test_previous_release_reads_all_entries_or_refuses_to_open(
-    tmp_path: Path, repository: Path
-) -> None:
-    environment = {**os.environ, **sources_of(SECOND_RELEASE, repository, tmp_path / 'old')}
-
-    def read(folder: Path) -> str:
-        command = [sys.executable, '-c', OLD_READER, str(folder)]
-        done = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
-        return done.stdout + done.stderr
-
-    folder = tmp_path / 'r'
-    with closing(started(folder, 12)) as storage:
-        append(storage, range(1, 4))
-        storage.note_committed(3, 1, 12)
-        assert read(killed(folder)) == '3\n'
-        storage.note_committed(3, 1, JOURNAL_FORMAT)
-        append(storage, range(4, 6))
-        assert 'StorageVersionError' in read(killed(folder))
-    assert read(folder) == '5\n'

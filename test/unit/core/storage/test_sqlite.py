@@ -157,7 +157,8 @@ def test_compacted_rows_are_deleted_incrementally_and_space_is_reused(tmp_path: 
         for _ in range(threshold // 10):
             batch = tuple(Entry(index + i, 1, EntryKind.COMMAND, bytes(100)) for i in range(1, 11))
             index += 10
-            storage.write(Persist(None, batch))
+            # A hard state keeps the batch out of the journal.
+            storage.write(Persist(HardState(1), batch))
         before = stored_rows(storage)
         mark = SnapshotMark(index - 5, 1, Membership(('r1',)))
         storage.write(Persist(snapshot=Snapshot(mark, bytes(300_000))))

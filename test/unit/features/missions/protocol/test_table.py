@@ -417,7 +417,7 @@ def test_results_of_children_count_against_the_limits_from_format_29(
     log: Log, in_force: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(bounds, 'HISTORY_BYTES_LIMIT', 10_000)
-    log.state.skip_entries(0, 0, in_force)
+    log.state.raise_format(in_force)
     log.append(ChildStarted(1, 'dig', b''), ChildStarted(2, 'dig', b''))
     for child in ('m/1.1', 'm/1.2'):
         log.do(ClaimMission(child, 0, 'r2', 2, 0))
