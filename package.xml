@@ -2,7 +2,7 @@
 <?xml-model href="http://download.ros.org/schema/package_format3.xsd" schematypens="http://www.w3.org/2001/XMLSchema"?>
 <package format="3">
   <name>swarm_consensus</name>
-  <version>0.6.0</version>
+  <version>0.7.0</version>
   <description>
     Robots of a swarm, each with a neural network of its own, decide together over DDS, with no
     server, and say how firm every answer is.

@@ -7,8 +7,8 @@ from importlib.metadata import version
 import os
 
 from swarm_consensus.core.base.commit import commit
-from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 from swarm_consensus.core.settings.version import package_version
+from swarm_consensus.core.transport import frame
 
 # The ROS wheels do not set ROS_DISTRO; the major version of rclpy identifies them.
 _WHEEL_DISTRIBUTIONS = {'7': 'jazzy', '9': 'kilted'}
@@ -18,7 +18,7 @@ def version_lines() -> Iterator[str]:
     """Yield the lines one by one, since loading a missing middleware exits the process."""
     yield f'swarm_consensus {package_version()}'
     yield f'commit: {commit()}'
-    yield f'newest format: {NEWEST_FORMAT}'
+    yield f'wire version: {frame.VERSION}'
     try:
         from rclpy.utilities import get_rmw_implementation_identifier
     except ImportError as error:

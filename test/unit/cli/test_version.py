@@ -13,7 +13,7 @@ import rclpy
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.core.base.commit import commit
-from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
+from swarm_consensus.core.transport import frame
 
 
 def printed(capsys: pytest.CaptureFixture[str]) -> list[str]:
@@ -26,11 +26,11 @@ def test_version_shows_package_commit_format_distribution_and_middleware(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.delenv('ROS_DISTRO', raising=False)
-    package, source, newest, ros, middleware = printed(capsys)
+    package, source, wire, ros, middleware = printed(capsys)
     manifest = (Path(__file__).resolve().parents[3] / 'package.xml').read_text()
     assert f'<version>{package.removeprefix("swarm_consensus ")}</version>' in manifest
     assert re.fullmatch(r'commit: ([0-9a-f]{7,}(-dirty)?|unknown)', source)
-    assert newest == f'newest format: {NEWEST_FORMAT}'
+    assert wire == f'wire version: {frame.VERSION}'
     assert re.fullmatch(r'ROS distribution: [a-z]+ \(rclpy [\d.]+\)', ros)
     assert middleware == f'middleware: {rclpy.get_rmw_implementation_identifier()}'
     monkeypatch.setenv('ROS_DISTRO', 'lyrical')
