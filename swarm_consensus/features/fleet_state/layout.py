@@ -1,4 +1,4 @@
-"""The released places of tasks and missions in the log and in snapshots (docs/wire.md)."""
+"""The fixed places of tasks and missions in the log and in snapshots (docs/wire.md)."""
 
 from __future__ import annotations
 

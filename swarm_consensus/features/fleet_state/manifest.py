@@ -8,7 +8,7 @@ MANIFEST = Manifest(
     state_adapter=StateAdapter(
         state='state:FleetState',
         commands='layout:COMMANDS',
-        # Released snapshots have the controls (22) directly after the types of stops and tasks.
+        # Stored snapshots have the controls (22) directly after the types of stops and tasks.
         first_types=(16, 17, 18, 22),
     ),
 )

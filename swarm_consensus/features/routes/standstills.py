@@ -2,7 +2,7 @@
 How long each robot has stood, and whether it takes its place for long.
 
 Only the route table counts, and not why a robot stands. So a confirmation, an order, a mission, a
-user's goal and a fault all have the same effect, also on a robot of an older release.
+user's goal and a fault all have the same effect.
 """
 
 from __future__ import annotations

@@ -52,7 +52,7 @@ def normalized(cron: str) -> str:
     """
     Return the line for the log: without a macro, and without ranges of one value.
 
-    Older releases read the result correctly. Other lines are kept, since robots compare them.
+    Other lines are kept, since robots compare the line of their file with the stored one.
     """
     cron = _MACROS.get(cron.strip().lower(), cron)
     return _with_lists(cron, lambda values: len(values) == 1)

@@ -113,7 +113,7 @@ class Site:
             'site.margin': self.margin,
             'site.locations': tuple(sorted(each.name for each in self.locations)),
         }
-        # A site without these has the parts that release 0.4 gives it.
+        # Unused options are left out, so that they do not change a stored hash.
         optional = {
             'site.footprint': usual.shape.corners,
             'site.sizes': sorted((name, each.shape.text()) for name, each in self.roadmaps.items()),

@@ -20,7 +20,7 @@ class NameSender:
         """
         Send a name, under the lock of the channels.
 
-        :returns: False if the robot is not known to offer the service, as older releases do not.
+        :returns: False if the robot's service has not been discovered yet.
         """
         routes = self._routes
         if routes.has_channel(robot):

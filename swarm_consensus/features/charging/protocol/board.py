@@ -47,17 +47,16 @@ class ChargerStore(Protocol):
 @value
 class ChargeEntry:
     """
-    The state that a robot publishes.
+    The state that a robot publishes. A stored key may lack the last three fields.
 
     :param wants: the chargers for which it queues, nearest first.
     :param urgent: whether it takes no further task until it has charged.
     :param yields: whether it holds a charger and could leave it.
     :param spot: the waypoint on which it parks to wait, or -1.
     :param range_m: its measured range on a full battery, or 0.
-    :param near: whether a holder may make room for it now. Robots of release 0.4 lack this field,
-        and do not come near beforehand.
-    :param busy: whether it must finish a task first; False for release 0.4.
-    :param wall_s: when it was written, by the robot's own clock; 0 for release 0.4.
+    :param near: whether a holder may make room for it now.
+    :param busy: whether it must finish a task first.
+    :param wall_s: when it was written, by the robot's own clock.
     """
 
     level: float = 1.0

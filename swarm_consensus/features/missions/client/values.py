@@ -161,7 +161,7 @@ def run_from(result: RunMission.Result) -> MissionRun:
     """Convert a `RunMission` result to a `MissionRun`."""
     status = Status(result.status)
     ended = report_from(result.state) if status is Status.DECIDED else None
-    # The error is empty if the log has given no result, and a newer robot may send an unknown name.
+    # The error is empty if the log has given no result.
     refused = None if result.begun else MissionResultStatus.__members__.get(result.state.error)
     return MissionRun(status, result.state.reason, result.begun, ended, refused)
 

@@ -107,8 +107,8 @@ class EndKind(IntEnum):
     """
     Outcome of an attempt; the values are stored in the log.
 
-    UNKNOWN: the robot is alive but does not know how far the attempt got. STOPPED (from
-    PAUSE_FORMAT on): a stop interrupted it, and it must not be retried.
+    UNKNOWN: the robot is alive but does not know how far the attempt got. STOPPED: a stop
+    interrupted it, and it must not be retried.
     """
 
     COMPLETED = 1

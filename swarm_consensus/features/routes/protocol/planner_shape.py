@@ -3,7 +3,7 @@ Gives a leg that the search has found the shape in which it is held and driven.
 
 Its corners are rounded where the floor is free at that time, and its steps are divided, so that
 the robot releases floor sooner and waits nearer to the robot ahead. To the table these are
-ordinary steps, so robots of all releases keep their distance from the rounded line.
+ordinary steps, so other robots keep their distance from the rounded line.
 """
 
 from __future__ import annotations

@@ -55,7 +55,7 @@ class ReportFloor:
 
 @value
 class OpenQuestion:
-    """Open a question, unless its object has one. From format 28, a DECIDED one opens again."""
+    """Open a question, unless its object has one. A DECIDED one opens again."""
 
     about: rows.SeenObject
     sighting: rows.Viewpoint

@@ -1,8 +1,8 @@
 """
 Corrects a robot's shared tracks and its map by the questions. The tracker is not changed.
 
-Tracks decide which objects are on the map, also on robots of older releases. A pooled probability
-goes onto the map itself, since the map would count it once for each robot's track.
+Tracks decide which objects are on the map. A pooled probability goes onto the map itself, since the
+map would count it once for each robot's track.
 """
 
 from __future__ import annotations

@@ -266,7 +266,7 @@ class Tasks(ClientMethods):
     def _add(
         self, addition: _Addition, object_id: str, timeout: float
     ) -> PollingFuture[TaskOutcome]:
-        """Add a task at coordinates or at an object, with the services that all releases have."""
+        """Add a task at coordinates or at an object, without an itinerary."""
         data = addition.data
         request_id = addition.request_id
         has_data = bool(data or object_id)

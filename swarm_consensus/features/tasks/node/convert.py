@@ -60,7 +60,7 @@ _KINDS = {
     TaskStep.FAILED_UNTOUCHED: ReportKind.FAILED_UNTOUCHED,
 }
 
-# Marks a pause in WorkerState.capabilities, since a new field would change the released type.
+# Marks a pause in WorkerState.capabilities.
 PAUSED = 'swarm_consensus/paused'
 # The `reason` of a GO on `task_order` that is also published, with more detail, on `task_step`.
 SEE_STEP = 'see task_step'
@@ -151,7 +151,7 @@ def condition_from_message(message: WorkerCondition) -> WorkerConditionUpdate:
 
 
 def pause_to_message() -> WorkerState:
-    """Return the message of a paused robot; releases up to 0.2.0 read it as off duty."""
+    """Return the message of a paused robot."""
     return WorkerState(on_duty=False, capabilities=[PAUSED])
 
 

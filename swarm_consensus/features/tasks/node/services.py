@@ -110,7 +110,7 @@ class TaskServices(NodePart):
             step = task_convert.step_to_message(output)
             self._steps.publish(step)
             if not step.step:
-                # Workers of older releases can do this task, without its heading.
+                # A worker that reads only `task_order` can do this task, without its heading.
                 step.order.reason = task_convert.SEE_STEP
                 self._orders.publish(step.order)
         elif isinstance(output, TaskRenewal):

@@ -24,7 +24,7 @@ from swarm_consensus.features.tasks.protocol.allocation.values import (
 from swarm_consensus.features.tasks.protocol.operations import REASON_CHARACTERS_MAX, AddTask
 
 PRIORITY_MAX = 9
-# The capability that every transport needs; workers of older releases do not have it.
+# The capability that every transport needs; a worker declares it if it can do the steps.
 TRANSPORT = 'swarm_consensus/transport'
 # The steps of a transport, in order.
 APPROACH = 'approach'

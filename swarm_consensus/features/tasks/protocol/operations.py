@@ -202,7 +202,7 @@ class ReportKind(IntEnum):
     DONE = 2
     FAILED = 3
     STOPPED = 4  # the robot stopped working on the task, on request or because it cannot continue
-    # As STOPPED and FAILED, for a pickup that has certainly not touched the load (format 20).
+    # As STOPPED and FAILED, for a pickup that has certainly not touched the load.
     STOPPED_UNTOUCHED = 5
     FAILED_UNTOUCHED = 6
 

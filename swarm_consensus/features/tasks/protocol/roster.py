@@ -5,7 +5,7 @@ A failure report does not say whether the robot or the task is at fault; only an
 does. A failed task therefore goes to robots that have not tried it, and a robot is suspect only
 once another has done a task that it could not do. docs/wire.md specifies the rules.
 
-The roster is empty before format 19, and then changes no result of the task book.
+An empty roster changes no result of the task book, so entries stored before it keep their meaning.
 """
 
 from __future__ import annotations

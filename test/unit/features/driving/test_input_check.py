@@ -189,18 +189,18 @@ def test_other_navigator_drives_unchecked_and_a_gate_without_odometry_is_a_warni
     assert finding.fix == 'set topics.odom in swarm.yaml to platform/odom'
 
 
-def test_doctor_lists_unchecked_inputs_and_robots_of_older_releases():
+def test_doctor_lists_unchecked_inputs_and_robots_without_a_report():
     robots = {
         'checked': [NodeStatus('/checked/nav_worker: inputs', 0, '', {'unchecked': ''})],
         'other': [NodeStatus('/other/nav_worker: inputs', 0, '', {'unchecked': 'amcl: not found'})],
-        'old': [NodeStatus('/old/nav_worker: worker', 0, 'takes tasks', {'task': ''})],
+        'new': [NodeStatus('/new/nav_worker: worker', 0, 'takes tasks', {'task': ''})],
         'desk': [],
     }
-    other, old = examine_nav2(robots).unexamined
+    other, new = examine_nav2(robots).unexamined
     assert other == 'on other, amcl: not found'
-    assert old.startswith("on old, Nav2's inputs: no report has arrived")
-    assert [robot for robot in robots if awaits_inputs(robots[robot])] == ['old']
-    assert not awaits_inputs([replace(robots['old'][0], count=20)])
+    assert new.startswith("on new, Nav2's inputs: no report has arrived")
+    assert [robot for robot in robots if awaits_inputs(robots[robot])] == ['new']
+    assert not awaits_inputs([replace(robots['new'][0], count=20)])
 
 
 def test_blind_robot_does_not_drive_while_its_nodes_are_being_discovered():

@@ -1,4 +1,4 @@
-"""The adapter keeps the released layout, and needs no runtime of the fleet."""
+"""The fleet's state keeps the stored layout, and needs no runtime of the fleet."""
 
 from __future__ import annotations
 
@@ -42,9 +42,9 @@ print(*sys.modules)
 """
 
 
-def test_snapshots_list_the_replicated_types_in_the_released_order() -> None:
-    released = [16, 17, 18, 22, 19, 20, 21, 23, 24, 25]
-    assert [number for number in REPLICATED_TYPES if number in released] == released
+def test_snapshots_list_the_replicated_types_in_the_stored_order() -> None:
+    stored = [16, 17, 18, 22, 19, 20, 21, 23, 24, 25]
+    assert [number for number in REPLICATED_TYPES if number in stored] == stored
 
 
 @pytest.mark.slow

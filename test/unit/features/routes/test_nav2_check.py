@@ -366,9 +366,9 @@ def test_doctor_joins_only_equal_advice_and_names_what_was_not_read(fleet):
         return [NodeStatus(f'/{robot}/route_driver: nav2', 0, '', values)]
 
     robots = {'a': statuses('a', 0.2), 'b': statuses('b', 0.2), 'c': statuses('c', 0.3)}
-    robots['old'] = [NodeStatus('/old/route_driver: nav2', 0, '', {'findings': '[]'})]
+    robots['mute'] = [NodeStatus('/mute/route_driver: nav2', 0, '', {'findings': '[]'})]
     result = examine_nav2(robots)
     assert [each.robots for each in merge_findings(result.findings)] == [('a', 'b'), ('c',)]
-    unread, older = (gap for gap in result.unexamined if 'parameters' in gap)
+    unread, mute = (gap for gap in result.unexamined if 'parameters' in gap)
     assert unread == 'on a, b, c, the parameters of amcl: no response'
-    assert older.startswith("on old, Nav2's parameters: ")
+    assert mute.startswith("on mute, Nav2's parameters: ")

@@ -102,7 +102,7 @@ def test_dashboard_receives_hours_waits_and_places_as_arrays():
     assert sent['places'] == [[3, -2, 65, '']]
 
 
-def test_wait_for_a_person_is_no_work_and_keeps_the_seven_released_shares():
+def test_wait_for_a_person_is_no_work_and_has_no_share_of_its_own():
     hall = Hall('a')
     hall.robots[0].doing = 'person'
     hall.run(70)

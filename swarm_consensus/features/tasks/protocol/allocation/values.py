@@ -27,7 +27,7 @@ TIME_MS_MAX = 2**53
 # Prefix of the group of spare-time tasks. Only the robot whose name follows the prefix may take
 # such a task, and it ranks below all other tasks.
 SPARE_TIME = 'swarm_consensus/spare_time/'
-# The same for the tasks that an operator gives to one robot; they rank like others (format 26).
+# The same for the tasks that an operator gives to one robot; they rank like others.
 ONE_ROBOT = 'swarm_consensus/robot/'
 
 _Id = Annotated[str, Bounds(length_max=ID_CHARACTERS_MAX)]
