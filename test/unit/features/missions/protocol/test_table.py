@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from random import Random
+from typing import Any
 
 import pytest
+from swarm_testing.mission_play import Play
 from swarm_testing.seeds import seeds
 
 from swarm_consensus.core.base.images import ImageError
@@ -647,3 +649,22 @@ def test_inconsistent_mission_state_image_is_refused(log: Log) -> None:
         with pytest.raises(ImageError):
             Missions.restored(each, 0)
     assert Missions.restored(image, 0).image() == image
+
+
+def test_task_step_of_an_old_log_adds_its_task_once_the_format_allows_it(log: Log) -> None:
+    async def job(mission: Any, _: object) -> None:
+        await mission.task((1.0, 0.0))
+
+    play = Play(job)
+    play.settle()
+    play.worker.close()
+    log.state.skip_entries(0, 0, 21)
+    log.append(*play.open.values())
+    assert not log.state.tasks.records()
+
+    restored = Log()
+    restore_state(restored.state, encode_state(log.state))
+    for each in (log, restored):
+        each.state.skip_entries(0, 0, 22)
+        each.elapse(1)
+        assert list(each.state.tasks.live) == ['m/1.1']
