@@ -14,9 +14,9 @@ from swarm_consensus.core.cli.arguments import file_name
 from swarm_consensus.core.cli.printing import escaped
 
 if TYPE_CHECKING:
-    from swarm_consensus.core.decisions.types import Decision
     from swarm_consensus.core.recording.comparer import Divergence
-    from swarm_consensus.core.recording.corrections import Correction
+    from swarm_consensus.core.recording.content import RecordedDecision
+    from swarm_consensus.core.recording.origin import RecordingOrigin
     from swarm_consensus.core.recording.replay import ReplayResult
 
 GROUP = 'develop'
@@ -58,20 +58,14 @@ def describe(found: ReplayResult, quiet: bool = False) -> list[str]:
             from swarm_consensus.features.objects.cli.replay import last_map
 
             lines += ['  its final object map:', *last_map(found.extracted)]
-    damage = [f'  DAMAGED after that: {found.damage}'] if found.damage else []
-    if found.other_release:
-        return [
-            *lines,
-            *damage,
-            '  READ, NOT RUN AGAIN: only the release that recorded it can replay it',
-        ]
+    if found.other_origin is not None:
+        damage = [f'  DAMAGED after that: {found.damage}'] if found.damage else []
+        return [*lines, *damage, *_origin_lines(found.other_origin)]
     if found.rounding is not None:
         lines.append(
             f'  {found.rounding.results} results differ only by rounding, as between processors: '
             f'by at most {found.rounding.error_max:.2g}'
         )
-    if found.correction is not None:
-        return [*lines, *_correction_lines(found, found.correction, quiet), *damage]
     verdict = 'the replay is ' + ('otherwise the same' if found.rounding else 'identical')
     if found.damage:
         return [
@@ -81,55 +75,46 @@ def describe(found: ReplayResult, quiet: bool = False) -> list[str]:
         ]
     if found.divergence is None:
         return [*lines, f'  {verdict}, to the last frame']
-    return [*lines, *_difference_lines('NOT THE SAME', found.divergence), *_platform_lines(found)]
+    return [*lines, *_difference_lines(found.divergence), *_platform_lines(found)]
+
+
+def _origin_lines(origin: RecordingOrigin) -> Iterator[str]:
+    from swarm_consensus.core.recording.origin import this_origin
+
+    yield '  READ, NOT RUN AGAIN: only the code that recorded it can replay it'
+    yield f'  recorded by {_origin_text(origin)}; this is {_origin_text(this_origin())}'
+
+
+def _origin_text(origin: RecordingOrigin) -> str:
+    if not origin.source:
+        return 'version 0.6.0 or older'
+    return f'version {origin.version or "unknown"} with source hash {origin.source}'
 
 
 def _platform_lines(found: ReplayResult) -> Iterator[str]:
     from swarm_consensus.core.recording.rounded import this_platform
 
-    is_foreign = found.platform not in ('', this_platform())
+    is_foreign = found.platform != this_platform()
     if is_foreign:
         yield f'  recorded on {found.platform}, replayed on {this_platform()}'
     if is_foreign or found.rounding:
         yield '  rounding can tip a close comparison; to rule that out, replay on the robot'
 
 
-def _decision_lines(decisions: Sequence[Decision]) -> list[str]:
+def _decision_lines(decisions: Sequence[RecordedDecision]) -> list[str]:
     return [
-        f'  {each.subject} = {each.choice!r}, {each.status.name}, {each.level.name.lower()}'
+        f'  {each.subject} = {each.choice!r}, {each.status}, {each.level.lower()}'
         f'{f" at {each.index}" if each.index else ""}'
         for each in decisions
     ]
 
 
-def _correction_lines(found: ReplayResult, correction: Correction, quiet: bool) -> Iterator[str]:
-    from swarm_consensus.core.recording.corrections import CORRECTED_IN
-
-    release = correction.release
-    yield from _difference_lines(f'DIFFERS FROM RELEASE {release}', correction.first)
-    yield f'  probable cause: release {CORRECTED_IN} corrected how evidence is sent and judged'
-    yield f'  later frames and status reports are not compared; only {release} replays them exactly'
-    recorded = _decision_lines(correction.recorded_decisions)
-    if recorded == _decision_lines(found.decisions):
-        yield '  the decisions have the recorded choices and statuses'
-    else:
-        yield f'  THE DECISIONS DIFFER: the robot of {release} published {len(recorded)}'
-        if not quiet:
-            yield from (f'  {line}' for line in recorded)
-    if correction.unexplained:
-        yield '  other outputs differ too, as a consequence or for another reason:'
-    for difference in correction.unexplained:
-        yield from _difference_lines('NOT THE SAME', difference)
-    if found.divergence is not None:
-        yield from _difference_lines('STOPPED', found.divergence)
-
-
-def _difference_lines(heading: str, other: Divergence) -> list[str]:
+def _difference_lines(other: Divergence) -> list[str]:
     begin = len(os.path.commonprefix([other.recorded, other.replayed])) - CONTEXT_CHARACTERS
     shown = slice(max(0, begin), max(0, begin) + SHOWN_CHARACTERS_MAX)
     cut = '... ' if begin > 0 else ''
     return [
-        f'  {heading} at call {other.call}, {other.seconds:.3f} s after the beginning, '
+        f'  NOT THE SAME at call {other.call}, {other.seconds:.3f} s after the beginning, '
         f'where it {other.what}:',
         f'    recorded: {cut}{other.recorded[shown]}',
         f'    replayed: {cut}{other.replayed[shown]}',
@@ -200,6 +185,6 @@ def run(arguments: argparse.Namespace) -> int:
             worst = 2
             continue
         print('\n'.join(map(escaped, describe(found, arguments.quiet))))
-        differs = any((found.other_release, found.divergence, found.correction))
+        differs = any((found.other_origin, found.divergence))
         worst = max(worst, 2 if found.damage else int(differs))
     return worst

@@ -19,18 +19,21 @@ COMMIT_CHARACTERS = 7
 
 def installed(values: Mapping[str, Any]) -> dict[str, Any]:
     """Return the fields of `Profile` that come from this robot's disk, as plain data."""
-    try:
-        version = package_version()
-    except (ValueError, OSError):
-        # A bare copy of the sources has no package.xml.
-        version = ''
     hash_of = cache(_sha256)
     entries = zip(values['model_entries'], values['model_entry_files'], strict=False)
     return {
-        'version': version,
+        'version': installed_version(),
         'commit': commit().replace('unknown', '')[:COMMIT_CHARACTERS],
         'models': {entry: hash_of(file) for entry, file in entries},
     }
+
+
+def installed_version() -> str:
+    """Return the version of the package, or '' for a bare copy of the sources."""
+    try:
+        return package_version()
+    except (ValueError, OSError):
+        return ''
 
 
 def _sha256(file: str) -> str:

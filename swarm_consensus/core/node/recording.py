@@ -8,12 +8,10 @@ from pathlib import Path
 from random import Random
 from typing import TYPE_CHECKING, Any
 
-from swarm_consensus.core.base.behaviour import behaviour_of
 from swarm_consensus.core.base.parameter import Value
 from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.node.consensus_settings import robot_from
-from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 from swarm_consensus.core.runtime.ports import Clock, Transport
 from swarm_consensus.core.settings.consensus_parameters import (
     CONSENSUS_PARAMETERS,
@@ -28,11 +26,6 @@ if TYPE_CHECKING:
     from swarm_consensus.core.loop.driver import Steppable
     from swarm_consensus.core.recording.recorder import Make
     from swarm_consensus.core.recording.replay import RecordingHeader
-
-# The newest format that the recorded robot supported. A replay must announce the same one.
-KNOWN_FORMAT = 'known_format'
-# Recordings of release 0.2 lack it.
-_FORMAT_OF_0_2 = 12
 
 
 def record_folder_from(values: Mapping[str, Value]) -> Path | None:
@@ -53,7 +46,7 @@ def record_folder_from(values: Mapping[str, Value]) -> Path | None:
 
 def settings_of(values: Mapping[str, Value]) -> dict[str, Any]:
     """Return the parameters as plain data."""
-    return {KNOWN_FORMAT: NEWEST_FORMAT} | {
+    return {
         name: list(value) if isinstance(value, (list, tuple)) else value
         for name, value in values.items()
     }
@@ -92,39 +85,23 @@ def runtime_factory(header: RecordingHeader, keys_folder: str | None = None) -> 
     Return a factory that recreates the runtime of a recorded robot.
 
     :param keys_folder: directory with the robot's keys; None uses the recorded path.
-    :raises OtherRelease: settings are missing, or the release was newer.
-    :raises ValueError: the settings are invalid in this version.
+    :raises ValueError: the settings are invalid or incomplete.
     :raises KeysError: the keys are missing or do not match.
     """
-    from swarm_consensus.core.recording.corrections import (
-        EvidenceDetector,
-        UncorrectedRobot,
-        gossips_only_now,
-    )
-    from swarm_consensus.core.recording.replay import OtherRelease
-
-    values = {KNOWN_FORMAT: _FORMAT_OF_0_2, 'loss_repair': False, **header.settings}
+    values = dict(header.settings)
     if values.get('keys_folder') and keys_folder is not None:
         values['keys_folder'] = keys_folder
     try:
         for parameter in chain(CONSENSUS_PARAMETERS, named_parameters(values)):
             if parameter.name in values:
                 check_value(parameter, values[parameter.name])
-        known = values[KNOWN_FORMAT]
-        if type(known) is not int:
-            raise ValueError(f'{KNOWN_FORMAT} is not a number')
-        if known > NEWEST_FORMAT:
-            raise OtherRelease(f'the recording is of a release with the newer format {known}')
-        values['format_max'] = min(values['format_max'] or known, known)
         config, keys = robot_from(values)
         arguments: dict[str, Any] = {}
         for manifest in manifests():
             if manifest.part is not None and manifest.part.replay:
                 arguments |= manifest.load(manifest.part.replay)(values)
     except KeyError as error:
-        raise OtherRelease(f'the recording has no parameter {error}') from None
-    behaviour = behaviour_of(known)
-    detector = EvidenceDetector()
+        raise ValueError(f'the recording has no parameter {error}') from None
 
     def make(clock: Clock, transport: Transport, storage: Storage, random: Random) -> RobotRuntime:
         return RobotRuntime(
@@ -139,10 +116,7 @@ def runtime_factory(header: RecordingHeader, keys_folder: str | None = None) -> 
             records_lost=header.records_lost,
             before=header.before,
             keys=keys,
-            codec=detector,
-            behaviour=behaviour,
             **arguments,
         )
 
-    release = behaviour.release
-    return UncorrectedRobot(release, detector, make, gossips_only_now(config)) if release else make
+    return make

@@ -14,8 +14,8 @@ from swarm_consensus.core.loop.builder import input_types
 from swarm_consensus.core.loop.disk_wait import WatchedStorage
 from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.core.raft.entry import Restored
-from swarm_consensus.core.recording.former_names import FORMER_NAMES, FORMER_QUALIFIED_NAMES
 from swarm_consensus.core.recording.journal import JournalWriter
+from swarm_consensus.core.recording.origin import this_origin
 from swarm_consensus.core.recording.rounded import this_platform
 from swarm_consensus.core.recording.tape import Tape, TapedClock, TapedStorage, TapedTransport
 from swarm_consensus.core.recording.values import ValueFormError, Values
@@ -30,10 +30,7 @@ from swarm_consensus.core.transport.frame import TrafficClass
 FORMAT = 1
 SEED_BITS = 256
 
-
-VALUES = Values(
-    *input_types(), Restored, Record, TrafficClass, former=FORMER_NAMES | FORMER_QUALIFIED_NAMES
-)
+VALUES = Values(*input_types(), Restored, Record, TrafficClass)
 
 
 class RecordedCall(IntEnum):
@@ -83,6 +80,7 @@ class RecordedRuntime:
     ) -> None:
         if seed is None:
             seed = SystemRandom().getrandbits(SEED_BITS)
+        origin = this_origin()
         self._wall_ns = wall_ns
         self._path = path
         tape = Tape()
@@ -102,6 +100,8 @@ class RecordedRuntime:
             raise
         begun = {
             'format': FORMAT,
+            'version': origin.version,
+            'source': origin.source,
             'robot': robot,
             'settings': dict(settings),
             'incarnation': opened.incarnation,

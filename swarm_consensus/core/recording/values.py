@@ -7,10 +7,9 @@ instantiated.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from dataclasses import fields, is_dataclass
 from enum import Enum
-from types import MappingProxyType
 from typing import Any, get_args, get_type_hints
 
 _TYPE = '='
@@ -37,18 +36,24 @@ def _reachable_types(roots: Iterable[Any]) -> dict[str, type]:
     return found
 
 
+def fields_of(data: Any, name: str) -> Any:
+    """Return the fields of a serialized value if its type has this name, and otherwise None."""
+    # The first releases put the module before the name.
+    if isinstance(data, dict) and str(data.get(_TYPE)).rpartition(':')[2] == name:
+        return data.get(_FIELDS)
+    return None
+
+
 class Values:
     """
     Serializer for the root types and all types reachable through their fields.
 
     :param roots: types and unions of types.
-    :param former: the current name for each name that a type had in older recordings.
     :ivar types: the known types. A recording stores the class name, so a class may move freely.
     """
 
-    def __init__(self, *roots: Any, former: Mapping[str, str] = MappingProxyType({})) -> None:
+    def __init__(self, *roots: Any) -> None:
         self.types = _reachable_types(roots)
-        self._former = former
 
     def serialize(self, value: Any) -> Any:
         """
@@ -88,12 +93,9 @@ class Values:
         content = data[_FIELDS]
         if name == _SET:
             return frozenset(self.deserialize(content))
-        short = str(name).rpartition(':')[2]
-        cls = self.types.get(self._former.get(name) or self._former.get(short, short))
+        cls = self.types.get(str(name))
         if cls is None:
-            raise ValueFormError(
-                f'{name} is not a known type; the recording is from another version'
-            )
+            raise ValueFormError(f'{name} is not a known type')
         try:
             if issubclass(cls, Enum):
                 return cls(content)

@@ -48,7 +48,7 @@ def _record(frames: int) -> list[Any]:
     opened = open_recovering(disk, robot=robot.ROBOT, now_ms=0)
     settings = settings_of(robot.settings(robot.ROBOT))
     begun = RecordingHeader(
-        robot.ROBOT, settings, opened.incarnation, opened.restored, (), False, 1, None
+        robot.ROBOT, settings, opened.incarnation, opened.restored, (), False, 1, opened.before
     )
     times = iter(range(0, 10 * SECOND, SECOND // 50))
     world: Any = SimpleNamespace(now_ns=lambda: next(times), send=lambda frames: None)
@@ -76,10 +76,11 @@ def seeds() -> Iterator[bytes]:
     for frames in (6, 0):
         calls = _record(frames)
         yield msgspec.msgpack.encode(calls)
-    # Without its settings, a recording is from another release and is only read.
-    calls[0][4]['settings'] = {}
+    # A recording of other code is only read.
+    calls[0][4]['source'] = ''
     decision = (
-        "Decision(subject='a', choice='b', level=<Level.FUSED: 1>, status=<Status.DECIDED: 1>)"
+        "Decision(subject='a', choice='b', level=<Level.FUSED: 1>, status=<Status.DECIDED: 1>, "
+        'index=0)'
     )
     calls[1][5] = [f'DecisionMade(decision={decision})']
     yield msgspec.msgpack.encode(calls)

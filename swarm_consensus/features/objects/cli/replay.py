@@ -4,23 +4,26 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
+import msgspec
+
 from swarm_consensus.core.base.problems import PerceptionError
-from swarm_consensus.core.recording.replay import RecordingHeader
+from swarm_consensus.core.recording.content import RecordedStep
 from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.features.objects.map.object_map import MapSettings, ObjectMap
-from swarm_consensus.features.objects.messages import ObjectPageNotification, ObjectPagesUpdate
+from swarm_consensus.features.objects.messages import ObjectPageNotification
 from swarm_consensus.features.objects.runtime.labels import object_name
 from swarm_consensus.features.objects.runtime.pages import decode_page
 
+_PAGE_FIELDS = ('robot', 'incarnation', 'number', 'page')
 
-def pages_in(begun: RecordingHeader, values: Iterable[object]) -> Iterator[ObjectPageNotification]:
-    """Yield the pages among a step's inputs and outputs, including the recorded robot's own."""
-    for each in values:
-        if isinstance(each, ObjectPagesUpdate):
-            for number, page in each.pages:
-                yield ObjectPageNotification(begun.robot, begun.incarnation, number, page)
-        elif isinstance(each, ObjectPageNotification):
-            yield each
+
+def pages_in(step: RecordedStep) -> Iterator[ObjectPageNotification]:
+    """Yield the recorded robot's own pages of a step, and those that it received."""
+    for fields in step.input_fields('ObjectPagesUpdate'):
+        for number, page in msgspec.convert(fields[0], list[tuple[int, bytes]]):
+            yield ObjectPageNotification(step.robot, step.incarnation, number, page)
+    for fields in step.output_fields('ObjectPageNotification', _PAGE_FIELDS):
+        yield msgspec.convert(fields, ObjectPageNotification)
 
 
 def last_map(pages: Iterable[ObjectPageNotification]) -> list[str]:

@@ -11,7 +11,6 @@ from random import Random
 import struct
 import subprocess
 import sys
-from types import SimpleNamespace
 from typing import Any
 
 from mcap.writer import Writer
@@ -24,21 +23,20 @@ from swarm_testing.virtual_stations import StationDriver
 from swarm_testing.virtual_swarm import VirtualSwarm, names, policy
 
 from swarm_consensus.cli.main import main
-from swarm_consensus.core.base.blobs import HASH_BYTES, Blob
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import Level
+from swarm_consensus.core.decisions.types import Decision, Level, Status
 from swarm_consensus.core.loop.robot import RobotRuntime
-from swarm_consensus.core.node.recording import KNOWN_FORMAT, runtime_factory
+from swarm_consensus.core.node.recording import runtime_factory
 from swarm_consensus.core.raft.effects import Persist
 from swarm_consensus.core.raft.entry import Restored
-from swarm_consensus.core.recording.comparer import compare_outputs
-from swarm_consensus.core.recording.former_names import FORMER_NAMES, FORMER_QUALIFIED_NAMES
+from swarm_consensus.core.recording.content import RecordedDecision, RecordedStep
 from swarm_consensus.core.recording.journal import (
     JournalDamaged,
     JournalError,
     JournalWriter,
     read_journal,
 )
+from swarm_consensus.core.recording.origin import source_hash, this_origin
 from swarm_consensus.core.recording.recorder import (
     VALUES,
     Make,
@@ -48,29 +46,20 @@ from swarm_consensus.core.recording.recorder import (
 )
 from swarm_consensus.core.recording.replay import RecordingHeader, ReplayResult, replay
 from swarm_consensus.core.recording.values import ValueFormError, Values
-from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.runtime_types.events import (
-    FrameArrived,
-    Input,
-    NameTaken,
-    Notice,
-    Output,
-    StatusReport,
-)
-from swarm_consensus.core.settings.consensus_parameters import CONSENSUS_PARAMETERS
+from swarm_consensus.core.runtime_types.events import Input, Output
 from swarm_consensus.core.settings.swarm_file import parse_swarm
-from swarm_consensus.core.storage.memory import DurabilityPoint, MemoryStorage
+from swarm_consensus.core.storage.memory import DurabilityPoint
 from swarm_consensus.core.storage.recovery import Opened
-from swarm_consensus.core.subjects.messages import DecisionMade
+from swarm_consensus.core.subjects.messages import DecisionMade, DecisionRepeated
 from swarm_consensus.core.transport.dealing import deal
-from swarm_consensus.core.transport.frame import FORMAT_MARK, VERSION, FrameHeader
-from swarm_consensus.core.transport.hashes import swarm_hash
 from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.features.missions.node.recording import CODES, code_of, registry_from
 from swarm_consensus.features.missions.protocol.events import MissionStatus
+from swarm_consensus.features.objects.cli.replay import pages_in
+from swarm_consensus.features.objects.messages import ObjectPageNotification, ObjectPagesUpdate
 from swarm_consensus.features.shared_state.messages import SharedRequest
 from swarm_consensus.features.shared_state.protocol.operations import Action, SharedOperation
 from swarm_consensus.features.tasks.messages import TaskRequest, WorkerUpdate
@@ -81,6 +70,8 @@ from swarm_consensus.simulation import world as world_module
 from swarm_consensus.simulation.fleet.fleet import KinematicFleet
 from swarm_consensus.simulation.network import Faults
 from swarm_consensus.simulation.robot_settings import settings_of
+
+ODD_SUBJECT = 'animal/it\'s "<Level.FUSED: 1>"'
 
 
 class Studio:
@@ -315,8 +306,11 @@ def test_every_boot_of_every_robot_replays_identically(studio: Studio) -> None:
         found = studio.replay(path)
         assert found.divergence is None, (path.name, found.divergence)
         assert found.calls > 100 and found.frames > 10
-        expected = tuple(each.decision for each in told if isinstance(each, DecisionMade))
-        assert found.decisions == expected
+        made = [each.decision for each in told if isinstance(each, DecisionMade)]
+        assert found.decisions == tuple(
+            RecordedDecision(x.subject, x.choice, x.level.name, x.status.name, x.index)
+            for x in made
+        )
         decided.append(tuple(each.choice for each in found.decisions))
     assert ('cat', 'dock', 'home') in decided
     assert sum(studio.replay(path).whole for path in studio.configs) == 1
@@ -423,7 +417,7 @@ def test_replay_rejects_mission_code_that_differs_from_recording() -> None:
             registry_from(wrong)
     with pytest.raises(ValueError, match='importing none.such failed'):
         registry_from({**recorded, 'missions': ['none.such:steps']})
-    # Robots without missions and older recordings have no mission code.
+    # Robots without missions have no mission code.
     assert registry_from({'missions': []}).missions == ()
     assert code_of(None) == {}
 
@@ -522,79 +516,89 @@ def test_recordings_of_the_first_release_are_read(tmp_path: Path) -> None:
     assert list(read_journal(path)) == [[1], [2]]
 
 
-def test_recording_of_another_release_is_read_but_not_replayed(
-    tmp_path, monkeypatch, capsys
-) -> None:
-    """A recording that lacks parameters, as in the first release, is read but not run."""
+@pytest.fixture
+def short_recording(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> tuple[Studio, Path]:
+    """Record one decision, on a subject whose name looks like the syntax of an output."""
     studio = Studio(tmp_path, monkeypatch)
     leader = studio.swarm.elect()
-    subject = 'animal/it\'s "<Level.FUSED: 1>"'
     for robot in studio.swarm.robots:
-        studio.swarm.believe(robot, 0.9, 0.05, 0.05, subject=subject)
+        studio.swarm.believe(robot, 0.9, 0.05, 0.05, subject=ODD_SUBJECT)
     studio.swarm.run(1.0)
     studio.swarm.world.runtime(leader).close()
-    path = next(path for path, config in studio.configs.items() if config.robot == leader)
-    again, read = studio.replay(path), replay(path, runtime_factory)
-    assert [decision.subject for decision in read.decisions] == [subject]
-    assert read == replace(again, other_release=True)
-    assert main(['replay', str(path)]) == 1
-    assert 'READ, NOT RUN AGAIN' in capsys.readouterr().out
+    return studio, next(path for path, config in studio.configs.items() if config.robot == leader)
 
 
-@pytest.mark.parametrize(('recorded', 'ignored'), [({}, 1), ({KNOWN_FORMAT: 14}, 0)])
-def test_a_replay_ignores_the_frames_that_the_recorded_release_ignored(recorded, ignored) -> None:
-    """Release 0.2, whose recordings name no format, drops the frames of format 14 unread."""
-    settings = {each.name: each.default for each in CONSENSUS_PARAMETERS}
-    settings |= {'swarm': 'zoo', 'robot': 'r1', 'robots': ['r1', 'r2'], **recorded}
-    make = runtime_factory(RecordingHeader('r1', settings, 1, Restored(), (), False, 0, None))
-    clock = SimpleNamespace(now_ns=lambda: 0)
-    runtime = make(clock, SimpleNamespace(send=lambda frames: None), MemoryStorage(), Random(0))
-    header = FrameHeader(VERSION, 0, swarm_hash('zoo'), 'r2', f'{FORMAT_MARK}14', 1, 1, 1)
-    outputs = runtime.step([FrameArrived(header, MESSAGES.join([]))])
-    (report,) = [each for each in outputs if isinstance(each, StatusReport)]
-    assert (report.status.frames.received, report.status.frames.not_for_us) == (1, ignored)
+@pytest.mark.parametrize('field', ['version', 'source'])
+def test_recording_of_other_code_is_read_but_not_run(short_recording, capsys, field) -> None:
+    """The settings, the restored state and the inputs of other code may have any form."""
+    studio, path = short_recording
 
-
-@pytest.mark.slow
-def test_recording_with_former_request_names_is_replayed(studio: Studio) -> None:
-    """Recordings of releases that defined all requests in one module still replay."""
-    earlier = {now: name for name, now in FORMER_NAMES.items()}
-    renamed: set[str] = set()
-
-    def named(text: str) -> str:
-        name, bracket, content = text.partition('(')
-        renamed.update({name} & earlier.keys())
-        return earlier.get(name, name) + bracket + content
-
-    def as_before(number: int, message: Any) -> Any:
-        if number and message[0] == RecordedCall.STEP:
-            for item in message[4]:
-                item['='] = f'runtime.events:{named(item["="])}'
-            message[5] = [named(output) for output in message[5]]
+    def of_other_code(number: int, message: Any) -> Any:
+        unknown = {'=': 'Unknown', 'f': []}
+        if not number:
+            message[4] |= {field: '9.9', 'settings': {'tick': 'slow'}, 'restored': unknown}
+        elif message[0] == RecordedCall.STEP:
+            message[4].append(unknown)
+            message[5] = [text.replace('spread=', 'new=New(x=nan), spread=') for text in message[5]]
         return message
 
-    for path in studio.configs:
-        other = changed(path, as_before)
-        found = replay(other, maker(studio.configs[path]))
-        other.unlink()
-        assert found.divergence is None and found.calls > 100
-    assert {'KeyValueRequest', 'KeyValueResponse', 'TaskRequest', 'WorkerUpdate'} <= renamed
+    other = changed(path, of_other_code)
+    read = replay(other, runtime_factory)
+    assert [decision.subject for decision in read.decisions] == [ODD_SUBJECT]
+    origin = replace(this_origin(), **{field: '9.9'})
+    assert read == replace(studio.replay(path), other_origin=origin)
+    assert main(['replay', str(other)]) == 1
+    printed = capsys.readouterr().out
+    assert 'READ, NOT RUN AGAIN' in printed
+    assert f'recorded by version {origin.version} with source hash {origin.source};' in printed
 
 
-def test_recorded_values_are_read_by_former_type_names() -> None:
-    """Older recordings prefix each name with a module, which may have moved since."""
-    blob = Blob(3, b'b' * HASH_BYTES)
-    plain = VALUES.serialize(blob)
-    assert plain['='] == 'Blob'
-    assert VALUES.deserialize({**plain, '=': 'protocols.parameters.blobs:Blob'}) == blob
+def test_recording_of_this_code_without_settings_is_invalid(short_recording, capsys) -> None:
+    assert main(['replay', str(short_recording[1])]) == 2
+    assert 'the recording has no parameter' in capsys.readouterr().err
 
 
-def test_every_recorded_type_name_is_still_known() -> None:
-    """A renamed type needs an entry in FORMER_NAMES, and a new type a line in the list."""
-    listed = Path(__file__).with_name('recorded_types.txt').read_text().split()
-    former = FORMER_NAMES | FORMER_QUALIFIED_NAMES
-    current = {former.get(name, name.rpartition(':')[2]) for name in listed}
-    assert {former.get(name, name) for name in current} == VALUES.types.keys()
+@pytest.mark.parametrize(
+    'output',
+    [
+        'DecisionMade(',
+        'DecisionMade(decision=1)',
+        "DecisionMade(decision=Decision(subject='a', choice='b', level=1, status=1, index=0))",
+        "DecisionMade(decision=Decision(subject=f(), choice='b', level='', status='', index=0))",
+        "ObjectPageNotification(robot='r2', incarnation=1, number=0, page=None)",
+    ],
+)
+def test_unreadable_output_of_other_code_is_reported(short_recording, capsys, output) -> None:
+    def with_output(number: int, message: Any) -> Any:
+        if not number:
+            message[4]['source'] = 'other'
+        elif message[0] == RecordedCall.STEP:
+            message[5] = [output]
+        return message
+
+    assert main(['replay', str(changed(short_recording[1], with_output))]) == 2
+    assert 'is invalid' in capsys.readouterr().err
+
+
+def test_decisions_and_pages_of_this_code_are_found_by_their_recorded_names() -> None:
+    decision = Decision('a', 1, 'b', b'', 1.0, Level.AGREED, Status.DECIDED, 0, 0, '', (), 0.0, '')
+    received = ObjectPageNotification('r2', 4, 1, b'\'"<A.B: 1>\xff')
+    outputs = DecisionMade(decision), received, DecisionRepeated(decision)
+    own = VALUES.serialize(ObjectPagesUpdate(((0, b'own'),)))
+    step = RecordedStep('r1', 3, [own], [repr(output) for output in outputs])
+    assert list(step.decisions()) == [RecordedDecision('a', 'b', 'AGREED', 'DECIDED', 0)] * 2
+    assert list(pages_in(step)) == [ObjectPageNotification('r1', 3, 0, b'own'), received]
+
+
+def test_source_hash_covers_names_and_content_but_no_generated_files(tmp_path: Path) -> None:
+    def hash_with(name: str, content: str) -> str:
+        (tmp_path / name).parent.mkdir(exist_ok=True)
+        (tmp_path / name).write_text(content)
+        return source_hash(tmp_path)
+
+    hashes = [hash_with('core/a.py', 'a'), hash_with('core/a.py', 'b'), hash_with('b.py', '')]
+    assert len(set(hashes)) == 3
+    assert hash_with('msg/_frame.py', 'a') == hash_with('commit.txt', 'a') == hashes[-1]
 
 
 def messages(path: Path) -> tuple[list[Any], str]:
@@ -683,11 +687,7 @@ def test_recording_accepts_only_declared_types() -> None:
     values = Values(Restored)
     with pytest.raises(ValueFormError, match='cannot be serialized in a recording'):
         values.serialize(Path('x'))
-    for data in (
-        {'=': 'pathlib:Path', 'f': ['x']},
-        {'=': 'protocols.raft.entry:Entry', 'f': [1]},
-        {'x': 1},
-    ):
+    for data in ({'=': 'pathlib:Path', 'f': ['x']}, {'=': 'Entry', 'f': [1]}, {'x': 1}):
         with pytest.raises(ValueFormError):
             values.deserialize(data)
 
@@ -718,25 +718,3 @@ def test_frames_sent_during_disk_stall_are_replayed(
     (path,) = [path for path in studio.configs if path.name.startswith(robot)]
     replayed = studio.replay(path)
     assert replayed.whole and replayed.divergence is None
-
-
-def _compare_outputs(recorded: Sequence[str], outputs: Sequence[Output]) -> None:
-    compare_outputs(recorded, [repr(output) for output in outputs])
-
-
-def test_replayed_outputs_may_differ_only_by_known_rewording() -> None:
-    recorded = [repr(NameTaken('its node told how it fares, and does no longer'))]
-    _compare_outputs(recorded, [NameTaken('its node no longer publishes on inference_status')])
-    with pytest.raises(Exception, match='tells'):
-        _compare_outputs(recorded, [NameTaken('its node has ended')])
-
-
-@pytest.mark.parametrize('text', ['', 'r2 is there', "'r2' lies", '"a\', warning=False)\\\n'])
-def test_replay_compares_notice_level_but_not_text(text: str) -> None:
-    recorded = [repr(Notice(text, warning=True))]
-    same = Notice('reworded', warning=True)
-    _compare_outputs(recorded, [same])
-    other_levels = [Notice(text)], [Notice(text, warning=True, error=True)]
-    for outputs in (*other_levels, [], [same, same], [NameTaken(text)]):
-        with pytest.raises(Exception, match='tells'):
-            _compare_outputs(recorded, outputs)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from pathlib import Path
+import re
 from typing import Any
 
 import msgspec
@@ -18,7 +19,6 @@ from swarm_consensus.core.recording.journal import JournalWriter, read_journal
 from swarm_consensus.core.recording.recorder import RecordedCall
 from swarm_consensus.core.recording.replay import replay
 from swarm_consensus.core.recording.rounded import RoundingFilter, may_be_rounded
-from swarm_consensus.features.event_log.messages import EvidenceNotification
 
 
 @pytest.fixture(scope='module')
@@ -64,12 +64,12 @@ def test_own_proposal_is_recognized_with_its_recorded_confidence(recordings, mon
     fuse = RULES['log_linear']
     monkeypatch.setitem(RULES, 'log_linear', lambda *evidence: last_bit(fuse(*evidence)))
     results = [
-        replay(path, runtime_factory, lambda _, seen: seen, rounding=RoundingFilter())
+        replay(path, runtime_factory, lambda step: step.outputs, rounding=RoundingFilter())
         for path in recordings.iterdir()
     ]
     assert [result.divergence for result in results] == [None, None]
     assert any(
-        isinstance(output, EvidenceNotification) and output.exact and output.decision.term
+        re.match(r'EvidenceNotification\(.*\bterm=[1-9].*\bexact=True', output)
         for result in results
         for output in result.extracted
     )
