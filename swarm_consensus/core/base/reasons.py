@@ -4,8 +4,6 @@ TOO_LARGE = 'the value is too large'
 INACTIVE = 'the node is not active'
 INTERRUPTED = 'the node was deactivated before it answered'
 MAY_BE_DECIDED = 'it may yet be decided'
-# Follows the name of a service to which the client has not sent the request.
-NOT_OFFERED = 'is not offered; the robot may run an older release'
 # Part of the refusal of a proposal that expected another revision.
 OTHER_REVISION = 'stands at revision'
 EXPIRED = (

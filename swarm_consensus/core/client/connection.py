@@ -132,7 +132,6 @@ class RobotConnection:
         measure: Callable[[Any], Iterable[Measure]] | None = None,
         may_fail_over: Callable[[Callable[[], None]], bool] | None = None,
         attempt_timeout: Callable[[float], float] = float,
-        optional: bool = False,
         merge: Callable[[T, T], T] | None = None,
     ) -> PollingFuture[T]:
         """
@@ -152,7 +151,6 @@ class RobotConnection:
         :param may_fail_over: returns whether a retry may go to another robot. If it learns that
             only later, it calls its argument.
         :param attempt_timeout: returns the timeout of each attempt, given the remaining time, s.
-        :param optional: older releases lack the service; for them, `otherwise` gives the result.
         :param merge: adds a later result to the first, if each robot that gets the request has an
             effect of its own. The call then waits up to GRACE_S for the other robots that it asked.
         :raises ValueError: a field of the request has an invalid value.
@@ -160,7 +158,7 @@ class RobotConnection:
         """
         self.check_open()
         call = ServiceCall(
-            self._routes.get(name) or self.routes(kind, name, optional),
+            self._routes.get(name) or self.routes(kind, name),
             message,
             convert=convert,
             value=value,
@@ -180,7 +178,7 @@ class RobotConnection:
             call.send_name = partial(self._name_sender.send, REQUESTER.get() or self._requester)
         return self._calls.start(call)
 
-    def routes(self, kind: Any, name: str, optional: bool = False) -> ServiceRoutes:
+    def routes(self, kind: Any, name: str) -> ServiceRoutes:
         """Create the paths to a service."""
         manifest, declared = requester_services()
         if name in declared.services and self._name_sender is None:
@@ -197,7 +195,6 @@ class RobotConnection:
             channels=self.channels,
             robots=self.robots,
             timeout_reason=self._timeout_reason,
-            baseline_clients=self.service_clients(Read, 'read') if optional else (),
         )
         self._routes[name] = routes
         return routes

@@ -17,7 +17,7 @@ from rclpy.client import Client
 from rclpy.task import Future
 
 from swarm_consensus.core.base.calls import CallStatus, duration_ns
-from swarm_consensus.core.base.reasons import INTERRUPTED, NOT_OFFERED
+from swarm_consensus.core.base.reasons import INTERRUPTED
 from swarm_consensus.core.channel.endpoint import ChannelEndpoint
 from swarm_consensus.core.client.attempts import Attempts, Resend, UnknownIds
 from swarm_consensus.core.client.calls import GRACE_S, Call
@@ -32,8 +32,6 @@ T = TypeVar('T')
 
 # A request is not resent to a robot before it could have processed it at this rate.
 PROCESSED_BYTES_PER_S = 64 << 10
-# A robot announces its optional services first. Those of a station get this long to follow.
-OPTIONAL_S = 1.0
 
 _NOT_EXECUTED = (bytes([CallStatus.REFUSED]), bytes([CallStatus.UNAVAILABLE]))
 
@@ -47,8 +45,6 @@ class ServiceRoutes:
     :param names: their full ROS names. A channel is used only if it offers that same name, so a
         remapping of the service applies to both paths.
     :param timeout_reason: returns the reason for a call without a response, given its timeout.
-    :param baseline_clients: for an optional service, each robot's client of a service that all
-        releases offer.
     :ivar unknown_ids: the request ids of calls that may have an effect, but ended without it.
     """
 
@@ -60,7 +56,6 @@ class ServiceRoutes:
         channels: Channels,
         robots: RobotFailover,
         timeout_reason: Callable[[float], str],
-        baseline_clients: Sequence[Client] = (),
     ) -> None:
         self.endpoint = endpoint
         self.urgent = endpoint is not None and endpoint.urgent
@@ -68,8 +63,6 @@ class ServiceRoutes:
         self.channels = channels
         self.timeout_reason = timeout_reason
         self.unknown_ids = UnknownIds()
-        self._baseline_clients = baseline_clients
-        self._found_at: dict[int, float] = {}
         self._names = names
         self._robots = robots
 
@@ -82,16 +75,6 @@ class ServiceRoutes:
     def is_ready(self, robot: RobotChannel) -> bool:
         """Return whether a robot can be reached on either path."""
         return self.has_channel(robot) or self.clients[robot.index].service_is_ready()
-
-    def not_offered_reason(self, robot: RobotChannel) -> str:
-        """Return why a robot that `is_ready` rejects will not answer; '' while it still may."""
-        if not self._baseline_clients or not self._baseline_clients[robot.index].service_is_ready():
-            self._found_at.pop(robot.index, None)
-            return ''
-        now = time.monotonic()
-        if now - self._found_at.setdefault(robot.index, now) < OPTIONAL_S:
-            return ''
-        return f'{self._names[robot.index]} {NOT_OFFERED}'
 
     def choose_robot(self, attempts: int) -> RobotChannel:
         """Return the robot for a call, given the number of its attempts so far."""
@@ -186,13 +169,8 @@ class ServiceCall(Call[T]):
         return self._message() if callable(self._message) else self._message
 
     def is_ready(self) -> bool:
-        if self._first_payload is not None or self._routes.is_ready(
-            robot := self._routes.choose_robot(0)
-        ):
-            return True
-        if reason := self._routes.not_offered_reason(robot):
-            self.finish(partial(self._otherwise, reason))
-        return False
+        routes = self._routes
+        return self._first_payload is not None or routes.is_ready(routes.choose_robot(0))
 
     def send(self, left: float) -> None:
         assert self._deadline is not None

@@ -10,7 +10,7 @@ from aiohttp import web
 import msgspec
 from msgspec import Struct
 
-from swarm_consensus.core.base.reasons import EXPIRED, INACTIVE, NOT_OFFERED, OTHER_REVISION
+from swarm_consensus.core.base.reasons import EXPIRED, INACTIVE, OTHER_REVISION
 from swarm_consensus.core.decisions.types import Status
 
 PROBLEM_TYPE = 'application/problem+json'
@@ -127,7 +127,7 @@ def problem_of(answer: Any, *, changes: bool, has_quorum: bool) -> ProblemError 
     )
     if answer.status is Status.NO_QUORUM:
         code = ProblemCode.NO_QUORUM
-    elif answer.status is Status.UNKNOWN and changes and NOT_OFFERED not in answer.reason:
+    elif answer.status is Status.UNKNOWN and changes:
         code = ProblemCode.OUTCOME_UNKNOWN
     elif result is not None:
         code = _RESULTS.get(result.name, ProblemCode.WRONG_STATE)

@@ -78,7 +78,7 @@ def test_only_a_robot_with_a_site_is_asked_for_routes(site):
 
     tasks = []
     executor = SimpleNamespace(create_task=lambda *call: tasks.append(call))
-    follower = WorkFollower(SimpleNamespace(executor=executor, count_publishers=len), print)
+    follower = WorkFollower(SimpleNamespace(executor=executor), print)
     follower.client = SimpleNamespace(site=SimpleNamespace(locations=locations))
     follower.step()
     asyncio.run(tasks[-1][0](follower.client))

@@ -13,7 +13,6 @@ from swarm_testing.robot_processes import LONG_DUTY, RobotProcesses
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.client import DutyReason, SwarmClient
-from swarm_consensus.core.client import service_calls
 from swarm_consensus.features.agents.assistant.tools import SwarmTools
 from swarm_consensus.views.live.listener import Listener
 from swarm_consensus.views.top.pages import PAGES
@@ -31,9 +30,7 @@ def see_page(url, texts):
 
 
 @pytest.mark.every_third_run
-def test_verbs_tools_and_views_explain_tasks_and_a_python_worker(processes, capsys, monkeypatch):
-    # This robot offers explanations, however late they are discovered.
-    monkeypatch.setattr(service_calls, 'OPTIONAL_S', WAIT_S)
+def test_verbs_tools_and_views_explain_tasks_and_a_python_worker(processes, capsys):
     RobotProcesses(processes, 1, LONG_DUTY).start_all()
     served, pauses = Served(processes, None), []
 
