@@ -658,13 +658,13 @@ def test_task_step_of_an_old_log_adds_its_task_once_the_format_allows_it(log: Lo
     play = Play(job)
     play.settle()
     play.worker.close()
-    log.state.skip_entries(0, 0, 21)
+    log.state.raise_format(21)
     log.append(*play.open.values())
     assert not log.state.tasks.records()
 
     restored = Log()
     restore_state(restored.state, encode_state(log.state))
     for each in (log, restored):
-        each.state.skip_entries(0, 0, 22)
+        each.state.raise_format(22)
         each.elapse(1)
         assert list(each.state.tasks.live) == ['m/1.1']
