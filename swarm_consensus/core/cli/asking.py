@@ -9,7 +9,7 @@ import sys
 from typing import Any
 
 from swarm_consensus.core.base.garbage import paused_garbage_collector
-from swarm_consensus.core.cli.arguments import Parser, file_name, seconds
+from swarm_consensus.core.cli.arguments import file_name, seconds
 from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.core.cli.silence import silence_hint
 
@@ -95,9 +95,6 @@ def add_robot_actions(
     :param default: the action if the command line has none; '' requires one.
     :returns: a function that adds one subcommand, given its name and help text.
     """
-    # A default of the subparser would replace an option that is given before the action.
-    shared = Parser(add_help=False, argument_default=argparse.SUPPRESS if default else None)
-    add_robot_arguments(shared, timeout)
     actions = parser.add_subparsers(
         title='actions', dest='action', metavar='<action>', required=not default
     )
@@ -107,7 +104,12 @@ def add_robot_actions(
         parser.epilog = f'The default is {default}. Each action has its own --help.'
 
     def add_action(name: str, text: str) -> argparse.ArgumentParser:
-        return actions.add_parser(name, help=text, description=text, parents=[shared])
+        subparser = actions.add_parser(name, help=text, description=text)
+        # A default of the subparser would replace an option that is given before the action.
+        subparser.argument_default = argparse.SUPPRESS if default else None
+        add_robot_arguments(subparser, timeout)
+        subparser.argument_default = None
+        return subparser
 
     return add_action
 

@@ -6,6 +6,7 @@ import pytest
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.core.cli.arguments import Parser
+from swarm_consensus.core.cli.asking import add_robot_actions
 from swarm_consensus.features.routes import cli as routes
 
 
@@ -60,3 +61,11 @@ def test_option_of_another_action_is_an_error(command, capsys):
     with pytest.raises(SystemExit, match='2'):
         main(command.split())
     assert 'unrecognized arguments' in capsys.readouterr().err
+
+
+def test_default_of_one_action_does_not_change_the_others():
+    parser = Parser()
+    add_action = add_robot_actions(parser, timeout=5.0)
+    add_action('read', '')
+    add_action('export', '').set_defaults(timeout=30.0)
+    assert [parser.parse_args([name]).timeout for name in ('read', 'export')] == [5.0, 30.0]
