@@ -1,6 +1,8 @@
-"""Writes the tables of docs/parameters.md from the declarations."""
+"""Writes the tables of `swarm params` and docs/parameters.md from the declarations."""
 
 from __future__ import annotations
+
+from dataclasses import replace
 
 from swarm_consensus.core.base.parameter import Parameter
 from swarm_consensus.core.processes.parameter_file import yaml_value
@@ -31,24 +33,44 @@ _REPEATED = ('network.', 'storage_', 'keys_')
 
 
 def parameter_tables() -> str:
-    """Return all tables, as Markdown."""
+    """Return the tables of all parameters, as Markdown."""
+    return '\n'.join(map(_table, _tables()))
+
+
+def manual_tables() -> str:
+    """Return the tables without the derived parameters, and with the protocol constants last."""
+    tables = _tables()
+    constants = ParameterTable(
+        'For experts: protocol constants (section `consensus`)',
+        tuple(each for each in tables[0].parameters if each.name in PROTOCOL_CONSTANTS),
+        'Change these only with a measurement that shows the need.',
+    )
+    return '\n'.join(map(_table, [*map(_shortened, tables), constants]))
+
+
+def _shortened(table: ParameterTable) -> ParameterTable:
+    omitted = {*table.derived, *PROTOCOL_CONSTANTS}
+    return replace(table, parameters=tuple(x for x in table.parameters if x.name not in omitted))
+
+
+def _tables() -> list[ParameterTable]:
     consensus = sections()['consensus']
-    derived = {'members_commands', *(name for each in schemas() for name in each.owned)}
-    shown = [
-        each
-        for each in consensus.parameters
-        if each.name not in derived and not each.name.startswith(_REPEATED)
-    ]
-    *owned, last = (each.name for each in shown if each.name in consensus.owned)
+    derived = (
+        'members_commands',
+        *(name for name in consensus.owned if name.startswith(_REPEATED)),
+        *(name for each in schemas() for name in each.owned),
+    )
+    *owned, last = (name for name in consensus.owned if name not in derived)
     tables = (
         ParameterTable(
             '`consensus_node` (section `consensus`)',
-            tuple(each for each in shown if each.name not in PROTOCOL_CONSTANTS),
+            consensus.parameters,
             f'The launch files and `swarm up` set `{"`, `".join(owned)}` and `{last}`. They also '
             'pass the sections `network`, `storage`, `keys` and `site` as `network.<key>`, '
-            '`storage_<key>`, `keys_<key>` and `site_<key>`, and derive further parameters that '
-            '`ros2 param describe` explains.',
+            '`storage_<key>`, `keys_<key>` and `site_<key>`, and derive those that name the '
+            "robot's models and cameras.",
             rank=0,
+            derived=derived,
         ),
         ParameterTable(
             'Subjects (`subjects.<name>`; in the node `subject.<name>.<key>`)',
@@ -62,13 +84,8 @@ def parameter_tables() -> str:
             for s in (NETWORK, STORAGE, KEYS, PROCESSES)
         ),
         ParameterTable('Section `topics`, for each name', TOPIC.parameters),
-        ParameterTable(
-            'For experts: protocol constants (section `consensus`)',
-            tuple(each for each in shown if each.name in PROTOCOL_CONSTANTS),
-            'Change these only with a measurement that shows the need.',
-        ),
     )
-    return '\n'.join(map(_table, sorted(tables, key=lambda table: table.rank)))
+    return sorted(tables, key=lambda table: table.rank)
 
 
 def replace_tables(text: str) -> str:
@@ -82,7 +99,7 @@ def replace_tables(text: str) -> str:
     head, _, rest = text.partition(BEGIN)
     tail = rest.partition(END)[2]
     # Change the heading level only here, since programs may parse the printed tables.
-    tables = parameter_tables().replace('#### ', '## ')
+    tables = manual_tables().replace('#### ', '## ')
     return f'{head}{BEGIN}\n\n{tables}\n{END}{tail}'
 
 

@@ -124,12 +124,17 @@ class NodeList(Section):
 
 @dataclass(frozen=True)
 class ParameterTable:
-    """A table in docs/parameters.md; `rank` is its position."""
+    """
+    A table of `swarm params` and docs/parameters.md; `rank` is its position.
+
+    :param derived: names that the launch files set from other keys; the manual omits their rows.
+    """
 
     title: str
     parameters: tuple[Parameter, ...]
     note: str = ''
     rank: int = LAST
+    derived: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -18,7 +18,12 @@ from swarm_testing.onnx_models import answering_model, linear_model
 from swarm_consensus.cli._support.console import Console
 from swarm_consensus.cli.main import main, verbs
 from swarm_consensus.core.settings.default_yaml import default_yaml
-from swarm_consensus.core.settings.parameter_tables import BEGIN, END, parameter_tables
+from swarm_consensus.core.settings.parameter_tables import (
+    BEGIN,
+    END,
+    manual_tables,
+    parameter_tables,
+)
 from swarm_consensus.core.transport.key_files import load_keys, load_public
 
 GOOD = 'swarm: team\nrobots: [a, b]\nsubjects:\n  sign: {labels: [stop, go]}\n  mode:\n'
@@ -372,7 +377,7 @@ def test_params_prints_tables_and_writes_yaml_and_readme(
     readme = tmp_path / 'README.md'
     readme.write_text(f'a\n{BEGIN}\n{END}\nb\n')
     assert main(['params', '--write-readme', str(readme)]) == 0
-    assert parameter_tables().replace('#### ', '## ') in readme.read_text()
+    assert manual_tables().replace('#### ', '## ') in readme.read_text()
 
 
 def test_params_reports_an_unwritable_output_file(

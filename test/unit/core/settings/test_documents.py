@@ -14,6 +14,7 @@ from swarm_consensus.core.settings.parameter_tables import (
     BEGIN,
     END,
     PROTOCOL_CONSTANTS,
+    manual_tables,
     parameter_tables,
     replace_tables,
 )
@@ -105,15 +106,22 @@ def test_parameter_names_are_unique_per_section() -> None:
         assert len(names) == len(set(names)), section.where
 
 
-def test_tables_name_every_parameter_that_the_file_may_set() -> None:
+def test_tables_name_every_parameter() -> None:
     tables = parameter_tables()
+    for section in SECTIONS:
+        for parameter in section.parameters:
+            assert f'| `{parameter.name}` |' in tables
+
+
+def test_manual_names_every_parameter_that_the_file_may_set() -> None:
+    tables = manual_tables()
     for section in SECTIONS:
         for parameter in section.writable():
             assert f'| `{parameter.name}` |' in tables
 
 
 def test_protocol_constants_are_listed_only_for_experts() -> None:
-    others, experts = parameter_tables().split('#### For experts')
+    others, experts = manual_tables().split('#### For experts')
     for name in PROTOCOL_CONSTANTS:
         assert f'| `{name}` |' in experts and f'| `{name}` |' not in others
 
