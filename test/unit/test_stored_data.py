@@ -7,6 +7,7 @@ from contextlib import closing
 from enum import Enum
 import json
 from pathlib import Path
+import shutil
 from typing import Any
 
 import pytest
@@ -102,7 +103,8 @@ def served_by(swarm: VirtualSwarm, robot: str) -> dict[str, Any]:
         return swarm.wait_for(swarm.request(robot, request, *fields), response)
 
     def decisions(subject: str) -> tuple[Any, ...]:
-        key = swarm.read(robot, subject, timeout=30.0)
+        # A linearizable read at the level `agreed` needs both robots.
+        key = swarm.read(robot, subject, linearizable=len(swarm.running) > 1, timeout=30.0)
         return swarm.wait_for(key, DecisionReadResponse).decisions
 
     items = read_keys(swarm, robot)
@@ -147,7 +149,7 @@ def served_by(swarm: VirtualSwarm, robot: str) -> dict[str, Any]:
 
 def check_served(swarm: VirtualSwarm, content: dict[str, Any]) -> None:
     expected = {name: section for name, section in content.items() if name not in IN_FILES}
-    for robot in swarm.robots:
+    for robot in swarm.running:
         served = served_by(swarm, robot)
         assert {name: served[name] for name in expected} == expected, robot
 
@@ -219,6 +221,20 @@ def test_backup_restores_its_content(boot, tmp_path, release):
     check_served(swarm, stored['content'])
     check_work_continues(swarm)
     check_files(tmp_path / 'restored' / 'depot' / 'robot_1', stored['content'])
+
+
+@pytest.mark.parametrize('release', RELEASES)
+def test_one_robot_is_recovered_from_its_old_directory(boot, tmp_path, release):
+    stored = unpack(release, tmp_path)
+    shutil.rmtree(tmp_path / 'killed' / 'depot' / 'robot_2')
+    file = tmp_path / 'swarm.yaml'
+    file.write_text(f'{{swarm: depot, robots: 2, storage: {{folder: {tmp_path / "killed"}}}}}')
+    code, _, errors = run_swarm('recover', str(file), '--yes', '--offline')
+    assert code == 0, errors
+    swarm = boot(tmp_path / 'killed', stored['parameters'])
+    swarm.world.leave('robot_2')
+    check_served(swarm, stored['content'])
+    write(swarm, 'robot_1', Put('new', b'value'))
 
 
 def test_stored_tails_are_uncommitted_and_differ(tmp_path):

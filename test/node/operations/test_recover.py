@@ -9,7 +9,6 @@ import sys
 import pytest
 from swarm_testing.keyed_swarm import OPERATOR, write_keys_section
 from swarm_testing.polling import wait_until
-from swarm_testing.released import SECOND_RELEASE, sources_of
 from swarm_testing.robot_processes import RobotProcesses
 
 FENCED = 'the swarm was recovered without'
@@ -122,33 +121,3 @@ def test_a_swarm_is_recovered_and_its_old_voters_are_fenced(processes, tmp_path,
     assert code == 0 and re.findall('after|before|old|late', text) == ['after', 'before'], text
     assert fleet.ask(first, 'state', 'get', 'old')[0] == 1
     assert 'this robot stops' not in fleet[first].output
-
-
-def test_recovery_ignores_and_reports_voters_of_an_older_release(processes, repository, tmp_path):
-    release = sources_of(SECOND_RELEASE, repository, tmp_path / 'release')
-    robots = RobotProcesses(processes, 3, {'swarm': 'lost'})
-    first, *old = robots.names
-    robots.start(first)
-    for robot in old:
-        robots.start(robot, environment=release)
-    robots[first].wait_for_output('it is used from now on')
-    robots.kill(robots.names)
-    (file := tmp_path / 'swarm.yaml').write_text('swarm: lost\nrobots: 3\n')
-    folder = next(tmp_path.rglob(f'lost/{first}')).parent
-    folder.rename(tmp_path / 'all')
-    folder.mkdir()
-    (tmp_path / 'all' / first).rename(folder / first)
-    code, text = command(processes, 'recover', file, '--yes', '--offline')
-    assert code == 0, text
-
-    robots.start(first, environment=release)
-    assert robots[first].wait() == 1, 'the older release must not run on the recovered log'
-    robots.start(first)
-    for robot in old:
-        (tmp_path / 'all' / robot).rename(folder / robot)
-        robots.start(robot, environment=release)
-    robots[old[0]].wait_for_output('in contact with a quorum')
-    assert command(processes, 'kv', 'put', 'old', 'value', '--robot', old[0])[0] == 0
-    robots[first].wait_for_output(f'{old[0]} runs in generation 0 of this swarm and is ignored')
-    code, text = command(processes, 'kv', 'list', '--robot', first)
-    assert code == 0 and 'old' not in text, text

@@ -4,10 +4,10 @@ import asyncio
 import itertools
 import math
 import os
+from pathlib import Path
 import re
 import shutil
 import signal
-import subprocess
 
 from geometry_msgs.msg import PoseWithCovarianceStamped, Twist
 from nav_msgs.msg import Odometry
@@ -20,7 +20,6 @@ from swarm_testing import gazebo
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
 from swarm_testing.readme import readme_command, recipe
-from swarm_testing.released import SECOND_RELEASE
 
 from swarm_consensus.client import Status, SwarmClient, TaskStatus
 from swarm_consensus.core.base.problems import Problems
@@ -183,9 +182,8 @@ REAL = [(2.2, 1.4), (-1.9, 2.3), (2.6, -2.1), (-2.7, -1.6), (0.4, 3.2)]
 
 @pytest.mark.every_third_run
 def test_repeated_false_detections_are_not_decided_as_objects(processes, tmp_path, repository):
-    """The detector of the second release mistakes floor and walls for objects."""
-    command = ['git', '-C', repository, 'show', f'{SECOND_RELEASE}:models/object_detector.onnx']
-    (tmp_path / 'poor.onnx').write_bytes(subprocess.check_output(command))
+    """The detector is that of release 0.2.0, which mistakes floor and walls for objects."""
+    shutil.copy(Path(__file__).with_name('poor_detector.onnx'), tmp_path / 'poor.onnx')
     file = tmp_path / 'swarm.yaml'
     file.write_text(
         f'{HEAD}robots: 3\nconsensus: {{objects: true, election_ticks: 60}}\n'
