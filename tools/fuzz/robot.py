@@ -44,7 +44,8 @@ from swarm_consensus.core.transport.hashes import swarm_hash
 from swarm_consensus.core.transport.keyring import KeyHolder
 from swarm_consensus.core.transport.signing import Signer
 from swarm_consensus.features.objects.map.pages import MapPage
-from swarm_consensus.features.objects.messages import PAGE_KIND, ObjectPagesUpdate
+from swarm_consensus.features.objects.messages import ObjectPagesUpdate
+from swarm_consensus.features.objects.runtime.pages import PAGE_KIND
 from swarm_consensus.features.shared_state.messages import SharedRequest
 from swarm_consensus.features.shared_state.protocol.operations import Action, SharedOperation
 from swarm_consensus.features.stations.messages import (

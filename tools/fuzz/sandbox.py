@@ -21,10 +21,12 @@ _TEMPORARY = tempfile.TemporaryDirectory(prefix='fuzz-')
 FOLDER = Path(_TEMPORARY.name).resolve()
 _PACKAGE = Path(swarm_paths.__file__).parents[2]
 _import_module, _expanded = importlib.import_module, swarm_paths.expanded
-# These modules look for the installed versions of the middleware, whatever the input is.
+# These modules look for the installed versions of the middleware and of this package, whatever the
+# input is.
 _FINDS_LIBRARIES = (
     'swarm_consensus.core.patches.interface_imports',
     'swarm_consensus.core.processes.',
+    'swarm_consensus.core.recording.origin',
     'swarm_consensus.core.settings.version',
 )
 _FILE_EVENTS = ('open', 'os.listdir', 'os.scandir', 'os.mkdir', 'os.remove', 'os.rename')

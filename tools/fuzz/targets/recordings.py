@@ -23,6 +23,7 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.node.recording import runtime_factory, settings_of
 from swarm_consensus.core.recording.journal import JournalWriter, read_journal
 from swarm_consensus.core.recording.mending import mend
+from swarm_consensus.core.recording.origin import this_origin
 from swarm_consensus.core.recording.recorder import RecordedRuntime
 from swarm_consensus.core.recording.replay import RecordingHeader, replay
 from swarm_consensus.core.recording.rounded import RoundingFilter
@@ -101,10 +102,18 @@ def _write(calls: list[Any]) -> None:
             journal.write(0, call)
 
 
+def _as_of_this_code(calls: list[Any]) -> list[Any]:
+    """Keep the corpus replayable after the source changes; an empty hash stands for other code."""
+    match calls:
+        case [[_, _, _, _, dict() as header], *_] if header.get('source') != '':
+            header.update(version=this_origin().version, source=this_origin().source)
+    return calls
+
+
 def run(data: bytes) -> None:
     """Replay a recording, and repair it."""
     try:
-        _write(msgspec.msgpack.decode(data, type=list))
+        _write(_as_of_this_code(msgspec.msgpack.decode(data, type=list)))
     except (msgspec.MsgspecError, ValueError, RecursionError):
         _new_file().write_bytes(data)
     try:
