@@ -115,6 +115,8 @@ class CatchingUp(RobotLogs):
     def _fall_behind(self) -> None:
         """Write all records while the late robot is down, then restart it to fetch them."""
         self.world.crash(LATE)
+        # If it was the leader, that election must not count as one of the catch-up.
+        self._wait('a leader', lambda: Role.LEADER in (self._look(WRITER)[0], self._look(OTHER)[0]))
         for number in range(0, self._count, 50):
             # Use random data so that compression has no effect.
             records = [NewRecord(self._contents.randbytes(RECORD_BYTES), EVENTS) for _ in range(50)]
