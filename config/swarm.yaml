@@ -409,9 +409,6 @@ consensus:
   # Set it if this robot was a member before and its storage is now empty, as after a disk
   # replacement. It then votes only after the swarm has readmitted it. Ignored if a log exists.
   #rejoin: false
-  # Newest format of messages and stored data that the swarm may use. 0: the newest that all robots
-  # support. 1: robots can be downgraded to release 0.1. Between 0 and 1000000.
-  #format_max: 0
   # Maximum number of voters, initially the first of `robots`. The others replicate the log and
   # replace lost voters. 0: all robots vote, and none is replaced. Must be the same on all robots.
   # Between 0 and 99.

@@ -2,7 +2,7 @@
 # (docs/wire.md).
 # All fields come from a peer and are validated before use.
 
-uint8 VERSION=1
+uint8 VERSION=2
 
 uint8 CLASS_ELECTION=0      # election and membership
 uint8 CLASS_LOG=1           # replicated log

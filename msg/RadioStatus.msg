@@ -7,7 +7,7 @@ uint64 incarnation
 uint64 sent_packets         # IP packets, counting every copy of a frame
 uint64 sent_bytes           # size of these packets, with all headers from IP upwards
 uint64 bytes_per_second     # the budget radio_bytes_per_second, which limits sent_bytes; 0: none
-bool direct                 # frames are sent only to their receivers, so a peer without a link is silent
-string[] legacy             # robots that prevent the swarm from using direct frames
+bool direct                 # always true
+string[] legacy             # always empty
 PeerLink[] links
 string problem              # why this robot makes no progress; empty: no problem is known

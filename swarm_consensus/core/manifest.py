@@ -115,10 +115,8 @@ class MessageKind:
     A peer message. Its number never changes its meaning (docs/wire.md).
 
     :param reference: its value class, imported when the first such message is sent or received.
-    :param format: format that introduced it; it is not sent until that format is active.
     :param named_only: whether only robots listed in swarm.yaml exchange it.
     :param log_guests: whether guests that were admitted to the log exchange it nevertheless.
-    :param any_time: whether it is sent even before its format is active.
     :param coalescing: a newer message replaces a queued one with the same receivers and equal
         values in these fields. A string names a function `(message, receivers)` that returns the
         value to compare, or None to keep both. None never replaces.
@@ -127,11 +125,9 @@ class MessageKind:
     number: int
     reference: str
     traffic_class: TrafficClass = TrafficClass.LOG
-    format: int = 1
     named_only: bool = False
     log_guests: bool = False
     coalescing: tuple[str, ...] | str | None = None
-    any_time: bool = False
 
 
 @dataclass(frozen=True)
@@ -141,12 +137,12 @@ class LogCommandKind:
 
     :param number: permanent number in the log and in snapshots, 16 or higher.
     :param reference: a subclass of `ReplicatedType`.
-    :param format: format that introduced it; it is not logged until that format is active.
+    :param format: only for commands older than format 35: an entry from before this one is skipped.
     """
 
     number: int
     reference: str
-    format: int
+    format: int = 1
 
 
 @dataclass(frozen=True)
@@ -263,7 +259,7 @@ class Manifest:
     :param name: name of its directory in `features/`.
     :param requires: features whose modules it may import.
     :param consensus_settings: parameters of consensus_node, as the fields of a `FeatureSettings`.
-    :param messages: numbers and formats of peer messages; `records` has those of records on disk.
+    :param messages: numbers of peer messages; `records` has those of records on disk.
     :param commands: log commands, with the `ReplicatedType` that they determine.
     :param runtime: its `Feature` classes: behaviour in the loop, requests, status and findings.
     :param part: its `NodePart`: services, topics and actions of consensus_node. A large one imports

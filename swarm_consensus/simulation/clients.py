@@ -303,7 +303,7 @@ class Clients:
             self._was_read(output.key, self._open.pop(output.key), output)
         elif isinstance(output, KeyValueResponse):
             if output.key < 0:
-                # The robot's own request, for its shared state or a format upgrade.
+                # The robot's own request, for its shared state.
                 return
             self._calls.hear(output)
         elif isinstance(output, RangeResponse):

@@ -117,7 +117,7 @@ def draw(seed: int, wifi: bool = False) -> Plan:
     absent = {'Changes' if damaged else 'Rots', 'Drifts' if leases else ''}
     absent.add('Rots' if copied else 'Rollbacks')
     return Plan(
-        configs=_draw_older(seed, configs),
+        configs=configs,
         clocks=tuple(1000 + random.randint(-spread, spread) for _ in robots),
         # Seeds with agreed subjects are shorter, as an epoch takes hundreds of frames. Seeds in
         # which robots first probe for their names are longer.
@@ -154,14 +154,6 @@ def _draw_failover(seed: int, common: RuntimeConfig) -> RuntimeConfig:
         election_ticks=election_ticks,
         replace_ns=common.replace_ns * election_ticks // common.election_ticks,
     )
-
-
-def _draw_older(seed: int, configs: tuple[RuntimeConfig, ...]) -> tuple[RuntimeConfig, ...]:
-    """In every eleventh seed, limit one robot to the last format without direct frames."""
-    if seed % 11 != 8:
-        return configs
-    older = Random(f'{seed}/older').choice(configs)
-    return tuple(replace(each, format_max=13) if each is older else each for each in configs)
 
 
 def _draw_shared(seed: int, common: RuntimeConfig) -> tuple[int, RuntimeConfig]:

@@ -25,7 +25,7 @@ from swarm_consensus.core.storage.memory import DiskCopy, MemoryDisk, SimulatedC
 from swarm_consensus.core.storage.recovery import open_recovering
 from swarm_consensus.core.transport.budget import wire_bytes
 from swarm_consensus.core.transport.codec import Codec
-from swarm_consensus.core.transport.frame import FORMAT_MARK, Frame, TrafficClass, direct_receiver
+from swarm_consensus.core.transport.frame import Frame, TrafficClass, direct_receiver
 from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.core.transport.marks import dscp_by_class
 from swarm_consensus.features.models.chunks import MemoryChunks
@@ -353,7 +353,7 @@ class World:
 
     def _is_spared(self, to: str, robot: str) -> bool:
         """Return whether delivery can be skipped because the frame is for another robot."""
-        return to not in ('', robot) and not self._overhear and to[0] != FORMAT_MARK
+        return to not in ('', robot) and not self._overhear
 
     def _deliver(self, host: Host, arrival: Input, time_ns: int) -> None:
         """Schedule an arrival for a time, or for the end of that time's slot."""

@@ -13,7 +13,7 @@ from swarm_consensus.core.health.finding_kinds import (
     NO_PROGRESS,
     NO_QUORUM,
     NO_SPARE_VOTER,
-    RELEASE_TOO_OLD,
+    RELEASE_DIFFERS,
     ROBOT_LIED,
 )
 from swarm_consensus.core.health.nodes import failed_detector_finding
@@ -36,7 +36,7 @@ _NO_ALARM = NO_QUORUM.code
 # A leader that has sent nothing to a robot for this long has no link to it.
 _LEADER_SILENCE_NS = 3 * SECOND
 # These are about the swarm, whichever robots report them.
-_COMMON = (ROBOT_LIED.code, RELEASE_TOO_OLD.code, NO_SPARE_VOTER.code)
+_COMMON = (ROBOT_LIED.code, RELEASE_DIFFERS.code, NO_SPARE_VOTER.code)
 
 
 def swarm_findings(

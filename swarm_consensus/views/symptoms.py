@@ -17,9 +17,7 @@ from swarm_consensus.core.health.finding_kinds import (
     NODE_SILENT,
     OTHER_GENERATION,
     RECOVERY_UNCONFIRMED,
-    RELEASE_TOO_OLD,
     SETTINGS_DIFFER,
-    SETTINGS_NOT_COMPARED,
     TASK_PROBLEM,
     TOPIC_NO_PUBLISHER,
     TOPIC_QOS,
@@ -75,8 +73,6 @@ def _explains(cause: Finding, other: Finding, symptoms: Mapping[str, Sequence[st
         return cause.text.partition(': ')[0] in other.text.replace(':', ' ').split()
     if (cause.code, other.code) == (SETTINGS_DIFFER.code, TASK_PROBLEM.code):
         return 'tasks_' in cause.text and 'by other settings' in other.text
-    if (cause.code, other.code) == (RELEASE_TOO_OLD.code, SETTINGS_NOT_COMPARED.code):
-        return set(other.robots) <= set(cause.text.replace(',', ' ').split())
     if (cause.code, other.code) == (WORKER_PAUSED.code, NODE_PROBLEM.code):
         return _is_same_refusal(other, cause)
     if (cause.code, other.code) == (TRANSFORM_MISSING.code, WORKER_PAUSED.code):

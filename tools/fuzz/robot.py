@@ -33,13 +33,7 @@ from swarm_consensus.core.subjects.messages import BeliefSeen, ProposeRequest
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.compression import Decompressor
 from swarm_consensus.core.transport.dealing import deal
-from swarm_consensus.core.transport.frame import (
-    DIRECT_BIT,
-    STATION_INCARNATION,
-    VERSION,
-    Frame,
-    FrameHeader,
-)
+from swarm_consensus.core.transport.frame import STATION_INCARNATION, VERSION, Frame, FrameHeader
 from swarm_consensus.core.transport.hashes import swarm_hash
 from swarm_consensus.core.transport.keyring import KeyHolder
 from swarm_consensus.core.transport.signing import Signer
@@ -205,7 +199,7 @@ class Member:
         self._sequence += 1
         boot = STATION_INCARNATION if sender == STATION else 1
         header = FrameHeader(
-            VERSION, traffic_class, swarm_hash(SWARM), sender, to, boot, DIRECT_BIT, self._sequence
+            VERSION, traffic_class, swarm_hash(SWARM), sender, to, boot, 1, self._sequence
         )
         signer = SIGNERS.get(sender) if self._signed else None
         return FrameArrived(header, batch, signer.sign(header, batch) if signer else b'')

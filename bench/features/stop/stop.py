@@ -60,12 +60,8 @@ class Fleet:
 
     def wait_until_ready(self) -> None:
         """Wait until all robots are driving and know that their peers support stops."""
-        from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
-
         for robot in self.robots.names:
-            self.robots[robot].wait_for_output(
-                f'all robots support format {NEWEST_FORMAT}', START_S
-            )
+            self.robots[robot].wait_for_output('in contact with a quorum', START_S)
             self.bases[robot].wait_for_output('moves', START_S)
         time.sleep(SETTLE_S)
 

@@ -173,7 +173,7 @@ class SettingsGroup(msgspec.Struct, frozen=True):
         """
         Return the settings for parameter values that `value_check` has accepted.
 
-        A missing parameter has its default, so recordings of earlier releases still replay.
+        A missing parameter has its default.
 
         :param prefix: precedes the parameter names in `values`, such as `subject.sign.`.
         :param derived: values of the fields marked `DERIVED`.

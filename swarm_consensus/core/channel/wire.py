@@ -35,8 +35,7 @@ class ChannelOffer(msgspec.Struct, frozen=True):
     :param client_secret: proves that the client could read the offer.
     :param robot_secret: proves that the socket is still that of the robot.
     :param services: the full ROS name of each service that the channel carries.
-    :param request_bytes_max: the robot closes the connection on a larger request. An offer without
-        this field is from a release that takes no large requests.
+    :param request_bytes_max: the robot closes the connection on a larger request.
     """
 
     address: Annotated[str, msgspec.Meta(pattern=r'\Aswarm_consensus/[0-9a-f]{32}\Z')]

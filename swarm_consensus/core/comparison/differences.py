@@ -50,10 +50,7 @@ def _setting_differences(
     profiles: Mapping[str, Profile], voters: Collection[str]
 ) -> Iterator[tuple[str, Finding]]:
     absent = {k: v for group in feature_groups().values() for k, v in group.content_absent.items()}
-    settings = {
-        robot: {**absent, **profile.implied_settings, **profile.settings}
-        for robot, profile in profiles.items()
-    }
+    settings = {robot: {**absent, **profile.settings} for robot, profile in profiles.items()}
     reference = _reference_value(settings, voters)
     usual = settings[reference]
     for robot, own in settings.items():

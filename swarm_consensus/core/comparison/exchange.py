@@ -1,7 +1,7 @@
 """
 Exchanges profiles with peers, so that a robot knows the policies of the voters and any difference.
 
-A profile holds for one boot. Its digest goes to the neighbours with each `KnownFormat`, and a robot
+A profile holds for one boot. Its digest goes to the neighbours now and then, and a robot
 asks the voters for theirs until it has those of their present boots. The profile itself travels
 only if its digest is new to the receiver.
 """
@@ -18,15 +18,14 @@ from swarm_consensus.core.decisions.electorate import Electorate
 from swarm_consensus.core.decisions.policy import Policies
 from swarm_consensus.core.decisions.tuning import tuned_keys
 from swarm_consensus.core.decisions.types import Level
-from swarm_consensus.core.health.finding_kinds import SETTINGS_NOT_COMPARED
+from swarm_consensus.core.health.finding_kinds import VERSIONS_DIFFER
 from swarm_consensus.core.raft.quorum import majority
 from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.features import NEVER, Feature, ticks_until
+from swarm_consensus.core.runtime.features import Feature, ticks_until
 from swarm_consensus.core.runtime.membership_service import MembershipService
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.runtime_types.profile import (
     PART_BYTES,
-    PROFILE_FORMAT,
     Profile,
     ProfileDigest,
     ProfilePart,
@@ -41,8 +40,11 @@ from swarm_consensus.core.transport.guard import Receipt
 # A question is repeated after a quarter of the time that it has been open, within these limits.
 RETRY_NS = 100 * MILLISECOND
 RETRY_NS_MAX = 5 * SECOND
-# A robot in range that has not answered for this long may run a release that cannot answer.
+# The level fused waits this long for the answer of a robot in range.
 ANSWER_NS = SECOND
+# The digest is repeated against loss. Peers that appear together share one announcement.
+ANNOUNCE_PERIOD_NS = 30 * SECOND
+ANNOUNCE_GAP_NS = SECOND // 2
 LEASE_KEY = 'clock_drift'
 
 
@@ -83,7 +85,6 @@ class ProfileExchange(Feature):
         self._members = core.members
         self._sender = core.sender
         self._coordinator = core.coordinator
-        self._formats = core.formats
         self._swim = swim
         policies = tuple(sorted(config.policies, key=lambda policy: policy.name))
         settings = dict(config.profile.settings)
@@ -101,16 +102,15 @@ class ProfileExchange(Feature):
         self._now_ns = core.boot.time_ns
         # The voters and the state of the membership for which no digest is missing.
         self._complete_for: tuple[tuple[str, ...], int] | None = None
-        self.dormant = core.formats.known < PROFILE_FORMAT
-        if not self.dormant:
-            core.coordinator.electorate = self.electorate
+        self._announce_ns = core.boot.time_ns
+        self._announce_from_ns = core.boot.time_ns
+        core.coordinator.electorate = self.electorate
 
     # -- messages ----------------------------------------------------------------------------------
 
-    def announce(self) -> None:
-        """Send this robot's digest to its neighbours."""
-        if not self.dormant:
-            self._sender.gossip_later(self._digest)
+    def on_new_peer(self, now_ns: int) -> None:
+        """Announce the digest early, because a peer has appeared or rebooted."""
+        self._announce_ns = min(self._announce_ns, max(now_ns, self._announce_from_ns))
 
     def receive(
         self,
@@ -120,8 +120,6 @@ class ProfileExchange(Feature):
         outputs: list[Output],
     ) -> None:
         """Process a peer's message."""
-        if self.dormant:
-            return
         robot = receipt.sender
         if isinstance(message, ProfileRequest):
             data = self._data[message.offset : message.offset + PART_BYTES]
@@ -213,8 +211,12 @@ class ProfileExchange(Feature):
     # -- timers ------------------------------------------------------------------------------------
 
     def on_tick(self, now_ns: int, outputs: list[Output]) -> None:
-        """Ask for the missing digests and profiles."""
+        """Announce this robot's digest, and ask for the missing digests and profiles."""
         self._now_ns = now_ns
+        if now_ns >= self._announce_ns:
+            self._announce_ns = now_ns + ANNOUNCE_PERIOD_NS
+            self._announce_from_ns = now_ns + ANNOUNCE_GAP_NS
+            self._sender.gossip_later(self._digest)
         voters = self._raft.membership.voters
         # Each new boot of a peer changes the membership.
         basis = (voters, self._swim.change_count)
@@ -234,7 +236,7 @@ class ProfileExchange(Feature):
             if peer.digest is not None:
                 continue
             self._complete_for = None
-            if robot not in alive or self._is_older_release(robot, peer):
+            if robot not in alive:
                 peer.since_ns = now_ns
                 peer.ask_ns = now_ns
                 continue
@@ -259,9 +261,9 @@ class ProfileExchange(Feature):
                 self._fetching.pop(robot, None)
 
     def ticks_until_due(self, now_ns: int) -> int:
-        """Return the number of ticks, at least 1, until a question is due."""
-        due_ns = self._due_ns
-        return NEVER if due_ns is None else ticks_until(due_ns, now_ns, self._config.tick_ns)
+        """Return the number of ticks, at least 1, until a message is due."""
+        due_ns = self._announce_ns if self._due_ns is None else min(self._announce_ns, self._due_ns)
+        return ticks_until(due_ns, now_ns, self._config.tick_ns)
 
     # -- results -----------------------------------------------------------------------------------
 
@@ -283,13 +285,11 @@ class ProfileExchange(Feature):
             # for it, and takes the last policies that it had.
             if peer.policies is not None and (fused or robot in alive):
                 known[peer.policies] += 1
-            elif self._is_older_release(robot, peer):
-                silent += 1
             elif fused and peer.former is not None:
                 known[peer.former] += 1
             elif self._is_in_range(robot, now_ns) and now_ns - peer.since_ns < ANSWER_NS:
                 pending += 1
-            elif fused or (robot in alive and self._may_be_older_release(robot, peer, now_ns)):
+            elif fused:
                 silent += 1
         same = known.pop(self._policies, 0)
         unknown = len(voters) - same - known.total() - silent
@@ -312,42 +312,15 @@ class ProfileExchange(Feature):
     def _is_in_range(self, robot: str, now_ns: int) -> bool:
         return 0 <= self._members.silence(robot, now_ns)[0] <= self._config.peer_timeout_ns
 
-    def _is_older_release(self, robot: str, peer: _Peer) -> bool:
-        """Return whether a peer has shown that it sends no profile."""
-        if peer.digest is not None:
-            return False
-        announced = self._formats.announced_by(robot, peer.boot)
-        return 0 < announced < PROFILE_FORMAT or robot in self._members.legacy_robots
-
-    def _may_be_older_release(self, robot: str, peer: _Peer, now_ns: int) -> bool:
-        """Return whether the only explanation of a peer's silence may be a lost `KnownFormat`."""
-        return (
-            now_ns - peer.since_ns >= ANSWER_NS
-            and peer.digest is None
-            and not self._formats.allows(PROFILE_FORMAT)
-            and not self._formats.announced_by(robot, peer.boot)
-        )
-
     def status(self) -> dict[str, Any]:
-        """Return the differences among the live robots, and the robots that are not compared."""
-        if self.dormant:
-            text = f'`format_max` is below {PROFILE_FORMAT}, so this robot compares no settings'
-            return {'findings': (SETTINGS_NOT_COMPARED.finding(text, 'leave it out'),)}
+        """Return the differences among the live robots, and the unreadable profiles."""
         own = self._config.robot
         now_ns = self._now_ns
         peers = {r: self._peer_state(r, now_ns) for r in self._members.alive(now_ns) if r != own}
         findings = []
-        unknown = [
-            robot
-            for robot, peer in peers.items()
-            # A robot that lacks the format in force has a finding of its own.
-            if peer.unreadable
-            or (self._is_older_release(robot, peer) and robot not in self._formats.behind)
-        ]
-        if unknown:
-            text = f'the settings, models and version of {listed(unknown)} are not compared'
-            fix = f'run the same release on all robots, with no `format_max` below {PROFILE_FORMAT}'
-            findings.append(SETTINGS_NOT_COMPARED.finding(text, fix))
+        if unreadable := [robot for robot, peer in peers.items() if peer.unreadable]:
+            text = f'this version cannot read the settings of {listed(unreadable)}'
+            findings.append(VERSIONS_DIFFER.finding(text, 'update all robots to the same release'))
         profiles = {robot: peer.profile for robot, peer in peers.items() if peer.profile}
         if any(profile is not self._profile for profile in profiles.values()):
             # Imported late, because most swarms have no difference.

@@ -24,7 +24,7 @@ class Electorate:
     :param needed: size of a majority.
     :param same: number of voters that have the policies of this robot.
     :param others: all other known policies, each with its number of voters.
-    :param silent: number of voters that cannot tell their policies, such as older releases.
+    :param silent: number of voters that have not told their policies, and are not waited for.
     :param unknown: number of voters whose policies are unknown for now.
     :param pending: whether one of the `unknown` is about to answer.
     """

@@ -77,11 +77,6 @@ class Policy:
         """Return whether sensors can decide the subject, and not only proposals."""
         return bool(self.labels or self.numbers)
 
-    @property
-    def needs_live_format(self) -> bool:
-        """Return whether a robot without LIVE_FORMAT cannot have this policy."""
-        return bool(self.numbers) or self.fusion == ANY
-
     def is_valid_row(self, row: Sequence[float]) -> bool:
         """Return whether the log-likelihoods, or the measurement, of some evidence are valid."""
         if self.numbers:

@@ -9,10 +9,6 @@ from swarm_consensus.core.base.bounds import SIGNED
 from swarm_consensus.core.base.values import value
 
 ANY_REVISION = -1
-# The format that adds summaries of beliefs, reports of support, and forgetting (`keep`).
-LIVE_FORMAT = 29
-# From this format on, robots pass on the evidence of others, and answer delay probes.
-GATHER_FORMAT = 31
 
 
 class Level(IntEnum):

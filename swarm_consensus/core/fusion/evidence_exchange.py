@@ -137,7 +137,7 @@ class EvidenceExchange(Feature):
             for policy in config.policies
         )
         self._relay = Relay(
-            relay_config(config, incarnation, is_paced=core.behaviour.paces_evidence),
+            relay_config(config, incarnation),
             random,
             self._admit_item,
             self._signer.verify,
@@ -425,7 +425,7 @@ class EvidenceExchange(Feature):
         return RobustFusion(*self._fusion_arguments)
 
 
-def relay_config(config: RuntimeConfig, incarnation: int, *, is_paced: bool) -> RelayConfig:
+def relay_config(config: RuntimeConfig, incarnation: int) -> RelayConfig:
     """Return the settings of the relay."""
     near_ticks = max(1, config.peer_timeout_ns // config.tick_ns)
     return RelayConfig(
@@ -441,5 +441,5 @@ def relay_config(config: RuntimeConfig, incarnation: int, *, is_paced: bool) -> 
         relay_ticks=ticks(config, config.belief_resend_ns),
         topics_max=config.subjects_open_max,
         batch_bytes_max=config.frame_bytes_max // BATCH_SHARE,
-        copied_bytes_max=REPAIR_BURST_BYTES_MAX if is_paced else 0,
+        copied_bytes_max=REPAIR_BURST_BYTES_MAX,
     )

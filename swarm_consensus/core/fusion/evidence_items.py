@@ -37,7 +37,7 @@ class Evidence:
 
 @value
 class SummaryEvidence:
-    """Like `Evidence`, with a summary of the log-likelihoods; since LIVE_FORMAT."""
+    """Like `Evidence`, with a summary of the log-likelihoods."""
 
     labels_hash: int
     summary: BeliefSummary

@@ -48,9 +48,7 @@ class EvidenceReceivers:
             large and core.config.robot not in core.raft.membership.voters
         )
         self.gathers = (
-            core.behaviour.paces_evidence
-            and self._relay.for_voters is not None
-            and overlay.channel_robots >= GATHER_ROBOTS_MIN
+            self._relay.for_voters is not None and overlay.channel_robots >= GATHER_ROBOTS_MIN
         )
         # One lost packet of a gatherer holds most of a table, and such packets are few.
         core.sender.links.repairs_beliefs = self.gathers and core.sender.links.is_very_lossy

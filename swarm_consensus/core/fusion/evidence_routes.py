@@ -42,7 +42,6 @@ class EvidenceRoutes:
         self._pace = pace
         self._receivers = receivers
         self._own_items = own_items
-        self._is_paced = core.behaviour.paces_evidence
         self._unsent_hello: Hello | None = None
         # The tick of the next request, by subject.
         self._pulls: dict[str, int] = {}
@@ -64,9 +63,8 @@ class EvidenceRoutes:
     def _send_hello(self, hello: Hello, key: str, now_ns: int) -> None:
         sender = self._sender
         overlay = sender.overlay
-        is_paced = self._is_paced and overlay.large
         if self._receivers.needs_range:
-            if is_paced:
+            if overlay.large:
                 self._unsent_hello = hello
             else:
                 sender.offer(hello, (), key)
@@ -78,7 +76,7 @@ class EvidenceRoutes:
             self._receivers.gathers or not overlay.audience or self._pace.repairs.scale < 1.0
         )
         is_worthwhile = not self._receivers.gathers or sender.links.is_very_lossy
-        if not (is_paced and is_costly):
+        if not (overlay.large and is_costly):
             (sender.gossip if has_changed else sender.gossip_later)(hello, key)
         elif is_worthwhile and self._pace.repairs.is_open(now_ns):
             sender.gossip(hello, key)

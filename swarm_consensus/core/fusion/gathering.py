@@ -20,7 +20,7 @@ from dataclasses import dataclass, field
 
 from swarm_consensus.core.base.airtime import PAYLOAD_BYTES, airtime_ns
 from swarm_consensus.core.base.units import MILLISECOND
-from swarm_consensus.core.decisions.types import GATHER_FORMAT, Level
+from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.core.fusion.pace import EvidencePace
 from swarm_consensus.core.fusion.protocol.messages import Gathered, Items, RelayItem
 from swarm_consensus.core.fusion.protocol.relay import Relay
@@ -117,10 +117,9 @@ class Gatherer:
         if not leader or not core.raft.has_quorum:
             return ''
         if leader == self._robot:
-            return leader if core.formats.known >= GATHER_FORMAT else ''
+            return leader
         is_heard = 0 <= core.members.silence(leader, now_ns)[0] <= self._silent_ns
-        is_able = core.formats.is_known_to(leader, GATHER_FORMAT, core.members)
-        return leader if is_heard and is_able else ''
+        return leader if is_heard else ''
 
     def on_volunteer(self, robot: str, now_ns: int) -> None:
         """Record that a robot passes items on although it does not lead."""
@@ -208,8 +207,8 @@ class Gatherer:
         items = queue.take_packet(self._relay)
         if not items:
             return
-        if core.raft.leader == self._robot or not core.formats.allows(GATHER_FORMAT):
-            core.sender.offer(Items(items), urgent=core.raft.leader == self._robot)
+        if core.raft.leader == self._robot:
+            core.sender.offer(Items(items), urgent=True)
         else:
             core.sender.offer(Gathered(items))
             self.on_volunteer(self._robot, now_ns)

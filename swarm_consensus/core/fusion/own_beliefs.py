@@ -215,7 +215,7 @@ class OwnBeliefs:
     def _choose_summary_or_whole(self, policy: Policy, now_ns: int, *, is_first: bool) -> _Form:
         coordinator = self._coordinator
         # Averaging sends sums at its own pace.
-        if policy.gossip is Gossip.AVERAGING or not coordinator.peers_keep_tables():
+        if policy.gossip is Gossip.AVERAGING:
             return _Form.ALWAYS_WHOLE
         has_summary = len(policy.labels) > WHOLE_LABELS_MAX and _is_pooled(policy)
         if (

@@ -9,7 +9,6 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from swarm_consensus.core.base.airtime import PAYLOAD_BYTES, airtime_ns, packed_airtime_ns
-from swarm_consensus.core.decisions.types import GATHER_FORMAT
 from swarm_consensus.core.fusion.evidence_receivers import EvidenceReceivers
 from swarm_consensus.core.fusion.gathering import Gatherer
 from swarm_consensus.core.fusion.pace import EvidencePace
@@ -99,10 +98,7 @@ class OwnItems:
         """Queue a new item."""
         if self._needs_repeats(item.topic):
             self._plan_repeats(item.topic)
-        if self._core.behaviour.paces_evidence:
-            self._queue(item.topic, now_ns)
-        else:
-            self._send(item, _Packet(), now_ns, can_wait=False)
+        self._queue(item.topic, now_ns)
 
     def mark_routine_renewal(self, topic: str, *, is_routine: bool) -> None:
         """Record whether this robot's new item is a renewal that another will soon follow."""
@@ -241,12 +237,11 @@ class OwnItems:
             self._receivers.gathering_leader if is_for_voters else self._receivers.gathering_robot
         )
         if not gatherer and self._receivers.gathers and not is_for_voters:
-            if self._core.formats.allows(GATHER_FORMAT):
-                if now_ns < (at_ns := self._gatherer.volunteer_at_ns(now_ns)):
-                    self.turn_ns = at_ns
-                    return False
-                gatherer = self._robot
-                is_repeat = False
+            if now_ns < (at_ns := self._gatherer.volunteer_at_ns(now_ns)):
+                self.turn_ns = at_ns
+                return False
+            gatherer = self._robot
+            is_repeat = False
         if not gatherer:
             packet.add(item, self._send_directly(item, is_for_voters=is_for_voters))
             return True

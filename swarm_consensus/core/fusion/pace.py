@@ -19,7 +19,6 @@ from collections.abc import Iterator
 from swarm_consensus.core.base.airtime import room_factor
 from swarm_consensus.core.base.airtime_allowance import AirtimeAllowance
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.decisions.types import GATHER_FORMAT
 from swarm_consensus.core.fusion.protocol.messages import DelayProbe
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.health.finding_kinds import EVIDENCE_PACED
@@ -75,7 +74,6 @@ class EvidencePace:
 
     def __init__(self, core: Core) -> None:
         self._core = core
-        self._is_enabled = core.behaviour.paces_evidence
         now_ns = core.boot.time_ns
         self.own = AirtimeAllowance(now_ns)
         self.repairs = AirtimeAllowance(now_ns)
@@ -101,8 +99,6 @@ class EvidencePace:
 
     def step(self, now_ns: int) -> None:
         """Follow the size of the swarm, and probe the channel while this robot sends much."""
-        if not self._is_enabled:
-            return
         robots = self._core.sender.overlay.channel_robots
         if robots != self._robots:
             self._robots = robots
@@ -153,15 +149,11 @@ class EvidencePace:
             self._core.sender.offer(DelayProbe(self._probe_number, is_reply=False), (peer,))
 
     def _peers_to_probe(self, now_ns: int) -> list[str]:
-        """Return the robots in range that reply; neighbours if possible, as their links exist."""
+        """Return the robots in range; neighbours if possible, as their links exist."""
         core = self._core
         heard = core.members.heard_since(now_ns - core.config.peer_timeout_ns)
-        able = [
-            robot
-            for robot, _, _ in heard
-            if core.formats.is_known_to(robot, GATHER_FORMAT, core.members)
-        ]
-        return [robot for robot in core.sender.overlay.ring if robot in able] or able
+        in_range = [robot for robot, _, _ in heard]
+        return [robot for robot in core.sender.overlay.ring if robot in in_range] or in_range
 
     def on_probe(self, sender: str, probe: DelayProbe, now_ns: int) -> None:
         """Echo a peer's probe, or measure the queue by the reply to one of this robot."""

@@ -14,11 +14,10 @@ from swarm_consensus.core.base.airtime import PAYLOAD_BYTES, airtime_ns
 from swarm_consensus.core.decisions.contest import CONFIDENCE_TOLERANCE, Contest
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.timers import SubjectTimers
-from swarm_consensus.core.decisions.types import LIVE_FORMAT, Level
+from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.core.fusion.own_beliefs import RENEWAL_NS_MIN, RENEWALS_PER_LIFE
 from swarm_consensus.core.fusion.pace import EvidencePace
 from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.formats import known_format
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.subjects.support import Support
 from swarm_consensus.core.subjects.support_report import ReportedSupport, SupportReport
@@ -43,7 +42,6 @@ class SupportReports:
         self._core = core
         self._pace = pace
         self._coordinator = core.coordinator
-        self._is_enabled = known_format(core.config) >= LIVE_FORMAT
         self._reported: dict[str, _Reported] = {}
         self._timers = SubjectTimers()
         # The leader's contest of each subject that is open here.
@@ -100,7 +98,7 @@ class SupportReports:
         """Send the reports that are due, after these subjects were judged."""
         core = self._core
         leads = core.raft.leader == core.config.robot
-        if not (leads and core.sender.overlay.large and self._is_enabled):
+        if not (leads and core.sender.overlay.large):
             self._timers.take_due(now_ns)
             return
         for subject in judged:

@@ -33,7 +33,7 @@ class Severity(StrEnum):
 @dataclass(frozen=True, slots=True)
 class Finding:
     """
-    One problem. `FindingKind.finding` creates it; one from another release may have any code.
+    One problem. `FindingKind.finding` creates it; one from another version may have any code.
 
     :param code: its kind, such as `no-quorum`. It never changes, since scripts and alerts use it.
     :param text: what is wrong, in one line.
@@ -50,7 +50,7 @@ class Finding:
     fix: str = ''
     severity: Severity = Severity.WARNING
     robots: tuple[str, ...] = ()
-    # Recordings compare the repr with that of earlier releases.
+    # A recording compares the repr of outputs, which the fields above identify.
     shared: bool = field(default=False, repr=False)
     event: int = field(default=0, repr=False)
     about: str = field(default='', repr=False)

@@ -144,18 +144,6 @@ SNAPSHOT_FAILED = FindingKind(
     meaning='no snapshot could be taken, so the log grows',
     fix='free disk space, or make the state smaller',
 )
-KEEP_NOT_IN_FORCE = FindingKind(
-    'keep-not-in-force',
-    FindingGroup.SWARM,
-    meaning="instances are due, but the swarm's format cannot forget them",
-    fix='update and start all robots, with no `format_max` below 29',
-)
-SUBJECT_NEEDS_UPDATE = FindingKind(
-    'subject-needs-update',
-    FindingGroup.SWARM,
-    meaning='a subject with `numbers` or `fusion: any` decides nothing beside an older release',
-    fix='update all robots, with no `format_max` below 29',
-)
 TASK_PROBLEM = FindingKind('task-problem', FindingGroup.SWARM, meaning='tasks cannot be assigned')
 KEY_PROBLEM = FindingKind(
     'key-problem', FindingGroup.SWARM, meaning='a change of keys may not be in effect'
@@ -185,17 +173,11 @@ VERSIONS_DIFFER = FindingKind(
     meaning='a robot runs another version or commit',
     fix='[upgrade it](upgrading.md)',
 )
-SETTINGS_NOT_COMPARED = FindingKind(
-    'settings-not-compared',
+RELEASE_DIFFERS = FindingKind(
+    'release-differs',
     FindingGroup.SETTINGS,
-    meaning="a robot's release is too old to report its settings",
-    fix='upgrade it, and remove `format_max`',
-)
-RELEASE_TOO_OLD = FindingKind(
-    'release-too-old',
-    FindingGroup.SETTINGS,
-    meaning="a robot's release or `format_max` is below the swarm's format",
-    fix='upgrade it',
+    meaning='a robot or station runs a release with another wire version, and is ignored',
+    fix='[stop all, update all, start all](upgrading.md)',
 )
 
 DISK_FULL = FindingKind(

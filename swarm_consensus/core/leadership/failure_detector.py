@@ -25,7 +25,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.membership.messages import PROBE_KEY, RESYNC_FORMAT, Resync
+from swarm_consensus.core.membership.messages import PROBE_KEY, Resync
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import NEVER, Feature, ticks_until
 from swarm_consensus.core.runtime_types.events import Output
@@ -66,7 +66,6 @@ class LeaderFailureDetector(Feature):
         self._overdue_ns = self._heartbeat_ns + config.tick_ns // 2
         self._election_ns = config.election_ticks * config.tick_ns
         self._is_adaptive = config.has_adaptive_failover
-        self.dormant = not core.behaviour.elects_early
         self._outage: _Outage | None = None
         # The longest delay of a heartbeat, by the number of the period of MEMORY_NS.
         self._delays_ns: dict[int, int] = {}
@@ -110,7 +109,7 @@ class LeaderFailureDetector(Feature):
     def _probe(self, outage: _Outage, now_ns: int) -> None:
         core = self._core
         # On a congested channel a silence proves little, and an election would add to the load.
-        if core.state.format < RESYNC_FORMAT or not core.sender.links.repair.is_allowed(now_ns):
+        if not core.sender.links.repair.is_allowed(now_ns):
             return
         if outage.probes >= self._probes_needed(outage.leader, now_ns):
             self._raft.suspect_leader(has_left=False)

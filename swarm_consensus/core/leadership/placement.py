@@ -20,12 +20,7 @@ from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.health.finding_kinds import SLOW_LEADER
 from swarm_consensus.core.leadership.round_trips import ROUND_NS, SURVEY_NS, MajorityRoundTrips
-from swarm_consensus.core.membership.messages import (
-    PLACEMENT_FORMAT,
-    LeaderChosen,
-    VoterPing,
-    VoterPong,
-)
+from swarm_consensus.core.membership.messages import LeaderChosen, VoterPing, VoterPong
 from swarm_consensus.core.raft.quorum import majority
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import NEVER, Feature, ticks_until
@@ -194,7 +189,7 @@ class LeaderPlacement(Feature):
         elif tenure.survey is not None:
             if now_ns - tenure.survey.began_ns >= SURVEY_NS:
                 self._end_survey(tenure, tenure.survey, now_ns)
-        elif now_ns >= tenure.check_ns and self._core.formats.allows(PLACEMENT_FORMAT):
+        elif now_ns >= tenure.check_ns:
             tenure.check_ns = now_ns + CHECK_NS
             self._check_links(tenure, now_ns)
 

@@ -8,6 +8,7 @@ from random import Random
 from typing import Any
 
 from swarm_consensus.core.comparison.exchange import ProfileExchange
+from swarm_consensus.core.comparison.releases import OtherReleases
 from swarm_consensus.core.decisions.belief_flow import BeliefFlow
 from swarm_consensus.core.fusion.evidence_exchange import EvidenceExchange
 from swarm_consensus.core.leadership.failure_detector import LeaderFailureDetector
@@ -106,12 +107,13 @@ def build_robot(config: RuntimeConfig, options: BootOptions) -> tuple[Core, Loop
     features.add(SUBJECTS_ORDER, subjects, evidence)
 
     profiles = ProfileExchange(core, swim)
+    releases = OtherReleases(config.swarm, base.guard.signed_by_member)
     voter_changes = VoterChanges(core)
     placement = LeaderPlacement(core)
     transfers = LeadershipTransfers(core, placement.on_chosen)
     roaming = Roaming(core, evidence, agreed)
     usual_voters = UsualVoters(core, features.with_hook('put_reserved'))
-    features.add(MEMBERSHIP_ORDER, profiles, voter_changes, transfers, roaming)
+    features.add(MEMBERSHIP_ORDER, profiles, releases, voter_changes, transfers, roaming)
     departures = Departures(core, features.with_hook('robots_out_of_service'))
     features.add(MEMBERSHIP_ORDER, departures, QuorumAdvice(core), usual_voters)
     detector = LeaderFailureDetector(core, may_hold_lease=profiles.may_differ_in_leases)
@@ -148,6 +150,8 @@ def build_robot(config: RuntimeConfig, options: BootOptions) -> tuple[Core, Loop
         reach=reach,
         roaming=roaming,
         admission=admission,
+        profiles=profiles,
+        releases=releases,
     )
     handlers = _input_handlers(core, evidence, reporter, receiver)
     return core, LoopParts(
@@ -161,7 +165,7 @@ def build_robot(config: RuntimeConfig, options: BootOptions) -> tuple[Core, Loop
         request_dispatcher=RequestDispatcher(handlers, features, admission, core.members),
         boot_history=history,
         swim=swim,
-        announcer=Announcer(core, agreed, profiles),
+        announcer=Announcer(core, agreed),
         evidence=evidence,
         subjects=subjects,
         raft_driver=raft_driver,
@@ -189,11 +193,10 @@ def _build_swim(core: Core, base: CoreBuilder) -> MembershipService:
 
 def _build_evidence_exchange(core: Core) -> EvidenceExchange:
     evidence = EvidenceExchange(core, swarm=core.boot.swarm, signer=core.credentials.signer)
-    if core.behaviour.tracks_absences:
-        core.coordinator.subjects.absences.start_tracking(
-            silence_ns=evidence.present.silence_ns,
-            incarnation=lambda robot: core.members.silence(robot, 0)[1],
-        )
+    core.coordinator.subjects.absences.start_tracking(
+        silence_ns=evidence.present.silence_ns,
+        incarnation=lambda robot: core.members.silence(robot, 0)[1],
+    )
     return evidence
 
 

@@ -8,9 +8,7 @@ from dataclasses import dataclass, fields
 from random import Random
 from typing import TYPE_CHECKING, Any
 
-from swarm_consensus.core.base.behaviour import CURRENT, Behaviour
 from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record, has_generation
-from swarm_consensus.core.decisions.types import LIVE_FORMAT
 from swarm_consensus.core.loop.disk_wait import WatchedStorage
 from swarm_consensus.core.loop.log_applier import LogDecoder
 from swarm_consensus.core.loop.state_limits import StateLimits
@@ -22,7 +20,6 @@ from swarm_consensus.core.raft.entry import Restored
 from swarm_consensus.core.raft.raft import Raft
 from swarm_consensus.core.raft.state import RaftHost
 from swarm_consensus.core.runtime.core import BootInfo, Core, RobotCredentials
-from swarm_consensus.core.runtime.formats import NEWEST_FORMAT, Formats, known_format
 from swarm_consensus.core.runtime.lease_clock import LeaseClock
 from swarm_consensus.core.runtime.log_writer import DISK_FULL, LogWriter
 from swarm_consensus.core.runtime.ports import Clock, Transport
@@ -40,12 +37,7 @@ from swarm_consensus.core.storage.port import Storage
 from swarm_consensus.core.subjects.coordinator import DecisionCoordinator
 from swarm_consensus.core.transport.allowances import Allowances
 from swarm_consensus.core.transport.codec import Codec
-from swarm_consensus.core.transport.frame import (
-    DIRECT_BIT,
-    DIRECT_FORMAT,
-    FrameCounters,
-    TrafficClass,
-)
+from swarm_consensus.core.transport.frame import FrameCounters, TrafficClass
 from swarm_consensus.core.transport.guard import Guard
 from swarm_consensus.core.transport.hashes import swarm_hash
 
@@ -74,7 +66,6 @@ class BootOptions:
     :param keyring: the keyring to keep up to date; by default a new one from `keys`.
     :param codec: codec for the message batches in frames.
     :param commands: codec for the commands in the log.
-    :param behaviour: a replay passes that of the recorded release.
     :param arguments: arguments for features, as their manifests declare them.
     """
 
@@ -91,7 +82,6 @@ class BootOptions:
     keyring: Keyring | None = None
     codec: Codec[Any] = MESSAGES
     commands: Codec[AnyCommand] = COMMANDS
-    behaviour: Behaviour = CURRENT
     arguments: Mapping[str, Any]
 
     @classmethod
@@ -116,14 +106,11 @@ class CoreBuilder:
         now_ns = options.clock.now_ns()
         self._config = config
         self._options = options
-        self._behaviour = options.behaviour.limited_to(known_format(config))
         self._generation = _load_generation(options.records)
         self._credentials = _load_credentials(options)
         self._dropped: Counter[str] = Counter()
         self.disk = WatchedStorage(options.storage)
         self.nonce = options.random.getrandbits(63)
-        if known_format(config) >= DIRECT_FORMAT:
-            self.nonce |= DIRECT_BIT
 
         self.restored = initialize_log(config, self.disk, options.incarnation, options.restored)
         if self._generation is not None:
@@ -134,7 +121,6 @@ class CoreBuilder:
         if snapshot is not None and snapshot.mark.index:
             restore_state(self._state, snapshot.data)
 
-        self._formats = Formats(config, self._state, now_ns)
         self.decoder = LogDecoder(self._state, options.commands, self._dropped)
         state_bytes = 0 if snapshot is None else len(snapshot.data)
         self.limits = StateLimits(self._state, options.commands, state_bytes)
@@ -145,28 +131,18 @@ class CoreBuilder:
         """Return the core, and the part that knows whether the log admits this robot."""
         config = self._config
         state = self._state
-        formats = self._formats
         members = self._build_peer_tracker()
         sender = self._build_sender(members)
         raft = self._build_raft(sender)
         log_writer = LogWriter(self.disk)
         log_members = LogMembers(config, raft)
-        admission = Admission(
-            config,
-            raft,
-            members,
-            log_members,
-            names_missing_links=self._behaviour.names_missing_links,
-        )
+        admission = Admission(config, raft, members, log_members)
         request_ids = RequestIds(config.robot, self._boot.incarnation)
 
         def refusal_reason() -> str:
             if reason := log_members.guest_reason or admission.exclusion_reason:
                 return reason
             return DISK_FULL if log_writer.paused_by_full_disk else sender.overload_reason(_LOG)
-
-        def peers_keep_tables() -> bool:
-            return formats.is_known_to_all(LIVE_FORMAT, members, sender.now_ns)
 
         proposals = Proposals(
             config,
@@ -175,19 +151,10 @@ class CoreBuilder:
             request_ids,
             refusal_reason=refusal_reason,
             commands=self._options.commands,
-            admits_repeats=self._behaviour.admits_repeated_requests,
         )
-        coordinator = DecisionCoordinator(
-            config,
-            state,
-            request_ids,
-            dropped=self._dropped,
-            peers_keep_tables=peers_keep_tables,
-            has_paced_tables=self._behaviour.paces_evidence,
-        )
+        coordinator = DecisionCoordinator(config, state, request_ids, dropped=self._dropped)
         core = Core(
             config=config,
-            behaviour=self._behaviour,
             boot=self._boot,
             credentials=self._credentials,
             arguments=self._options.arguments,
@@ -196,7 +163,6 @@ class CoreBuilder:
             raft=raft,
             log_writer=log_writer,
             state=state,
-            formats=formats,
             members=members,
             log_members=log_members,
             sender=sender,
@@ -221,7 +187,7 @@ class CoreBuilder:
         return BootInfo(
             swarm=swarm_hash(self._config.swarm) ^ generation_mark,
             incarnation=options.incarnation,
-            nonce=self.nonce & ~DIRECT_BIT,
+            nonce=self.nonce,
             time_ns=now_ns,
             records=options.records,
             records_lost=records_lost,
@@ -230,7 +196,6 @@ class CoreBuilder:
 
     def _build_guard(self) -> Guard[object]:
         config = self._config
-        behaviour = self._behaviour
         is_fenced = self._generation is not None and self._generation.apart
         return Guard(
             robot=config.robot,
@@ -242,9 +207,8 @@ class CoreBuilder:
             verifier=self._credentials.verifier,
             counters=FrameCounters(),
             guests_max=config.members_max if config.open_membership else 0,
-            format_max=behaviour.newest_format or NEWEST_FORMAT,
-            macs=self._credentials.macs if behaviour.checks_macs else None,
-            allowances=self.allowances if behaviour.limits_senders else None,
+            macs=self._credentials.macs,
+            allowances=self.allowances,
             stations=bool(self._options.arguments.get('stations')),
             station_swarm=swarm_hash(config.swarm),
         )
@@ -273,10 +237,8 @@ class CoreBuilder:
             transport=self._options.transport,
             peers=members,
             dropped=self._dropped,
-            formats=self._formats,
             applied=lambda: state.index,
             now_ns=self._boot.time_ns,
-            behaviour=self._behaviour,
         )
 
     def _build_raft(self, sender: Sender) -> Raft:

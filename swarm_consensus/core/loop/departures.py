@@ -11,12 +11,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.membership.messages import (
-    VOTES_FORMAT,
-    DepartureRequest,
-    DepartureResponse,
-    Leaving,
-)
+from swarm_consensus.core.membership.messages import DepartureRequest, DepartureResponse, Leaving
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import NEVER, Feature
 from swarm_consensus.core.runtime.findings import first_seen
@@ -42,8 +37,7 @@ class Departures(Feature):
 
     def __init__(self, core: Core, controls: Sequence[Feature]) -> None:
         self._core = core
-        self._controls = controls if core.behaviour.moves_idle_votes else ()
-        self._formats = core.formats
+        self._controls = controls
         # When each robot has last announced that it leaves.
         self._announced_ns: dict[str, int] = {}
         # On the leader: since when it has known of each voter that leaves.
@@ -57,8 +51,7 @@ class Departures(Feature):
     def handle(self, request: DepartureRequest, now_ns: int, outputs: list[Output]) -> None:
         """Begin the departure; a `DepartureResponse` follows."""
         core = self._core
-        is_possible = core.raft.has_quorum and self._formats.allows(VOTES_FORMAT)
-        if is_possible and core.config.voters_max and self._has_spare_members:
+        if core.raft.has_quorum and core.config.voters_max and self._has_spare_members:
             self._deadline_ns = now_ns + HANDOVER_NS
             self._continue_departure(self._deadline_ns, now_ns, outputs)
         else:
@@ -79,7 +72,7 @@ class Departures(Feature):
         core = self._core
         if self._deadline_ns is not None:
             self._continue_departure(self._deadline_ns, now_ns, outputs)
-        if core.raft.leader != core.config.robot or not core.behaviour.replaces_departing_voters:
+        if core.raft.leader != core.config.robot:
             return
         voters = set(core.raft.membership.voters)
         announced = self._announced_departures(now_ns)

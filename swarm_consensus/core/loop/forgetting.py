@@ -16,9 +16,7 @@ from swarm_consensus.core.base.bounds import COMMAND_OVERHEAD_BYTES
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decisions.electorate import Electorate
 from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.types import LIVE_FORMAT, Level
-from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.health.finding_kinds import KEEP_NOT_IN_FORCE
+from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.core.loop.idle_instances import IdleInstances, KeptInstance
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import Feature, ticks_until
@@ -59,7 +57,6 @@ class Forgetting(Feature):
         self._notices: deque[tuple[int, int, dict[str, ForgetRow]]] = deque()
         self._read_index = 0
         self._round_ns = core.boot.time_ns
-        self._waits_for_format = False
         self.dormant = not periods_ns and self._instances.is_empty
         if not self.dormant:
             core.coordinator.on_seen = self._on_evidence
@@ -73,10 +70,6 @@ class Forgetting(Feature):
             return
         self._round_ns = now_ns + ROUND_NS
         due = self._take_due_instances(now_ns)
-        if self._core.state.format < LIVE_FORMAT:
-            self._waits_for_format |= bool(due)
-            return
-        self._waits_for_format = False
         while self._notices and self._notices[0][0] <= now_ns:
             _, term, rows = self._notices.popleft()
             if term == self._core.raft.term:
@@ -88,15 +81,6 @@ class Forgetting(Feature):
     def ticks_until_due(self, now_ns: int) -> int:
         """Return the number of ticks, at least 1, until the next round."""
         return ticks_until(self._round_ns, now_ns, self._core.config.tick_ns)
-
-    def findings(self, now_ns: int) -> Iterable[Finding]:
-        """Report that instances are due which the format in force cannot forget."""
-        if self._waits_for_format:
-            yield KEEP_NOT_IN_FORCE.finding(
-                text=f'`keep` forgets no committed decision while the swarm uses format '
-                f'{self._core.state.format}',
-                fix=f'update and start all robots, with no `format_max` below {LIVE_FORMAT}',
-            )
 
     def on_forget_applied(self, command: ForgetCommand, now_ns: int) -> None:
         """React to a notice or an objection of the present term."""

@@ -1,8 +1,8 @@
 """
 Checks each incoming frame, records that its sender is alive, and passes its messages on.
 
-A rejected frame reaches no protocol. It may still show an unlisted robot, a duplicate name or a
-newer generation of the swarm.
+A rejected frame reaches no protocol. It may still show an unlisted robot, a duplicate name,
+another release or a newer generation of the swarm.
 """
 
 from __future__ import annotations
@@ -10,6 +10,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.records import has_generation
+from swarm_consensus.core.comparison.exchange import ProfileExchange
+from swarm_consensus.core.comparison.releases import OtherReleases
 from swarm_consensus.core.fusion.protocol.messages import Items
 from swarm_consensus.core.loop.feature_loader import FeatureSet
 from swarm_consensus.core.loop.message_dispatcher import MessageDispatcher
@@ -31,12 +33,7 @@ from swarm_consensus.core.runtime_types.events import (
     Output,
 )
 from swarm_consensus.core.transport.errors import MalformedError
-from swarm_consensus.core.transport.frame import (
-    DIRECT_BIT,
-    DIRECT_FORMAT,
-    FrameHeader,
-    TrafficClass,
-)
+from swarm_consensus.core.transport.frame import VERSION, FrameHeader, TrafficClass
 from swarm_consensus.core.transport.guard import (
     NAME_CHARACTERS_MAX,
     Contact,
@@ -83,14 +80,17 @@ class FrameReceiver:
         reach: LeaderReachability,
         roaming: Roaming,
         admission: Admission,
+        profiles: ProfileExchange,
+        releases: OtherReleases,
     ) -> None:
         self._core = core
         self._config = core.config
         self._sender = core.sender
         self._members = core.members
         self._name_claim = core.members.name_claim
-        self._formats = core.formats
         self._features = features
+        self._profiles = profiles
+        self._releases = releases
         self._station_features = features.with_hook('on_station_frame')
         self._inspecting_features = features.with_hook('on_frame_rejected')
         self._guard = guard
@@ -122,7 +122,6 @@ class FrameReceiver:
         if receipt.verdict is not _ACCEPTED:
             return self._on_rejected_frame(frame, receipt, now_ns, outputs)
         self._members.record_contact(now_ns)
-        self._members.note_direct_support(frame.header, now_ns)
         is_routine = receipt.contact is _SAME
         if not is_routine:
             self._on_peer_boot(frame.header, receipt, now_ns)
@@ -137,12 +136,12 @@ class FrameReceiver:
             is_routine = False
             outputs.append(Notice(f'{receipt.sender} is reachable'))
             self._swim.on_peer_heard(receipt.sender, receipt.incarnation, now_ns)
-            self._formats.on_new_peer(now_ns)
+            self._profiles.on_new_peer(now_ns)
             for feature in self._features.all:
                 feature.on_peer_reconnected()
         elif receipt.contact is _REBOOTED:
             outputs.append(Notice(f'{receipt.sender} has rebooted', warning=True))
-            self._formats.on_new_peer(now_ns)
+            self._profiles.on_new_peer(now_ns)
             self._swim.on_peer_heard(receipt.sender, receipt.incarnation, now_ns)
         if self._name_claim.probing:
             self._boot_history.on_frame(receipt.sender, receipt.messages)
@@ -168,8 +167,7 @@ class FrameReceiver:
         if receipt.contact is _REBOOTED:
             self._sender.links.forget(header.sender)
             self._members.note_isolation(header.sender, False, now_ns)
-        if header.nonce & DIRECT_BIT:
-            self._formats.note_implied_format(header.sender, header.incarnation, DIRECT_FORMAT)
+        self._releases.forget(header.sender)
 
     def _reassemble_batches(
         self, header: FrameHeader, receipt: Receipt[object], now_ns: int
@@ -197,7 +195,6 @@ class FrameReceiver:
             if receipt.vouched:
                 self._members.record_contact(now_ns)
                 if is_probe:
-                    self._members.note_direct_support(header, now_ns)
                     self._answer_name_probe(frame)
                     self._name_claim.on_peer_probe(header, now_ns)
             return is_probe
@@ -205,6 +202,8 @@ class FrameReceiver:
             self._on_duplicate_name(frame, receipt, now_ns, outputs)
         elif receipt.verdict is FrameVerdict.STRANGER:
             self._on_unlisted_robot(header.sender, now_ns)
+        elif header.version != VERSION:
+            self._releases.on_frame(frame, now_ns)
         elif receipt.verdict is FrameVerdict.FOREIGN:
             if self.fence is None and header.swarm == self._recovery_hash:
                 self.fence = self._load_fence()

@@ -16,7 +16,6 @@ from dataclasses import dataclass
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.membership.messages import (
-    PLACEMENT_FORMAT,
     HandoverReply,
     HandoverRequest,
     LeaderChosen,
@@ -62,7 +61,6 @@ class LeadershipTransfers(Feature):
 
     def __init__(self, core: Core, on_chosen: Callable[[], None]) -> None:
         self._on_chosen = on_chosen
-        self._formats = core.formats
         self._robot = core.config.robot
         self._retry_ns = core.config.election_ticks * core.config.tick_ns
         self._raft = core.raft
@@ -90,7 +88,7 @@ class LeadershipTransfers(Feature):
                 self._send(LeaderChosen(), (self._chosen,))
 
     def _record_choice(self, request: TransferRequest) -> None:
-        if request.target and self._formats.allows(PLACEMENT_FORMAT):
+        if request.target:
             self._chosen = request.target
             self._choice_repeats = CHOICE_REPEATS
 

@@ -38,7 +38,7 @@ class LinkHealth:
         own = self._config.robot
         radio = self._sender.radio
         regular = {*self._sender.overlay.ring, self._raft.leader, *self._raft.followers}
-        regular = regular.intersection(alive) - {own} if self._peers.direct else set()
+        regular = regular.intersection(alive) - {own}
         self._since_ns = {robot: self._since_ns.get(robot, now_ns) for robot in regular}
         self._behind = {r: each for r, each in self._behind.items() if r in regular or r == own}
         links = tuple(self._link_statistics(robot, now_ns) for robot in sorted(regular))
@@ -54,8 +54,6 @@ class LinkHealth:
             sent_packets=radio.sent_packets,
             sent_bytes=radio.sent_bytes,
             bytes_per_second=self._config.radio_bytes_per_second,
-            direct=self._peers.direct,
-            legacy=self._peers.legacy_robots,
             links=links,
             problem=problem,
         )

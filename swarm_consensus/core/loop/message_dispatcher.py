@@ -13,7 +13,6 @@ from swarm_consensus.core.membership.reach import LeaderReachability
 from swarm_consensus.core.raft.messages import MESSAGE_TYPES
 from swarm_consensus.core.runtime.agreed_level import AgreedLevel
 from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.formats import KnownFormat
 from swarm_consensus.core.runtime.membership_service import SWIM_TYPES, MembershipService
 from swarm_consensus.core.runtime.wire import KINDS
 from swarm_consensus.core.runtime_types.events import Output
@@ -49,7 +48,6 @@ class MessageDispatcher:
         self._sender = core.sender
         self._name_claim = core.members.name_claim
         self._log_members = core.log_members
-        self._formats = core.formats
         self._dropped = core.coordinator.dropped
         self._belief_health = core.coordinator.belief_health
         self._features = features
@@ -60,7 +58,6 @@ class MessageDispatcher:
         self._on_name_taken = on_name_taken
         always: dict[type[Any], Handler] = {
             **dict.fromkeys(SWIM_TYPES, self._on_swim),
-            KnownFormat: self._on_format_announcement,
             NotNamed: self._on_unlisted_notice,
             NoEvidence: self._on_no_evidence,
             Reachability: self._on_reachability,
@@ -116,11 +113,6 @@ class MessageDispatcher:
     ) -> None:
         if not self._reach.receive(receipt.sender, message):
             self._swim.receive(receipt.sender, receipt.incarnation, message, now_ns)
-
-    def _on_format_announcement(
-        self, receipt: Receipt[object], message: KnownFormat, _: int, __: list[Output]
-    ) -> None:
-        self._formats.on_announcement(receipt.sender, receipt.incarnation, message)
 
     def _on_unlisted_notice(
         self, receipt: Receipt[object], message: NotNamed, _: int, __: list[Output]

@@ -79,40 +79,6 @@ class RaftNotices:
         self._lost = status.lost
 
 
-class FormatNotices:
-    """
-    Reports changes of the format in force.
-
-    :ivar lagging: the live robots that did not support that format at the last report.
-    """
-
-    def __init__(self, core: Core) -> None:
-        self._formats = core.formats
-        self._members = core.members
-        self._format = core.formats.in_force
-        self.lagging: tuple[str, ...] = ()
-
-    def report(self, alive: tuple[str, ...], now_ns: int, outputs: list[Output]) -> None:
-        """Report a format upgrade, and the robots that do not support the format."""
-        if self._format != self._formats.in_force:
-            self._format = self._formats.in_force
-            outputs.append(
-                Notice(f'all robots support format {self._format}: it is used from now on')
-            )
-        boots = [(robot, self._members.silence(robot, now_ns)[1]) for robot in alive]
-        if self._members.direct:
-            # The release of a robot that was never heard from directly is unknown.
-            boots = [boot for boot in boots if boot[1]]
-        lagging = self._formats.lagging_robots(boots, now_ns)
-        for robot in set(lagging) - set(self.lagging):
-            text = (
-                f'{robot} runs an older release, which does not support format {self._format} '
-                'that this swarm uses: update it'
-            )
-            outputs.append(Notice(text, warning=True))
-        self.lagging = lagging
-
-
 class DropNotices:
     """Reports dropped beliefs, messages and frames."""
 

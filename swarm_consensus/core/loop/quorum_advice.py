@@ -15,10 +15,9 @@ from __future__ import annotations
 from typing import Any
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.membership.messages import VOTES_FORMAT, KnownVoters
+from swarm_consensus.core.membership.messages import KnownVoters
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import Feature
-from swarm_consensus.core.runtime.formats import known_format
 from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.runtime_types.robot_findings import DIRECT_LINK_FIX, describe_unheard
 from swarm_consensus.core.transport.guard import Receipt
@@ -36,7 +35,6 @@ class QuorumAdvice(Feature):
 
     def __init__(self, core: Core) -> None:
         self._core = core
-        self._sends = known_format(core.config) >= VOTES_FORMAT
         self._due_ns = core.boot.time_ns + PERIOD_NS
         # The message of the peer with the newest log, and when it last came.
         self._heard: KnownVoters | None = None
@@ -67,11 +65,10 @@ class QuorumAdvice(Feature):
             self._heard = None
         if has_quorum:
             self._due_ns = now_ns + PERIOD_NS
-        elif self._sends and raft.last_index and now_ns >= self._due_ns:
+        elif raft.last_index and now_ns >= self._due_ns:
             self._due_ns = now_ns + PERIOD_NS
             self._core.sender.offer(self._own_voters(), ())
-        if self._core.behaviour.names_missing_links:
-            self._watch_links(has_quorum, now_ns, outputs)
+        self._watch_links(has_quorum, now_ns, outputs)
 
     def _watch_links(self, has_quorum: bool, now_ns: int, outputs: list[Output]) -> None:
         """Update the unheard voters, and warn once for each loss of the quorum."""

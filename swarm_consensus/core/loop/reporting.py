@@ -8,7 +8,7 @@ from swarm_consensus.core.decisions.belief_flow import BeliefFlow
 from swarm_consensus.core.fusion.pace import EvidencePace
 from swarm_consensus.core.loop.feature_loader import FeatureSet
 from swarm_consensus.core.loop.link_health import LinkHealth
-from swarm_consensus.core.loop.notices import DropNotices, ForkNotices, FormatNotices, RaftNotices
+from swarm_consensus.core.loop.notices import DropNotices, ForkNotices, RaftNotices
 from swarm_consensus.core.membership.admission import Admission
 from swarm_consensus.core.membership.handover import HandoverWatch
 from swarm_consensus.core.membership.protocol.swim import MemberView
@@ -59,13 +59,10 @@ class Reporter:
         self._findings.collect_from(features.all)
         self._links = LinkHealth(core)
         self._raft_notices = RaftNotices(core)
-        self._format_notices = FormatNotices(core)
         self._drop_notices = DropNotices(core, allowances)
         self._fork_notices = ForkNotices()
-        self._handover_watch: HandoverWatch | None = None
-        if core.behaviour.hands_over_leadership:
-            election_ns = core.config.election_ticks * core.config.tick_ns
-            self._handover_watch = HandoverWatch(core.raft, election_ns)
+        election_ns = core.config.election_ticks * core.config.tick_ns
+        self._handover_watch = HandoverWatch(core.raft, election_ns)
         # The values at the last report. A change of leadership is reported in the same step, and a
         # change of the others at the next tick.
         self._leadership: tuple[object, ...] = ()
@@ -90,8 +87,7 @@ class Reporter:
 
         members = self._core.members
         alive = members.alive(now_ns)
-        watch = self._handover_watch
-        handover = watch is not None and watch.is_in_progress(alive, members.left, now_ns)
+        handover = self._handover_watch.is_in_progress(alive, members.left, now_ns)
         watched = (
             alive,
             handover,
@@ -117,7 +113,6 @@ class Reporter:
         self._drop_notices.report(outputs)
         self._core.coordinator.belief_health.update_status(alive, now_ns, outputs)
         self._fork_notices.report(status, outputs)
-        self._format_notices.report(alive, now_ns, outputs)
         self._report_status(status, alive, now_ns, outputs, handover=handover)
 
     def _report_flow(self, now_ns: int, outputs: list[Output]) -> None:
@@ -181,7 +176,6 @@ class Reporter:
             sees=core.coordinator.belief_health.sees,
             sight_problems=core.coordinator.belief_health.problems,
             format=core.state.format,
-            lagging=self._format_notices.lagging,
             admission=admission,
             radio=radio,
             limited=limited,

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.fusion.evidence_exchange import EvidenceExchange
-from swarm_consensus.core.membership.messages import PROBE_KEY, RESYNC_FORMAT, Resync
+from swarm_consensus.core.membership.messages import PROBE_KEY, Resync
 from swarm_consensus.core.raft.learners import heartbeat_due_ns
 from swarm_consensus.core.runtime.agreed_level import AgreedLevel
 from swarm_consensus.core.runtime.core import Core
@@ -135,10 +135,6 @@ class Roaming(Feature):
 
     def _is_active(self, now_ns: int) -> bool:
         core = self._core
-        if (
-            not self._leader
-            or core.state.format < RESYNC_FORMAT
-            or core.log_writer.paused_by_full_disk
-        ):
+        if not self._leader or core.log_writer.paused_by_full_disk:
             return False
         return core.sender.links.repair.is_allowed(now_ns)

@@ -167,9 +167,7 @@ class RobotRuntime:
         parts = self._parts
         members = core.members
         parts.lost_logs.report_new(core.raft.followers_without_log, outputs)
-        if members.name_claim.finish_probe_if_due(
-            now_ns, parts.boot_history.reporters, direct=members.direct
-        ):
+        if members.name_claim.finish_probe_if_due(now_ns, parts.boot_history.reporters):
             self._join_swarm(now_ns, outputs)
             if self._stopped:
                 return
@@ -181,7 +179,7 @@ class RobotRuntime:
         if members.name_claim.probing:
             return
 
-        parts.announcer.send_announcements(now_ns)
+        parts.announcer.send_lack_of_evidence(now_ns)
         for feature in parts.hooks.on_tick:
             if not feature.dormant:
                 feature.on_tick(now_ns, outputs)
@@ -244,11 +242,6 @@ class RobotRuntime:
     def state(self) -> ReplicatedState:
         """Return the replicated state as applied locally, for reading only."""
         return self._core.state
-
-    @property
-    def format_in_force(self) -> int:
-        """Return the format that the applied log has put in force; thread-safe."""
-        return self._core.state.format
 
     @property
     def correlations(self) -> dict[str, float]:

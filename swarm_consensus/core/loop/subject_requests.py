@@ -13,12 +13,10 @@ from collections.abc import Collection, Iterable, Sequence
 
 from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
 from swarm_consensus.core.decisions.belief_flow import BeliefFlow
-from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.subjects import EvidenceResult
-from swarm_consensus.core.decisions.types import LIVE_FORMAT, Decision, Level, Status, no_answer
+from swarm_consensus.core.decisions.types import Decision, Level, Status, no_answer
 from swarm_consensus.core.fusion.evidence_exchange import EvidenceExchange
 from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.health.finding_kinds import SUBJECT_NEEDS_UPDATE
 from swarm_consensus.core.loop.decision_commands import DecisionCommands, DecisionProposal
 from swarm_consensus.core.membership.admission import Admission
 from swarm_consensus.core.runtime.agreed_level import AgreedLevel, AgreedRequestHandler
@@ -28,7 +26,6 @@ from swarm_consensus.core.runtime.log_writer import DISK_FULL
 from swarm_consensus.core.runtime.requests import REQUESTS_MAX
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.state.replicated import Event
-from swarm_consensus.core.subjects.belief_health import listed
 from swarm_consensus.core.subjects.belief_timing import BeliefTiming
 from swarm_consensus.core.subjects.messages import (
     BeliefSeen,
@@ -97,7 +94,6 @@ class SubjectRequests(Feature):
         self._admission = admission
         self._flow = flow
         self._sender = core.sender
-        self._formats = core.formats
         self._timing = BeliefTiming(core.config.subjects_open_max)
         # Most subjects are decided within a tick, so the first one is slept through, unless a
         # policy has a shorter timer.
@@ -106,13 +102,9 @@ class SubjectRequests(Feature):
             for policy in core.config.policies
             for time_ns in (policy.settle_ns, policy.deadline_ns, core.config.propose_patience_ns)
         ]
-        may_skip_tick = (
-            core.behaviour.skips_idle_work and min(timers_ns, default=0) >= 2 * core.config.tick_ns
-        )
+        may_skip_tick = min(timers_ns, default=0) >= 2 * core.config.tick_ns
         self._first_tick = 2 if may_skip_tick else 1
-        self.restored_decisions: Sequence[Decision] = ()
-        if core.behaviour.publishes_restored_decisions:
-            self.restored_decisions = core.state.ledger.newest_in_force()
+        self.restored_decisions: Sequence[Decision] = core.state.ledger.newest_in_force()
         # Ticks since no subject was pending.
         self._pending_ticks = 0
 
@@ -159,9 +151,6 @@ class SubjectRequests(Feature):
             # A belief may leave out its hash, but its log-likelihoods are no measurement.
             self._coordinator.dropped[EvidenceResult.WRONG_LABELS.name] += 1
             return
-        if self._update_reason(policy, now_ns):
-            self._coordinator.dropped['NEEDS_UPDATE'] += 1
-            return
         self._coordinator.record_subject_seen(belief.subject, now_ns)
         self._timing.record(
             belief, policy, now_ns, is_final=self._coordinator.is_final(belief.subject)
@@ -172,24 +161,8 @@ class SubjectRequests(Feature):
             self._evidence.on_own_belief(belief, policy, now_ns)
 
     def findings(self, now_ns: int) -> Iterable[Finding]:
-        """Yield the policies that this robot's beliefs are too slow for, or that peers lack."""
+        """Yield the policies that this robot's beliefs are too slow for."""
         yield from self._timing.findings(now_ns, is_throttled=bool(self._flow.rate_hz))
-        for policy in self._config.policies:
-            if reason := self._update_reason(policy, now_ns):
-                yield SUBJECT_NEEDS_UPDATE.finding(reason)
-
-    def _update_reason(self, policy: Policy | None, now_ns: int) -> str:
-        """
-        Return why a subject must wait for an update of other robots, or ''.
-
-        An older release would not let its decisions expire, nor pass on its evidence.
-        """
-        if policy is None or not policy.needs_live_format:
-            return ''
-        older = self._formats.robots_without(LIVE_FORMAT, self._members, now_ns)
-        if not older:
-            return ''
-        return f"subject '{policy.name}' needs an update of {listed(older)} to release 0.6.0"
 
     def can_defer_evaluation(self, ticks: int) -> bool:
         """Return whether the subjects with new evidence can be judged `ticks` later."""
@@ -401,7 +374,6 @@ class SubjectRequests(Feature):
         reason = self._guest_refusal_reason(request.subject) or self._queue_refusal_reason(
             request.timeout_ns
         )
-        reason = reason or self._update_reason(self._coordinator.policy(request.subject), now_ns)
         if not request.subject:
             reason = 'the subject is empty'
         if reason:

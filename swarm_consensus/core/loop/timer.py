@@ -45,8 +45,7 @@ class LoopTimer:
         # Ticks since the boot: now, and when the periodic work last ran.
         self._tick = 0
         self._worked_tick = 0
-        may_skip = core.behaviour.skips_idle_work
-        self._skipped_ticks_max = core.config.heartbeat_ticks - 2 if may_skip else 0
+        self._skipped_ticks_max = core.config.heartbeat_ticks - 2
         self.planned_ticks = 1
         # None if work was done since the wake-up was planned.
         self._wake_ns: int | None = None
@@ -128,9 +127,7 @@ class LoopTimer:
                 ticks = due
                 if ticks <= 1:
                     return 1
-        due_ns = min(
-            core.members.name_claim.presence_due_ns, self._reporter.due_ns, core.formats.due_ns
-        )
+        due_ns = min(core.members.name_claim.presence_due_ns, self._reporter.due_ns)
         if (lease_ns := core.lease_clock.due_ns) is not None:
             due_ns = min(due_ns, lease_ns)
         ticks = min(ticks, -(-(due_ns - now_ns) // self._tick_ns))

@@ -1,8 +1,8 @@
 """
 Tells the leader to which robots the votes return: those of swarm.yaml, or those a person chose.
 
-A reserved key holds the names of a person's choice, and is empty for swarm.yaml. Older releases did
-not record that choice, so a leader that finds no key stores the present voters.
+A reserved key holds the names of a person's choice, and is empty for swarm.yaml. A leader that
+finds no key stores the present voters.
 """
 
 from __future__ import annotations
@@ -12,7 +12,6 @@ from collections.abc import Collection, Sequence
 from swarm_consensus.core.base.records import generation_start
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.loop.voter_changes import first_membership
-from swarm_consensus.core.membership.messages import VOTES_FORMAT
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import Feature
 from swarm_consensus.core.runtime_types.events import Output
@@ -44,7 +43,7 @@ class UsualVoters(Feature):
         """Store a new choice, or pass the stored one to Raft."""
         core = self._core
         host = core.raft.host
-        if not core.behaviour.restores_usual_voters or not core.config.voters_max:
+        if not core.config.voters_max:
             return
         host.usual_voters = ()
         if self._chosen:
@@ -56,7 +55,7 @@ class UsualVoters(Feature):
             stored = self._stored_voters()
             if stored is None:
                 self._chosen = core.raft.membership.voters
-            elif core.state.format >= VOTES_FORMAT:
+            else:
                 host.usual_voters = stored.decode().split() if stored else self._configured_voters
 
     def _stored_voters(self) -> bytes | None:

@@ -87,23 +87,15 @@ class Admission:
     :param raft: this robot's Raft instance.
     :param members: tracker of the reachable peers.
     :param log_members: the robots that take part in the log.
-    :param names_missing_links: see `Behaviour`.
     """
 
     def __init__(
-        self,
-        config: RuntimeConfig,
-        raft: Raft,
-        members: PeerTracker,
-        log_members: LogMembers,
-        *,
-        names_missing_links: bool,
+        self, config: RuntimeConfig, raft: Raft, members: PeerTracker, log_members: LogMembers
     ) -> None:
         self._config = config
         self._raft = raft
         self._members = members
         self._log_members = log_members
-        self._names_missing_links = names_missing_links
         self._reported = ''
         # Next time to notify each unknown robot that it is ignored.
         self._strangers: dict[str, int] = {}
@@ -214,9 +206,7 @@ class Admission:
 
     def _lacks_links(self, voters: Sequence[str], now_ns: int) -> bool:
         """Return whether the leader may be out of range, which also leaves a robot unanswered."""
-        return self._names_missing_links and bool(
-            self._members.heard_through_others(voters, now_ns)
-        )
+        return bool(self._members.heard_through_others(voters, now_ns))
 
     def _configured_names(self) -> str:
         return _names_with_verb(self._config.robots).rpartition(' ')[0]

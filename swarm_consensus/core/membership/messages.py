@@ -11,11 +11,6 @@ from swarm_consensus.core.membership.protocol.effects import News
 from swarm_consensus.core.raft.changes import ROBOTS_MAX
 from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
 
-RESYNC_FORMAT = 24
-# First format with `Leaving` and `KnownVoters`, and in which votes return to the usual voters.
-VOTES_FORMAT = 25
-# First format with `VoterPing`, `VoterPong` and `LeaderChosen`.
-PLACEMENT_FORMAT = 32
 # The coalescing key of `Resync(0)`, which two parts may send in one step.
 PROBE_KEY = 'probe the leader'
 

@@ -141,7 +141,7 @@ class NameClaim:
         self._probe_until_ns = now_ns + self._config.name_probe_ns
 
     def take_due_presence(
-        self, now_ns: int, standing: int, pressure: float, *, direct: bool, period_ns: int = 0
+        self, now_ns: int, standing: int, pressure: float, *, period_ns: int = 0
     ) -> Presence | None:
         """
         Return the heartbeat to send, if one is due.
@@ -149,7 +149,6 @@ class NameClaim:
         :param standing: see `Presence`.
         :param pressure: byte budget pressure, 0.0..1.0; it slows the heartbeats, but never enough
             for peers to time out.
-        :param direct: whether this robot sends direct frames.
         :param period_ns: the time until the next heartbeat, if it is not `presence_period`.
         """
         if now_ns < self.presence_due_ns:
@@ -161,7 +160,7 @@ class NameClaim:
             period += int((seldom - period) * pressure)
         if self.probing:
             period = min(period, self._config.name_probe_ns // PROBES)
-            if direct and not self._take_probe_slot(period, now_ns):
+            if not self._take_probe_slot(period, now_ns):
                 return None
         self.presence_due_ns = now_ns + max(period, 1)
         return Presence(self.probing, standing)
@@ -181,20 +180,18 @@ class NameClaim:
             self._probe_until_ns = max(self._probe_until_ns, now_ns + 2 * period_ns)
         return True
 
-    def finish_probe_if_due(self, now_ns: int, reporters: Set[str], *, direct: bool) -> bool:
+    def finish_probe_if_due(self, now_ns: int, reporters: Set[str]) -> bool:
         """
         Return True once, when the name is found to be free and the robot becomes active.
 
         :param reporters: peers that have reported this robot's earlier state (past.py). If any has,
             the other reachable peers get extra time.
-        :param direct: whether this robot sends direct frames.
         """
         if not self.probing or now_ns < self._probe_until_ns:
             return False
         late_ns = (LONELY_PROBES - 1) * self._config.name_probe_ns
         if reporters and now_ns < self._probe_until_ns + late_ns:
-            expected = self.addressed_by if direct else self._heard
-            if not self._configured.intersection(expected) <= reporters:
+            if not self._configured.intersection(self.addressed_by) <= reporters:
                 return False
         self.probing = False
         self.must_broadcast = True

@@ -74,8 +74,7 @@ class Overlay:
     """
     The regular peers of one robot.
 
-    :param may_be_crowded: False only in the replay of an earlier release.
-    :ivar large: whether frames are direct and not all robots are neighbours.
+    :ivar large: whether not all robots are neighbours.
     :ivar ring: the neighbours that this robot watches.
     :ivar audience: receivers of gossip; () means all robots.
     :ivar channel_robots: number of robots that share this robot's channel, itself included: all
@@ -84,10 +83,7 @@ class Overlay:
     :ivar stretch: factor for the period of repeats that go to all robots.
     """
 
-    def __init__(
-        self, config: RuntimeConfig, peers: PeerTracker, nonce: int, *, may_be_crowded: bool = True
-    ) -> None:
-        self._may_be_crowded = may_be_crowded
+    def __init__(self, config: RuntimeConfig, peers: PeerTracker, nonce: int) -> None:
         self._config = config
         self._peers = peers
         self.large = False
@@ -119,13 +115,13 @@ class Overlay:
         peers = self._peers
         robot = self._config.robot
         alive = peers.alive(now_ns)
-        basis = (peers.direct, alive, peers.suspects)
+        basis = (alive, peers.suspects)
         if basis == self._basis:
             return
         self._basis = basis
         self._size = max(len(self._config.robots), len(alive))
-        self.large = peers.direct and len(alive) > SMALL_SWARM
-        self.is_crowded = self._may_be_crowded and self.large and len(alive) >= CROWDED_ROBOTS_MIN
+        self.large = len(alive) > SMALL_SWARM
+        self.is_crowded = self.large and len(alive) >= CROWDED_ROBOTS_MIN
         self.stretch = -(-len(alive) // STRETCH_ROBOTS) if self.large else 1
         self.ring = ring_neighbours(robot, peers.suspects.union(alive) if self.large else alive)
         self._since_ns = {each: self._since_ns.get(each, now_ns) for each in self.ring}
@@ -133,7 +129,7 @@ class Overlay:
 
     def is_throttled(self, now_ns: int) -> bool:
         """Return whether this robot has used up its part of the rate limit."""
-        if self._paid_at_ns <= now_ns or not self._peers.direct:
+        if self._paid_at_ns <= now_ns:
             return False
         burst_ns = self._duration_ns(BURST_BROADCASTS * self._size * FRAME_BYTES)
         return self._paid_at_ns > now_ns + max(SECOND, burst_ns)

@@ -3,10 +3,6 @@ Tracks when each peer was last heard from.
 
 A robot that is silent here may still be alive: the membership asks other robots
 (core/runtime/membership_service.py).
-
-Every header shows whether its sender supports direct frames. A robot uses them unless it hears a
-peer that does not. It cannot wait for the log to enable them: a large fleet that broadcasts
-everything overloads its network before it has elected a leader.
 """
 
 from __future__ import annotations
@@ -16,10 +12,6 @@ from dataclasses import dataclass
 
 from swarm_consensus.core.membership.name_claim import NameClaim
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.transport.frame import DIRECT_BIT, FrameHeader
-
-# Peer timeouts of silence after which a robot without direct frames no longer counts.
-LEGACY_TIMEOUTS = 5
 
 
 @dataclass(slots=True)
@@ -40,7 +32,6 @@ class PeerTracker:
     :ivar left: robots that have left.
     :ivar deaf: robots that send but receive nothing; they do not count as alive.
     :ivar excluded: robots whose key was revoked; likewise.
-    :ivar direct: whether this robot sends direct frames.
     """
 
     def __init__(
@@ -65,9 +56,6 @@ class PeerTracker:
         self.suspects: frozenset[str] = frozenset()
         self.deaf: frozenset[str] = frozenset()
         self.excluded: frozenset[str] = frozenset()
-        self._knows_direct = bool(nonce & DIRECT_BIT)
-        self.direct = self._knows_direct
-        self._legacy: dict[str, int] = {}
         # When each robot first and last reported being isolated.
         self._isolation: dict[str, tuple[int, int]] = {}
         self._presumed_until_ns: dict[str, int] = {}
@@ -93,19 +81,6 @@ class PeerTracker:
         """Return whether no frame from the swarm arrived within the peer timeout."""
         return now_ns - self._contact_ns > self._config.peer_timeout_ns
 
-    @property
-    def legacy_robots(self) -> tuple[str, ...]:
-        """Return the robots that prevent this one from sending direct frames."""
-        return tuple(sorted(self._legacy)) if self._knows_direct else (self._config.robot,)
-
-    def note_direct_support(self, header: FrameHeader, now_ns: int) -> None:
-        """Record whether the sender of an authentic frame supports direct frames."""
-        if not header.nonce & DIRECT_BIT:
-            self._legacy[header.sender] = now_ns
-            self.direct = False
-        elif self._legacy:
-            self._legacy.pop(header.sender, None)
-
     def note_isolation(self, robot: str, isolated: bool, now_ns: int) -> None:
         """Record whether a peer reports that it receives nothing."""
         first_ns, _ = self._isolation.pop(robot, (now_ns, now_ns))
@@ -118,12 +93,8 @@ class PeerTracker:
         self._changes += 1
 
     def expire(self, now_ns: int) -> None:
-        """Update `direct` and `deaf`; call on every tick."""
+        """Update `deaf`; call on every tick."""
         timeout_ns = self._config.peer_timeout_ns
-        if self._knows_direct and not self.direct:
-            oldest_ns = now_ns - LEGACY_TIMEOUTS * timeout_ns
-            self._legacy = {robot: at for robot, at in self._legacy.items() if at >= oldest_ns}
-            self.direct = not self._legacy
         if self._isolation or self.deaf:
             reports = {
                 robot: (first, last)
@@ -152,9 +123,11 @@ class PeerTracker:
         if was_gone:
             self._changes += 1
         # With direct frames, most members are silent here most of the time.
-        return was_gone and not (
-            self.direct and robot in self._alive and robot in self.confirmed_alive
-        )
+        return was_gone and not (robot in self._alive and robot in self.confirmed_alive)
+
+    def has_heard(self, robot: str) -> bool:
+        """Return whether a frame of a peer has been accepted."""
+        return robot in self._heard
 
     def record_farewell(self, robot: str, incarnation: int) -> None:
         """Record a peer's own announcement that it leaves."""
@@ -188,7 +161,7 @@ class PeerTracker:
         self._alive_until_ns = min([oldest_ns + limit, *presumed.values()])
         self._alive_inputs = inputs
         # A robot that hears no peer receives no gossip, so its membership view is stale.
-        if peers or not self.direct:
+        if peers:
             peers = (peers.union(presumed) - self.left | self.confirmed_alive) - self.deaf
         self._alive = tuple(sorted(peers - self.excluded | {self._config.robot}))
         return self._alive

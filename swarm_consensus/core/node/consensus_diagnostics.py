@@ -61,8 +61,6 @@ def _radio_values(radio: RadioStatus) -> dict[str, object]:
         'radio packets sent': radio.sent_packets,
         'radio bytes sent': radio.sent_bytes,
         'radio budget (bytes/s)': radio.bytes_per_second,
-        'direct frames': radio.direct,
-        'legacy robots': ' '.join(radio.legacy),
         **{f'link {link.robot}': _describe_link(link) for link in radio.links},
     }
 
@@ -182,7 +180,7 @@ class DiagnosticExtras:
     Data that a robot reports on /diagnostics but not in its status.
 
     :param sees: see `RobotStatus`, as for `admission`; `problems` corresponds to `sight_problems`.
-    :param findings: None if the robot reports none, as earlier releases do, or invalid ones.
+    :param findings: None if they are invalid.
     :param correlations: by the name of the policy; None if they are invalid.
     :param fusions: the rule of each policy in swarm.yaml, likewise; empty if none is ANY.
     """
@@ -204,13 +202,11 @@ def parse_diagnostic_extras(diagnostic: DiagnosticStatus) -> DiagnosticExtras | 
         return None
     wanted = (SEES, EVIDENCE, ADMISSION, FINDINGS, CORRELATIONS, FUSIONS)
     values = {pair.key: pair.value for pair in diagnostic.values if pair.key in wanted}
-    if SEES not in values or EVIDENCE not in values:
+    if not values.keys() >= {SEES, EVIDENCE, ADMISSION, FINDINGS}:
         return None
     problems = tuple(values[EVIDENCE].splitlines())
-    # Earlier releases do not report this key.
-    admission = values.get(ADMISSION, '')
     try:
-        findings = findings_from_text(values.get(FINDINGS, ''))
+        findings = findings_from_text(values[FINDINGS])
     except ValueError:
         findings = None
     try:
@@ -226,7 +222,7 @@ def parse_diagnostic_extras(diagnostic: DiagnosticStatus) -> DiagnosticExtras | 
         robot=diagnostic.hardware_id,
         sees=values[SEES],
         problems=problems,
-        admission=admission,
+        admission=values[ADMISSION],
         findings=findings,
         correlations=correlations,
         fusions=fusions,

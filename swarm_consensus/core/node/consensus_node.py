@@ -164,7 +164,6 @@ class ConsensusNode(ManagedNode):
             group=ReentrantCallbackGroup(),
             failed=self._on_fatal_error,
             taps=self._taps,
-            format_in_force=self._format_in_force,
             correlations=self._correlation_by_policy,
             on_model=independence.on_model,
             link=self._link,
@@ -323,10 +322,6 @@ class ConsensusNode(ManagedNode):
         except BaseException:
             opened.storage.close()
             raise
-
-    def _format_in_force(self) -> int:
-        runtime = self._runtime
-        return 1 if runtime is None else runtime.format_in_force
 
     def _correlation_by_policy(self) -> dict[str, float]:
         runtime = self._runtime

@@ -61,7 +61,6 @@ class PartContext:
     :param locations: the present locations of the site. The list is replaced in one assignment.
     :param pushed_models: the hashes of the pushed files that this robot runs; replaced likewise.
     :param activity_observers: called in the runtime thread with each `OwnActivity`.
-    :param format_in_force: returns the format that the swarm currently uses; thread-safe.
     :param correlations: returns each subject's `correlation` in force; for the runtime thread.
     :param on_model: takes the name of a subject that a model of this robot feeds.
     :param link: the carrier of the frames; None for a part that runs without a swarm.
@@ -92,7 +91,6 @@ class PartContext:
     locations: list[Any] = field(default_factory=list)
     pushed_models: list[str] = field(default_factory=list)
     activity_observers: list[Callable[[Any], None]] = field(default_factory=list)
-    format_in_force: Callable[[], int] = lambda: 1
     correlations: Callable[[], Mapping[str, float]] = dict
     on_model: Callable[[str], None] = lambda _subject: None
     link: NodeLink | None = None

@@ -30,16 +30,10 @@ from swarm_consensus.core.runtime_types.events import FrameArrived, Notice, Outp
 from swarm_consensus.core.storage.folder import is_valid_name
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.errors import MalformedError
-from swarm_consensus.core.transport.frame import (
-    DIRECT_BIT,
-    STATION_INCARNATION,
-    VERSION,
-    FrameHeader,
-    direct_receiver,
-)
+from swarm_consensus.core.transport.frame import STATION_INCARNATION, FrameHeader, direct_receiver
 from swarm_consensus.core.transport.hashes import FENCED_MARK, recovery_hash, swarm_hash
 
-# The news is repeated at growing intervals, since a robot of an older release never reacts.
+# The news is repeated at growing intervals, since a robot of a restored copy never reacts.
 REPEAT_NS_MIN = SECOND // 10
 REPEAT_NS_MAX = 4 * SECOND
 # Any sender can invent names, so both the state and the rate of news are bounded.
@@ -96,8 +90,6 @@ class Fence(Feature):
         :raises StorageFull: the robot must leave its generation, and cannot store that.
         """
         header = frame.header
-        if header.version != VERSION:
-            return False
         if header.swarm == self._channel:
             news = self._authentic_news(frame)
             return news is not None and self._on_generation_news(
@@ -134,7 +126,7 @@ class Fence(Feature):
         self._next_ns = now_ns + GAP_NS
         other.due_ns = now_ns + other.repeat_ns
         other.repeat_ns = min(other.repeat_ns * 5 // 4, REPEAT_NS_MAX)
-        news = GenerationNews(header.nonce & ~DIRECT_BIT, kept.generation, member)
+        news = GenerationNews(header.nonce, kept.generation, member)
         self._core.sender.send_to_other_generation(
             self._channel, header.sender, _NEWS.encode_batch((news,))
         )
@@ -236,8 +228,8 @@ class Fence(Feature):
         findings = [
             OTHER_GENERATION.finding(
                 f'{robot} runs in generation {other.mark} of this swarm and is ignored by '
-                f'generation {own}: it has an older release, or one side was restored',
-                f'stop it; to keep it, update it and run {join_command(robot, own)} on it',
+                f'generation {own}: one side was restored',
+                f'stop it; to keep it, run {join_command(robot, own)} on it',
                 robots=(robot,),
             )
             for robot, other in sorted(self._others.items())

@@ -185,6 +185,8 @@ def radio_to_message(radio: RadioStatus, status: SwarmStatusMessage) -> RadioSta
         swarm=status.swarm,
         robot=status.robot,
         incarnation=status.incarnation,
+        direct=True,
+        legacy=(),
         links=links,
     )
 

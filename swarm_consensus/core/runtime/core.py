@@ -7,13 +7,11 @@ from dataclasses import dataclass, field
 from random import Random
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from swarm_consensus.core.base.behaviour import Behaviour
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.membership.log_members import LogMembers
 from swarm_consensus.core.membership.peer_tracker import PeerTracker
 from swarm_consensus.core.raft.raft import Raft
 from swarm_consensus.core.runtime.carried_items import CarriedItems
-from swarm_consensus.core.runtime.formats import Formats
 from swarm_consensus.core.runtime.lease_clock import LeaseClock
 from swarm_consensus.core.runtime.log_writer import LogWriter
 from swarm_consensus.core.runtime.proposals import Proposals
@@ -108,7 +106,6 @@ class Core:
     Shared components on which a robot's features are built.
 
     :param random: shared random generator; `random_for` gives a feature its own.
-    :param behaviour: that of this release, or of the recorded one in a replay.
     :param arguments: the keyword arguments of `RobotRuntime` that are meant for features.
     :param carried: feature items carried by the evidence relay.
     :param interlock: keeps mission steps from running during a stop.
@@ -120,12 +117,10 @@ class Core:
     boot: BootInfo
     random: Random
     storage: Storage
-    behaviour: Behaviour
     credentials: RobotCredentials
     arguments: Mapping[str, Any]
     raft: Raft
     log_writer: LogWriter
-    formats: Formats
     state: ReplicatedState
     members: PeerTracker
     log_members: LogMembers

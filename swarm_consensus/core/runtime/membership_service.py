@@ -198,10 +198,9 @@ class MembershipService:
         """Run the due timers, then send the resulting messages and emit the events."""
         overlay = sender.overlay
         watched = overlay.ring if overlay.audience else ()
-        direct = self._members.direct
         voters = sender.links.voters
         silence_ticks = self._crowded_silence_ticks if overlay.is_crowded else 0
-        self._swim.set_neighbours(direct, watched, overlay.audience, voters, silence_ticks)
+        self._swim.set_neighbours(watched, overlay.audience, voters, silence_ticks)
         self._swim.throttled = overlay.is_throttled(now_ns)
         if self._elapsed >= self._due:
             self._apply_elapsed_ticks(now_ns)

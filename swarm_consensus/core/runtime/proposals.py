@@ -30,10 +30,6 @@ WAITING_MAX = 4096
 
 ID_USED = 'the request id was used for another kind of request; give each request its own'
 TIMEOUT_NEEDED = 'the timeout must be greater than 0 s'
-NOT_ALL_KNOW = (
-    'not all robots have said that they know this: some have only just started, or are of an older '
-    'release'
-)
 TOO_MANY_WAIT = 'too many requests are pending on this robot; try again later'
 
 # Called once with the outcome of an internal command; None if it failed or the outcome is unknown.
@@ -137,7 +133,6 @@ class Proposals:
     :param refusal_reason: returns why this robot currently refuses commands, or '' if it accepts
         them.
     :param commands: codec for the commands in the log.
-    :param admits_repeats: whether a duplicate gets the original's outcome even under overload.
     :ivar proposed_count: number of commands proposed since boot.
     :ivar observers: called with each request that is proposed, its command, and the time.
     """
@@ -150,7 +145,6 @@ class Proposals:
         request_ids: RequestIds,
         refusal_reason: Callable[[], str],
         commands: Codec[AnyCommand],
-        admits_repeats: bool = True,
     ) -> None:
         self._config = config
         self._raft = raft
@@ -158,7 +152,6 @@ class Proposals:
         self._request_ids = request_ids
         self.refusal_reason = refusal_reason
         self._codec = commands
-        self._admits_repeats = admits_repeats
         self._waiting: dict[str, _Waiting] = {}
         # Number of pending user requests, by kind.
         self._user_counts: defaultdict[CommandKind, int] = defaultdict(int)
@@ -208,7 +201,7 @@ class Proposals:
             elif not refusal_reason and self._user_counts[kind] >= WAITING_MAX:
                 refusal_reason = TOO_MANY_WAIT
             # A refusal would tell the caller that the original was not applied.
-            if refusal_reason and self._admits_repeats and self._is_repeated(request_id):
+            if refusal_reason and self._is_repeated(request_id):
                 refusal_reason = ''
         if refusal_reason:
             outputs.append(kind.refuse(request.key, Status.REFUSED, refusal_reason, now_ns))

@@ -4,10 +4,8 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Collection, Sequence
-import sys
 from typing import TYPE_CHECKING
 
-from swarm_consensus.core.base.behaviour import Behaviour
 from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.membership.admission import NotNamed
@@ -24,11 +22,10 @@ from swarm_consensus.core.raft.messages import (
     VoteReply,
     VoteRequest,
 )
-from swarm_consensus.core.runtime.formats import Formats
 from swarm_consensus.core.runtime.ports import Transport
 from swarm_consensus.core.runtime.wire import KINDS, MESSAGES, coalescing_key
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.transport.budget import Budget, TokenBucket, least_wire_bytes, wire_bytes
+from swarm_consensus.core.transport.budget import Budget, TokenBucket
 from swarm_consensus.core.transport.compression import Compressor
 from swarm_consensus.core.transport.errors import EncodeError
 from swarm_consensus.core.transport.frame import (
@@ -41,7 +38,7 @@ from swarm_consensus.core.transport.frame import (
 from swarm_consensus.core.transport.hashes import swarm_hash
 from swarm_consensus.core.transport.link_meter import outage_ns
 from swarm_consensus.core.transport.links import Links
-from swarm_consensus.core.transport.outbox import DIRECT, SINGLE, EnqueueResult, Outbox
+from swarm_consensus.core.transport.outbox import Delivery, EnqueueResult, Outbox
 from swarm_consensus.core.transport.radio import Radio
 from swarm_consensus.core.transport.repair import RepairGate
 
@@ -63,6 +60,8 @@ _ELECTION = TrafficClass.ELECTION
 _LOG = TrafficClass.LOG
 _AGREEMENT = TrafficClass.AGREEMENT
 _BELIEF = TrafficClass.BELIEF
+_BROADCAST = Delivery.BROADCAST
+_DIRECT = Delivery.DIRECT
 _VOTES = (VoteRequest, VoteReply, TimeoutNow)
 
 
@@ -72,7 +71,6 @@ class Sender:
 
     :param peers: tracker of the reachable peers.
     :param dropped: counter of messages that could not be sent.
-    :param formats: tracks the format that all robots support.
     :param applied: returns the applied log index.
     :ivar now_ns: current time, used by the byte budget.
     :ivar budgeted: whether there is a byte budget, so that messages may have to wait.
@@ -94,10 +92,8 @@ class Sender:
         transport: Transport,
         peers: PeerTracker,
         dropped: Counter[str],
-        formats: Formats,
         applied: Callable[[], int],
         now_ns: int,
-        behaviour: Behaviour,
     ) -> None:
         self.now_ns = now_ns
         budget = None
@@ -112,7 +108,7 @@ class Sender:
             frame_bytes_max=config.frame_bytes_max,
             signer=signer,
             macs=macs,
-            reads_macs=lambda name: formats.reads_macs(name) or name in self.stations,
+            reads_macs=lambda name: name in self.stations or peers.has_heard(name),
             route=self._route,
             counters=counters,
             budget=budget,
@@ -122,22 +118,20 @@ class Sender:
         self._config = config
         self._own = (config.robot,)
         self._station_swarm = swarm_hash(config.swarm)
-        self.overlay = Overlay(config, peers, nonce, may_be_crowded=behaviour.spares_crowded_radio)
-        self._frame_cost = wire_bytes if behaviour.counts_fast_dds_headers else least_wire_bytes
+        self.overlay = Overlay(config, peers, nonce)
         rate = config.radio_bytes_per_second
         radio_budget = Budget(rate, rate, now_ns) if rate else None
-        self.radio = Radio(radio_budget, self._listener_count, self._frame_cost)
+        self.radio = Radio(radio_budget, self._listener_count)
         self._budgets = [limit for limit in (budget, self.radio.budget) if limit is not None]
         self.budgeted = bool(self._budgets)
         self._with_heartbeat: dict[type, object] = {}
         self.stations: Collection[str] = ()
         self._transport = transport
         self._others = len(config.robots) - 1
-        self._has_guests = config.open_membership
         self._peers = peers
         self._dropped = dropped
-        self._formats = formats
-        self.links = self._build_links(behaviour, applied)
+        self.links = self._build_links(applied)
+        self._outbox.packet_bytes = self.links.batch_bytes
         # A commit index for the followers, sent separately only if no append carries it soon. This
         # halves the message count of a robot that proposes sequentially.
         self.commit_notice: Send | None = None
@@ -145,13 +139,12 @@ class Sender:
         # Appends for many learners are sent after the step, so that responses to clients go first.
         self._deferred: list[Send] = []
 
-    def _build_links(self, behaviour: Behaviour, applied: Callable[[], int]) -> Links:
+    def _build_links(self, applied: Callable[[], int]) -> Links:
         config = self._config
         probe_allowance = None
         if self.budgeted:
             share = min(budget.rate for budget in self._budgets) * PROBES_PERCENT // 100
             probe_allowance = TokenBucket(share, share, self.now_ns)
-        detects_outages = behaviour.detects_link_outages
         # `bytes_per_second` does not count acknowledgements and retransmissions.
         may_repair = config.loss_repair and not config.bytes_per_second
         return Links(
@@ -159,14 +152,11 @@ class Sender:
             MESSAGES,
             frame_bytes_max=config.frame_bytes_max,
             name_bytes=config.name_bytes,
-            outage_ns=outage_ns(config.peer_timeout_ns) if detects_outages else sys.maxsize,
+            outage_ns=outage_ns(config.peer_timeout_ns),
             applied=applied,
             dropped=self._dropped,
-            frame_cost=self._frame_cost,
-            probes=behaviour.probes_lossy_links,
             probe_allowance=probe_allowance,
-            repair=RepairGate(config.tick_ns if detects_outages else 0, enabled=may_repair),
-            early_repair=behaviour.repairs_early,
+            repair=RepairGate(config.tick_ns, enabled=may_repair),
             credit_max=max(CREDIT_MIN, CREDIT_SWARM // max(SMALL_SWARM, len(config.robots))),
         )
 
@@ -204,33 +194,22 @@ class Sender:
         :param urgent: whether a decision or stop waits for it, so that its loss is repaired fast.
             Messages of elections, the log and the agreement are classified without this flag.
         """
-        # Name probes must be broadcast, and an unlisted robot may not support direct frames.
-        direct = self._peers.direct and to not in ((), self._own) and type(message) is not NotNamed
-        if not direct and len(to) > 1 and self._covers_all_peers(to):
-            # Broadcast instead: the list of names would be larger than many messages.
-            to = ()
+        # Name probes must be broadcast, and an unlisted robot has no inbox here.
+        direct = to not in ((), self._own) and type(message) is not NotNamed
         slot: object = key or None
         if slot is None and self.budgeted:
             slot = coalescing_key(message, to)
-        rules = KINDS[type(message)]
         if in_class is None:
-            in_class = rules.traffic_class
-        format_ = rules.format
-        if not (format_ == 1 or rules.any_time or self._formats.allows(format_)):
-            self._count_not_sent(EnqueueResult.TOO_NEW)
-            return EnqueueResult.TOO_NEW
-        if direct:
-            format_ = DIRECT
-            if (in_class is _LOG or type(message) in _VOTES) and self._is_urgent_raft_message(
-                message, to
-            ):
-                urgent = True
+            in_class = KINDS[type(message)].traffic_class
+        if direct and (in_class is _LOG or type(message) in _VOTES):
+            urgent |= self._is_urgent_raft_message(message, to)
         urgent = urgent or in_class is _AGREEMENT
-        return self._enqueue(message, to, in_class, key=slot, format_=format_, urgent=urgent)
+        delivery = _DIRECT if direct else _BROADCAST
+        return self._enqueue(message, to, in_class, key=slot, delivery=delivery, urgent=urgent)
 
     def offer_to_station(self, message: object, station: str, of_class: TrafficClass) -> None:
-        """Queue a message in a direct frame of its own, whichever format is in force."""
-        self._enqueue(message, (station,), of_class, None, SINGLE)
+        """Queue a message in a direct frame of its own."""
+        self._enqueue(message, (station,), of_class, None, Delivery.SINGLE)
 
     def send_to_other_generation(self, swarm: int, to: str, batch: bytes) -> None:
         """Send a batch at once to a robot of another generation, in a frame with this `swarm`."""
@@ -244,21 +223,18 @@ class Sender:
         to: Sequence[str],
         of_class: TrafficClass,
         key: object,
-        format_: int,
+        delivery: Delivery,
         urgent: bool = False,
     ) -> EnqueueResult:
         try:
-            outcome = self._outbox.offer(message, to, of_class, key, format_, urgent=urgent)
+            outcome = self._outbox.offer(message, to, of_class, key, delivery, urgent=urgent)
         except EncodeError:
             # Protocols derive their numbers from those of peers, which may be the largest allowed.
             outcome = EnqueueResult.INVALID
         if not outcome.taken:
-            self._count_not_sent(outcome)
+            # The protocols retransmit lost messages; the count appears in the diagnostics.
+            self._dropped[f'NOT_SENT_{outcome.name}'] += 1
         return outcome
-
-    def _count_not_sent(self, outcome: EnqueueResult) -> None:
-        # The protocols retransmit lost messages; the count appears in the diagnostics.
-        self._dropped[f'NOT_SENT_{outcome.name}'] += 1
 
     def skip_linger(self, of_class: TrafficClass) -> None:
         """Let the next frame of a class leave without the batching delay."""
@@ -295,22 +271,21 @@ class Sender:
             self.offer(message, (), key)
 
     def gossip_with_heartbeat(self, message: object) -> None:
-        """Send the latest message of each type with the next heartbeat, if frames are direct."""
+        """Send the latest message of each type with the next heartbeat."""
         self._with_heartbeat[type(message)] = message
 
     def _defers_gossip(self) -> bool:
         """Return whether few robots of a large fleet are alive, so that gossip would go to all."""
-        few = not self.overlay.large and len(self._config.robots) > SMALL_SWARM
-        return few and self._peers.direct
+        return not self.overlay.large and len(self._config.robots) > SMALL_SWARM
 
     def offer_heartbeat(self, presence: Presence) -> None:
         """Queue the heartbeat and the messages deferred until then."""
         waiting = self._with_heartbeat
         self._with_heartbeat = {}
-        if presence.probing or not self._peers.direct:
+        if presence.probing:
             # Address a probe only to robots with our name. Others would mistake it for a later boot
             # of the name's holder and drop that robot's frames.
-            self.offer(presence, self._own if presence.probing else ())
+            self.offer(presence, self._own)
             return
         overlay = self.overlay
         self.links.repair.is_crowded = overlay.is_crowded
@@ -342,7 +317,7 @@ class Sender:
                 # The frame is for a station, which knows nothing of generations.
                 return [self._outbox.framer.frame(of_class, to, batch, self._station_swarm)]
             small = len(batch) <= links.batch_bytes
-            if (small and not urgent) or not self._peers.direct:
+            if small and not urgent:
                 return [self._outbox.framer.frame(of_class, to, batch)]
             # Each robot loses different pieces, so the broadcast is sent to each one separately.
             receivers = tuple(r for r in self._peers.alive(self.now_ns) if r not in self._own)
@@ -370,13 +345,6 @@ class Sender:
             message, to, self.links.voters, self.now_ns
         )
 
-    def _covers_all_peers(self, robots: tuple[str, ...]) -> bool:
-        """Return whether `robots` covers all peers, or all live ones if guests are allowed."""
-        if not self._has_guests:
-            return len(robots) == self._others
-        alive = self._peers.alive(self.now_ns)
-        return len(alive) <= len(robots) + 1 and len(set(alive).difference(robots)) == 1
-
     def offer_raft(self, send: Send) -> None:
         """Queue a Raft message; a pure commit notice is held back for piggybacking."""
         message = send.message
@@ -389,7 +357,7 @@ class Sender:
         if self._deferred and not all(robot in voters for robot in send.to):
             self._offer_deferred()
         if isinstance(message, Heartbeat) and not message.round:
-            if self._peers.direct and send.to[0] not in voters:
+            if send.to[0] not in voters:
                 self.offer(message, send.to)
                 return
             if notice is not None and notice.to != send.to:
@@ -424,8 +392,7 @@ class Sender:
 
     def _offer_commit_notice(self, notice: Send) -> None:
         # In the LOG class, the notice is retransmitted to voters on lossy links.
-        in_class = TrafficClass.LOG if self._peers.direct else None
-        self.offer(notice.message, notice.to, in_class=in_class)
+        self.offer(notice.message, notice.to, in_class=_LOG)
 
     def send(self, acks: bool = False) -> None:
         """

@@ -17,14 +17,11 @@ from operator import attrgetter
 from typing import Any
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import GATHER_FORMAT, LIVE_FORMAT, RobotEvidence
+from swarm_consensus.core.decisions.types import RobotEvidence
 from swarm_consensus.core.fusion.protocol import messages as fusion
 from swarm_consensus.core.manifest import Manifest, MessageKind, check_unique, manifests
 from swarm_consensus.core.membership.admission import NotNamed
 from swarm_consensus.core.membership.messages import (
-    PLACEMENT_FORMAT,
-    RESYNC_FORMAT,
-    VOTES_FORMAT,
     HandoverReply,
     HandoverRequest,
     KnownVoters,
@@ -39,17 +36,11 @@ from swarm_consensus.core.membership.overlay import Reachability
 from swarm_consensus.core.membership.past import BootReport
 from swarm_consensus.core.membership.protocol import messages as swim
 from swarm_consensus.core.raft import messages as raft
-from swarm_consensus.core.runtime.formats import KnownFormat
-from swarm_consensus.core.runtime_types.profile import (
-    PROFILE_FORMAT,
-    ProfileDigest,
-    ProfilePart,
-    ProfileRequest,
-)
+from swarm_consensus.core.runtime_types.profile import ProfileDigest, ProfilePart, ProfileRequest
 from swarm_consensus.core.subjects.belief_health import NoEvidence
 from swarm_consensus.core.subjects.support_report import SupportReport
 from swarm_consensus.core.transport.codec import Codec, reference_to
-from swarm_consensus.core.transport.frame import DIRECT_FORMAT, TrafficClass
+from swarm_consensus.core.transport.frame import TrafficClass
 from swarm_consensus.core.transport.links import LINK_MESSAGES
 
 # Kind of the message between generations, which is imported only after a recovery.
@@ -65,11 +56,9 @@ class MessageRules:
     """How a message type is sent and accepted; `MessageKind` describes the fields."""
 
     traffic_class: TrafficClass = TrafficClass.LOG
-    format: int = 1
     named_only: bool = False
     log_guests: bool = False
     coalescing: Coalescing | None = None
-    any_time: bool = False
 
 
 def _coalesce_by(*fields: str) -> Coalescing:
@@ -94,7 +83,7 @@ _RAFT_COALESCING: dict[type, Coalescing] = {
 _ELECTION = TrafficClass.ELECTION
 _BELIEF = TrafficClass.BELIEF
 _BULK = TrafficClass.BULK
-_PLACEMENT = MessageRules(_ELECTION, format=PLACEMENT_FORMAT, named_only=True, log_guests=True)
+_PLACEMENT = MessageRules(_ELECTION, named_only=True, log_guests=True)
 
 
 def _raft_rules(cls: type) -> MessageRules:
@@ -103,8 +92,6 @@ def _raft_rules(cls: type) -> MessageRules:
     return MessageRules(of_class, named_only=True, coalescing=_RAFT_COALESCING.get(cls))
 
 
-# KnownFormat, profiles and the messages of direct links are sent before their format is active;
-# they have their own negotiation (peer_tracker.py, comparison/exchange.py).
 _CORE: tuple[tuple[int, type, MessageRules], ...] = (
     *[(number, cls, _raft_rules(cls)) for number, cls in enumerate(raft.MESSAGE_TYPES, 1)],
     (29, VoterPing, _PLACEMENT),
@@ -116,14 +103,14 @@ _CORE: tuple[tuple[int, type, MessageRules], ...] = (
     (35, fusion.Vector, MessageRules(_BELIEF)),
     (36, fusion.Shares, MessageRules(_BELIEF, named_only=True)),
     (37, fusion.Estimate, MessageRules(_BELIEF, named_only=True)),
-    (38, NoEvidence, MessageRules(_BELIEF, format=2)),
-    (39, ProfileDigest, MessageRules(_ELECTION, format=PROFILE_FORMAT, any_time=True)),
-    (40, ProfileRequest, MessageRules(_ELECTION, format=PROFILE_FORMAT, any_time=True)),
-    (41, ProfilePart, MessageRules(_BULK, format=PROFILE_FORMAT, any_time=True)),
-    (42, SupportReport, MessageRules(_BELIEF, format=LIVE_FORMAT, any_time=True)),
-    (43, fusion.PassOn, MessageRules(_BELIEF, format=GATHER_FORMAT, any_time=True)),
-    (44, fusion.Gathered, MessageRules(_BELIEF, format=GATHER_FORMAT)),
-    (45, fusion.DelayProbe, MessageRules(_BELIEF, format=GATHER_FORMAT, any_time=True)),
+    (38, NoEvidence, MessageRules(_BELIEF)),
+    (39, ProfileDigest, MessageRules(_ELECTION)),
+    (40, ProfileRequest, MessageRules(_ELECTION)),
+    (41, ProfilePart, MessageRules(_BULK)),
+    (42, SupportReport, MessageRules(_BELIEF)),
+    (43, fusion.PassOn, MessageRules(_BELIEF)),
+    (44, fusion.Gathered, MessageRules(_BELIEF)),
+    (45, fusion.DelayProbe, MessageRules(_BELIEF)),
     (48, Presence, MessageRules(_ELECTION, coalescing=_coalesce_by())),
     (49, NameInUse, MessageRules(_ELECTION)),
     (50, HandoverRequest, MessageRules(_ELECTION, named_only=True, log_guests=True)),
@@ -132,17 +119,13 @@ _CORE: tuple[tuple[int, type, MessageRules], ...] = (
         (number, cls, MessageRules(_BULK if cls is swim.Roll else _ELECTION))
         for number, cls in enumerate(swim.MESSAGE_TYPES, 52)
     ],
-    (59, KnownFormat, MessageRules(_ELECTION, format=2, any_time=True)),
-    (60, NotNamed, MessageRules(_ELECTION, format=6)),
-    (61, Reachability, MessageRules(_ELECTION, format=DIRECT_FORMAT, any_time=True)),
-    (62, Resync, MessageRules(_ELECTION, format=RESYNC_FORMAT)),
+    (60, NotNamed, MessageRules(_ELECTION)),
+    (61, Reachability, MessageRules(_ELECTION)),
+    (62, Resync, MessageRules(_ELECTION)),
     (63, BootReport, MessageRules(_ELECTION)),
-    (46, Leaving, MessageRules(_ELECTION, format=VOTES_FORMAT)),
-    (47, KnownVoters, MessageRules(_ELECTION, format=VOTES_FORMAT, any_time=True)),
-    *[
-        (number, cls, MessageRules(format=DIRECT_FORMAT))
-        for number, cls in enumerate(LINK_MESSAGES, 84)
-    ],
+    (46, Leaving, MessageRules(_ELECTION)),
+    (47, KnownVoters, MessageRules(_ELECTION)),
+    *[(number, cls, MessageRules()) for number, cls in enumerate(LINK_MESSAGES, 84)],
 )
 
 
@@ -198,11 +181,9 @@ def _declared_rules(manifest: Manifest, kind: MessageKind) -> MessageRules:
         coalescing = _coalesce_by(*kind.coalescing)
     return MessageRules(
         traffic_class=kind.traffic_class,
-        format=kind.format,
         named_only=kind.named_only,
         log_guests=kind.log_guests,
         coalescing=coalescing,
-        any_time=kind.any_time,
     )
 
 

@@ -104,17 +104,13 @@ class RadioStatus:
     :param sent_packets: IP packets, counting every copy of a frame.
     :param sent_bytes: size of these packets, with all headers from IP upwards.
     :param bytes_per_second: the `radio_bytes_per_second` budget; 0 if there is none.
-    :param direct: whether frames are sent only to their receivers. A peer's silence is then
-        meaningless unless it is in `links`.
-    :param legacy: robots that keep the swarm from using direct frames.
+    :param links: the peers that this robot hears regularly; the silence of another means nothing.
     :param problem: why this robot makes no progress; '' if no problem is known.
     """
 
     sent_packets: int = 0
     sent_bytes: int = 0
     bytes_per_second: int = 0
-    direct: bool = False
-    legacy: tuple[str, ...] = ()
     links: tuple[PeerLink, ...] = ()
     problem: str = ''
 
@@ -144,8 +140,7 @@ class RobotStatus:
     :param sees: short summary of whether this robot's beliefs are accepted, or why not
         (core/subjects/belief_health.py).
     :param sight_problems: full descriptions of the problems summarized in `sees`.
-    :param format: format in use: the newest that all members support.
-    :param lagging: live robots that do not support the format in use.
+    :param format: storage format of the applied log.
     :param admission: advice if swarm.yaml and the log list different robots.
     :param radio: traffic and link statistics; None if unknown.
     :param limited: senders whose frames were dropped because of a limit.
@@ -191,9 +186,8 @@ class RobotStatus:
     sees: str = ''
     sight_problems: tuple[str, ...] = ()
     format: int = 1
-    lagging: tuple[str, ...] = ()
     admission: str = ''
-    # Recordings compare outputs by their repr, and older ones lack these fields.
+    # A recording computes the repr of every output, and these fields would make it long.
     radio: RadioStatus | None = field(default=None, repr=False)
     limited: tuple[LimitedSender, ...] = field(default=(), repr=False)
     key_problems: tuple[str, ...] = field(default=(), repr=False)
@@ -246,7 +240,7 @@ class NameTaken:
 
 @value
 class Outdated:
-    """The swarm uses a format unknown to this release; this robot has stopped participating."""
+    """The log has a format unknown to this release; this robot has stopped participating."""
 
     reason: str
 

@@ -8,27 +8,13 @@ from typing import Annotated
 import msgspec
 
 from swarm_consensus.core.base.bounds import Bounds
-from swarm_consensus.core.base.values import fields_of, replace, value
+from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.policy import Policy, kind_problem
 from swarm_consensus.core.decisions.rule_names import rule_problem
-from swarm_consensus.core.decisions.types import Level
 
-PROFILE_FORMAT = 17
 PROFILE_BYTES_MAX = 4 << 20
 # Fits into the smallest `frame_bytes_max` that a robot may have.
 PART_BYTES = 8_000
-
-# Keys of a subject that release 0.5.0 lacks, and their fields. They are left out while they are 0,
-# so that the same swarm.yaml has the same digests in all releases.
-_OPTIONAL_KEYS = {
-    'expires_after': 'expires_after_ns',
-    'keep': 'keep_ns',
-    'correlation': 'correlation',
-}
-_OPTIONAL_LISTS = ('numbers', 'tolerance', 'angles')
-# An older release would skip `correlation`, and compute another outcome at the level AGREED. It
-# takes this name for a user's rule that it lacks, and waits for the outcome of its peers instead.
-_CORRELATED_RULE = 'swarm_consensus:correlated_log_linear'
 
 _DIGEST = Bounds(length_max=8)
 
@@ -41,8 +27,6 @@ class Profile:
     :param version: version of the package; '' if unknown, as for `commit`.
     :param settings: the values that must agree, by their key in swarm.yaml.
     :param models: SHA-256 of each model file, by its entry in swarm.yaml.
-    :param later_policies: on the wire only, the policies that release 0.5.0 cannot have. It skips
-        this field, whereas it would reject a whole profile with one of them in `policies`.
     """
 
     version: str = ''
@@ -52,18 +36,6 @@ class Profile:
     )
     models: dict[str, str] = msgspec.field(default_factory=dict)
     policies: tuple[Policy, ...] = ()
-    later_policies: tuple[Policy, ...] = ()
-
-    @property
-    def implied_settings(self) -> dict[str, float | tuple[()]]:
-        """Return the values that hold for the keys that `settings` may leave out."""
-        defaults: dict[str, float | tuple[()]] = dict.fromkeys(_OPTIONAL_KEYS, 0.0)
-        defaults |= dict.fromkeys(_OPTIONAL_LISTS, ())
-        return {
-            f'subjects.{policy.name}.{key}': default
-            for policy in self.policies
-            for key, default in defaults.items()
-        }
 
 
 @value
@@ -99,34 +71,7 @@ class ProfilePart:
 
 def encoded(item: Profile | tuple[Policy, ...]) -> bytes:
     """Return the wire form of a profile, or of its policies."""
-    if not isinstance(item, Profile):
-        return msgspec.msgpack.encode([_wire_fields(policy) for policy in item])
-    implied = item.implied_settings
-    settings = {key: given for key, given in item.settings.items() if given != implied.get(key)}
-    earlier = tuple(policy for policy in item.policies if not policy.needs_live_format)
-    later = tuple(policy for policy in item.policies if policy.needs_live_format)
-    # Encoded apart, because the deterministic order would sort the fields of each policy.
-    fields = fields_of(item) | {'settings': settings, 'policies': msgspec.Raw(encoded(earlier))}
-    if later:
-        fields['later_policies'] = msgspec.Raw(encoded(later))
-    else:
-        del fields['later_policies']
-    # That order would also sort the fields of the profile, which are in that of their declaration.
-    parts = {
-        name: msgspec.Raw(msgspec.msgpack.encode(field, order='deterministic'))
-        for name, field in fields.items()
-    }
-    return msgspec.msgpack.encode(parts)
-
-
-def _wire_fields(policy: Policy) -> dict[str, object]:
-    fields = fields_of(policy)
-    for name in (*_OPTIONAL_KEYS.values(), 'numbers'):
-        if not fields[name]:
-            del fields[name]
-    if policy.level is Level.AGREED and policy.is_correlated:
-        fields['fusion'] = _CORRELATED_RULE
-    return fields
+    return msgspec.msgpack.encode(item, order='deterministic')
 
 
 def profile_digest(data: bytes) -> bytes:
@@ -144,8 +89,7 @@ def decoded(data: bytes) -> Profile:
         profile = msgspec.msgpack.decode(data, type=Profile)
     except (msgspec.MsgspecError, RecursionError) as error:
         raise ValueError(str(error)) from None
-    announced = sorted((*profile.policies, *profile.later_policies), key=lambda each: each.name)
-    for each in announced:
+    for each in profile.policies:
         shortest_ns = min(each.half_life_ns, each.expires_after_ns, each.keep_ns)
         is_in_range = shortest_ns >= 0 and each.quorum >= 1 and 0.0 <= each.correlation <= 1.0
         unsuited = kind_problem(
@@ -157,8 +101,4 @@ def decoded(data: bytes) -> Profile:
         )
         if rule_problem(each.fusion, each.level) or unsuited or not is_in_range:
             raise ValueError(f'the policy of {each.name!r} is invalid')
-    policies = tuple(
-        replace(policy, fusion='log_linear') if policy.fusion == _CORRELATED_RULE else policy
-        for policy in announced
-    )
-    return replace(profile, policies=policies, later_policies=())
+    return profile

@@ -17,7 +17,6 @@ from swarm_consensus.core.health.finding_kinds import (
     NO_PROGRESS,
     NO_QUORUM,
     NO_SPARE_VOTER,
-    RELEASE_TOO_OLD,
     ROBOT_LIED,
     SENDER_LIMITED,
     TASK_PROBLEM,
@@ -113,11 +112,6 @@ def _log_findings(status: RobotStatus) -> Iterator[Finding]:
         yield ROBOT_LIED.finding(
             f'proved to have lied: {", ".join(status.accused)}',
             'inspect the robot, and revoke its key',
-        )
-    if status.lagging:
-        yield RELEASE_TOO_OLD.finding(
-            f'{", ".join(status.lagging)} runs an older release, which does not know format '
-            f'{status.format} that this swarm uses: update it'
         )
 
 

@@ -71,9 +71,6 @@ class ConsensusSettings(SettingsGroup):
     rejoin: bool = False
     """Set it if this robot was a member before and its storage is now empty, as after a disk
     replacement. It then votes only after the swarm has readmitted it. Ignored if a log exists."""
-    format_max: Annotated[int, Option(0, 1_000_000)] = 0
-    """Newest format of messages and stored data that the swarm may use. 0: the newest that all
-    robots support. 1: robots can be downgraded to release 0.1."""
     voters_max: Annotated[int, Option(0, 99, compared=True)] = 5
     """Maximum number of voters, initially the first of `robots`. The others replicate the log and
     replace lost voters. 0: all robots vote, and none is replaced. Must be the same on all

@@ -11,6 +11,7 @@ from swarm_consensus.core.base.names import folded
 # The settings that a user's file may still have, and what holds without each.
 REMOVED_SETTINGS = {
     'charge_fully': 'a robot always charges fully while the chargers limit the fleet',
+    'format_max': 'a swarm always uses the newest format',
     'tasks_busy_bids': 'a busy robot bids only for tasks that need a team',
 }
 

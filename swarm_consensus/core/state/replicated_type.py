@@ -2,7 +2,7 @@
 Base classes for the parts of the replicated state that features add.
 
 A type is declared in a manifest (`Manifest.commands`). It appears in images only after its first
-command, so older releases can participate until then.
+command.
 """
 
 from __future__ import annotations

@@ -19,8 +19,6 @@ import zlib
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.storage.files import Folder, write_at
 
-# Releases with older formats do not read journals, and a robot may still go back to them.
-JOURNAL_FORMAT = 17
 BLOCK_BYTES = 4096
 # A larger record saves too little to justify writing its data twice.
 _RECORD_BLOCKS_MAX = 4

@@ -81,8 +81,6 @@ class DecisionCoordinator:
     Coordinator of one robot's subjects.
 
     :param request_ids: id generator for this robot's own proposals.
-    :param has_paced_tables: whether the leader may send a learner only a part of a table that it
-        requests. False only in the replay of an earlier release.
     :ivar policies: the policies in force; the log may change those of swarm.yaml.
     :ivar subjects: the open subjects and their evidence.
     :ivar attempts: the verdicts that wait to be committed.
@@ -94,8 +92,6 @@ class DecisionCoordinator:
     :ivar in_use: returns whether a feature still needs an instance, which `keep` then spares.
     :ivar has_partial_evidence: whether this robot receives only part of the evidence on committed
         subjects (evidence_receivers.py) and therefore lets the voters propose.
-    :ivar peers_keep_tables: returns whether all peers have LIVE_FORMAT. Older releases discard
-        evidence at each verdict, and read neither summaries nor evidence at the level AGREED.
     :ivar electorate: returns the policies of the voters, given a level and the time.
     :ivar policies_differ: whether any peer has had other policies since this robot started.
     """
@@ -107,8 +103,6 @@ class DecisionCoordinator:
         request_ids: RequestIds,
         *,
         dropped: Counter[str],
-        peers_keep_tables: Callable[[], bool],
-        has_paced_tables: bool,
     ) -> None:
         self._config = config
         self._state = state
@@ -129,12 +123,10 @@ class DecisionCoordinator:
         self.dropped = dropped
         self.weight = config.weight
         self.has_partial_evidence = False
-        self._has_paced_tables = has_paced_tables
         self.belief_health = BeliefHealth(config, self.policies)
         self.on_evidence: EvidenceListener | None = None
         self.on_seen: Callable[[str, int], None] = lambda subject, now_ns: None
         self.in_use: Callable[[str], bool] = lambda subject: False
-        self.peers_keep_tables = peers_keep_tables
         self.electorate: Callable[[Level, int], Electorate] = lambda level, now_ns: ALONE
         self.policies_differ = False
 
@@ -317,7 +309,7 @@ class DecisionCoordinator:
         reason = undecided_reason(self.belief_health, subject, verdict)
         level = self.level(subject)
         misses_robots = verdict.robots < len(self._config.robots)
-        if self._lacks_evidence(level) and self._has_paced_tables and misses_robots:
+        if self._lacks_evidence(level) and misses_robots:
             reason += f'; {PARTIAL_TABLE}'
         answer = no_answer(subject, level, Status.UNDECIDED, reason)
         latency_s = elapsed_ns * 1e-9
@@ -430,10 +422,7 @@ class DecisionCoordinator:
 
     def exchanges_beliefs(self, policy: Policy) -> bool:
         """Return whether the beliefs under a policy are exchanged outside of ballots."""
-        if policy.level is not Level.AGREED:
-            return True
-        # Older releases reject a file with `expires_after`, so all robots that have it are new.
-        return policy.revise and (policy.expires_after_ns > 0 or self.peers_keep_tables())
+        return policy.level is not Level.AGREED or policy.revise
 
     def accepts_evidence(self, subject: str) -> bool:
         """Return whether this robot accepts peers' evidence on a subject."""

@@ -15,7 +15,7 @@ next frame once it has saved enough.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.transport.frame import TrafficClass
@@ -58,9 +58,6 @@ RATE_MIN = 1_000
 # Queueing time at which the pressure reaches its maximum.
 PRESSURE_FULL_NS = SECOND
 
-# `wire_bytes` or `least_wire_bytes`.
-FrameCost = Callable[[int, int, int, int], int]
-
 
 def wire_bytes(sender_bytes: int, to_bytes: int, batch_bytes: int, signature_bytes: int) -> int:
     """
@@ -81,8 +78,8 @@ def least_wire_bytes(
     """
     Return `wire_bytes` with only the submessages that every DDS sends.
 
-    Releases up to 0.5 counted this size. Pieces, the smallest valid budgets and `bytes_per_second`
-    still use it: a leader's heartbeats could otherwise exceed a budget that a release accepted.
+    Pieces, the smallest valid budgets and `bytes_per_second` use it, so that a leader's heartbeats
+    fit into every valid budget.
     """
     datagram = (
         _UDP_BYTES + _RTPS_BYTES + _CDR_BYTES

@@ -8,20 +8,13 @@ from typing import NamedTuple
 
 from swarm_consensus.core.base.values import value
 
-VERSION = 1
+# The wire version. A robot ignores the frames of any other (docs/wire.md).
+VERSION = 2
 SIGNATURE_BYTES = 64
-# A direct frame may have a MAC in place of its signature (macs.py), from this format on.
+# A direct frame may have a MAC in place of its signature (macs.py).
 MAC_BYTES = 32
-MAC_FORMAT = 16
-# Prefix of a format number in the receiver field: the frame is for all robots that support that
-# format. Older releases treat it as addressed to another robot and drop it unread. No robot name
-# starts with it.
-FORMAT_MARK = '@'
 # Prefix of the receiver's name in a direct frame, which the carrier delivers to that robot only.
 DIRECT_MARK = '>'
-DIRECT_FORMAT = 14
-# Set in the nonce of a robot that supports direct frames. Older releases use 63 random bits.
-DIRECT_BIT = 1 << 63
 # The incarnation in a station's frames. A station has no storage, and so no boot numbers.
 STATION_INCARNATION = 0
 # Position of the traffic class in a serialized frame, in either byte order.
@@ -50,8 +43,7 @@ class FrameHeader:
     :param traffic_class: a TrafficClass; a faulty peer may send any number.
     :param swarm: hash of the name of the swarm (`hashes.swarm_hash`).
     :param sender: robot id.
-    :param to: robot id, or empty for every robot; FORMAT_MARK and the number of a format; or
-        DIRECT_MARK and a robot id.
+    :param to: robot id, or empty for every robot; or DIRECT_MARK and a robot id.
     :param incarnation: boot number of the sender; later boots have larger numbers.
     :param nonce: random number chosen at boot; distinguishes two robots with the same name.
     :param sequence: frame number within the sender's boot, across all classes, starting at 1.

@@ -31,7 +31,7 @@ class Framer:
 
     :param signer: None if the swarm has no keys.
     :param macs: authenticates direct frames instead of the signer; None signs all frames.
-    :param reads_macs: returns whether a receiver is known to accept MACs.
+    :param reads_macs: returns whether a receiver can check a MAC.
     """
 
     robot: str

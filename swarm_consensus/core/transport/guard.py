@@ -27,7 +27,6 @@ from swarm_consensus.core.transport.compression import MARK, Decompressor
 from swarm_consensus.core.transport.errors import MalformedError, OversizeError
 from swarm_consensus.core.transport.frame import (
     DIRECT_MARK,
-    FORMAT_MARK,
     MAC_BYTES,
     SIGNATURE_BYTES,
     STATION_INCARNATION,
@@ -134,7 +133,6 @@ class Guard(Generic[MessageT]):
     :param verifier: signature verifier; None if the swarm has no keys and frames are unsigned.
     :param guests_max: maximum number of unlisted robots that may participate; in a swarm with keys,
         they need a key.
-    :param format_max: newest format that this robot supports.
     :param macs: checks the MACs of direct frames; None accepts only signatures.
     :param allowances: limits per sender; None sets no limits.
     :param stations: whether to accept the frames of stations; otherwise they count as strangers.
@@ -153,16 +151,14 @@ class Guard(Generic[MessageT]):
         counters: FrameCounters,
         verifier: Verifier | None = None,
         guests_max: int = 0,
-        format_max: int = 1,
         macs: Macs | None = None,
         allowances: Allowances | None = None,
         stations: bool = False,
         station_swarm: int | None = None,
     ) -> None:
         self.counters = counters
-        self._for_us = {robot, *(f'{FORMAT_MARK}{each}' for each in range(2, format_max + 1))}
         self._direct = DIRECT_MARK + robot
-        self._for_us.add(self._direct)
+        self._for_us = (robot, self._direct)
         self._guests_max = guests_max
         self._robot = robot
         self._nonce = nonce
@@ -236,11 +232,16 @@ class Guard(Generic[MessageT]):
 
     def signed_by_robot(self, header: FrameHeader, batch: bytes, signature: bytes) -> bool:
         """Return whether a robot has signed a frame that was dropped; True without keys."""
+        is_robot = self._keyring is None or self._keyring.is_robot(header.sender)
+        return is_robot and self.signed_by_member(header, batch, signature)
+
+    def signed_by_member(self, header: FrameHeader, batch: bytes, signature: bytes) -> bool:
+        """Like `signed_by_robot`, for a robot or a station."""
         verifier = self._verifier
         allowances = self._allowances
         if verifier is None:
             return True
-        if len(signature) != SIGNATURE_BYTES or not verifier.keyring.is_robot(header.sender):
+        if len(signature) != SIGNATURE_BYTES or not verifier.has_key(header.sender):
             return False
         if allowances is not None and not allowances.may_verify(header.sender):
             return False

@@ -16,7 +16,7 @@ from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from swarm_consensus.core.transport.budget import FrameCost, TokenBucket, least_wire_bytes
+from swarm_consensus.core.transport.budget import TokenBucket, least_wire_bytes
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.frame import DIRECT_MARK, Frame, TrafficClass, batch_bytes_max
 from swarm_consensus.core.transport.framer import Framer
@@ -86,12 +86,9 @@ class Links:
     :param outage_ns: see `LinkMeter`.
     :param applied: returns the index up to which this robot has applied the log.
     :param dropped: counter of batches dropped because their lane was full.
-    :param frame_cost: the size of an extra probe, as `probe_allowance` counts it.
     :ivar batch_bytes: the largest batch that fits into one packet.
-    :ivar probes: whether lanes send extra probes to a peer that is heard on a lossy link.
-    :ivar probe_allowance: limits the bytes of those probes; None sets no limit.
+    :ivar probe_allowance: limits the bytes of the extra probes on lossy links; None sets no limit.
     :ivar repair: whether urgent batches may be repeated on lossy links.
-    :ivar early_repair: whether fast repair between voters starts at a lower loss rate.
     :ivar credit_max: maximum number of frames of fast repair that a link sends without a response.
     :ivar lossy: peers whose link loses datagrams.
     :ivar repairs_beliefs: whether urgent beliefs get fast repair, however many robots there are.
@@ -109,11 +106,8 @@ class Links:
         outage_ns: int,
         applied: Callable[[], int],
         dropped: Counter[str],
-        frame_cost: FrameCost,
-        probes: bool,
         probe_allowance: TokenBucket | None,
         repair: RepairGate,
-        early_repair: bool,
         credit_max: int,
     ) -> None:
         self._framer = framer
@@ -122,13 +116,10 @@ class Links:
         self._outage_ns = outage_ns
         self._applied = applied
         self._dropped = dropped
-        self._frame_cost = frame_cost
         self._header_bytes = least_wire_bytes(name_bytes, name_bytes + 1, 0, framer.signature_bytes)
         room = PACKET_BYTES - self._header_bytes - PIECE_OVERHEAD_BYTES
         self._piece_bytes = max(PIECE_BYTES_MIN, room)
         self.batch_bytes = self._piece_bytes + PIECE_OVERHEAD_BYTES
-        self.probes = probes
-        self.early_repair = early_repair
         self.probe_allowance = probe_allowance
         self.repair = repair
         self.credit_max = credit_max
@@ -277,11 +268,7 @@ class Links:
             room = batch_bytes_max(traffic_class, self._frame_bytes_max) - PIECE_OVERHEAD_BYTES
             size = self._piece_bytes
             lanes[traffic_class] = OutgoingLane(
-                self._number,
-                size,
-                room // size,
-                _QUEUE_BYTES[traffic_class],
-                frame_cost=self._frame_cost,
+                self._number, size, room // size, _QUEUE_BYTES[traffic_class]
             )
         self._number += 1
         self._active[robot, traffic_class] = lanes[traffic_class]
@@ -346,7 +333,7 @@ class Links:
         if self.repair.is_overloaded(now_ns):
             # This also ends the log's acknowledgements and the extra heartbeats of learners.
             self.lossy.clear()
-        if self.probes and robot in self.lossy and link.meter.round_trip_ns is not None:
+        if robot in self.lossy and link.meter.round_trip_ns is not None:
             for lane in link.outgoing.values():
                 lane.on_peer_heard(now_ns, link.meter.round_trip_ns)
         return wholes
@@ -355,7 +342,7 @@ class Links:
         """Return the loss rate from which a link counts as lossy."""
         repairing = self._uses_fast_repair(robot, _LOG, now_ns)
         between_voters = robot in self.voters and self._framer.robot in self.voters
-        if self.early_repair and between_voters and self.repair.is_allowed(now_ns):
+        if between_voters and self.repair.is_allowed(now_ns):
             return VOTERS_CLEAN if repairing else VOTERS_LOSSY
         return CLEAN if repairing else LOSSY
 

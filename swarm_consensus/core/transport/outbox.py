@@ -25,7 +25,6 @@ from swarm_consensus.core.transport.codec import Codec, MessageT, array_header
 from swarm_consensus.core.transport.compression import Compressor
 from swarm_consensus.core.transport.frame import (
     DIRECT_MARK,
-    FORMAT_MARK,
     ClassTraffic,
     Frame,
     FrameCounters,
@@ -44,12 +43,16 @@ QUEUE_SECONDS = 2
 _NEVER = 2**62
 # Maximum factor by which well-compressing batches are enlarged.
 SHRINK_MAX = 8
-# Pseudo format for messages sent in direct frames, which may mix all formats.
-DIRECT = -1
-# Pseudo format for a message that has a direct frame to itself, and is never split into pieces.
-SINGLE = -2
 # Builds frames from (class, batch, the header's `to`, receivers if the batch is direct, urgent).
 Route = Callable[[TrafficClass, bytes, str, tuple[str, ...], bool], list[Frame]]
+
+
+class Delivery(Enum):
+    """The kind of frame in which a message is sent."""
+
+    BROADCAST = 'broadcast'  # reaches all robots; the message names its receivers
+    DIRECT = 'direct'  # one copy for each receiver
+    SINGLE = 'single'  # a direct frame for this message alone, which is never split into pieces
 
 
 class EnqueueResult(Enum):
@@ -59,7 +62,6 @@ class EnqueueResult(Enum):
     REPLACED = 'replaced'  # replaced an older message with the same key
     OVERSIZE = 'oversize'  # too large for any frame
     FULL = 'full'  # the class's queue is full; retry after a flush
-    TOO_NEW = 'too_new'  # not all robots are known to support its kind
     INVALID = 'invalid'  # a field is out of bounds
 
     @property
@@ -71,6 +73,9 @@ class EnqueueResult(Enum):
 # Cached because Enum member lookup is slow and this runs for every message.
 _QUEUED = EnqueueResult.QUEUED
 _REPLACED = EnqueueResult.REPLACED
+_BROADCAST = Delivery.BROADCAST
+_DIRECT = Delivery.DIRECT
+_SINGLE = Delivery.SINGLE
 _TAKEN = (_QUEUED, _REPLACED)
 
 
@@ -101,7 +106,8 @@ class ClassCounters:
 class _Waiting:
     to: tuple[str, ...]
     data: bytes
-    format: int
+    kind: type
+    delivery: Delivery
     urgent: bool
 
 
@@ -110,7 +116,7 @@ class _Pack:
     """
     The messages selected for the next frame of a class.
 
-    :param to: the only receiver, or the format; '' if there are several receivers.
+    :param to: the only receiver; '' if there are several receivers.
     :param size: total size of the parts in bytes.
     :param receivers: receivers of a direct batch.
     :param batch: the batch as sent on the wire; empty until it is built.
@@ -143,6 +149,8 @@ class Outbox(Generic[MessageT]):
     :param compressor: batch compressor; None disables compression.
     :param linger_ns: per class, how long after a frame the next one waits for more messages.
     :ivar route: builds the frames of a batch; by default a single frame.
+    :ivar packet_bytes: the largest batch that is broadcast in one packet. A larger one reaches only
+        the known peers, so messages of different kinds are not joined beyond it.
     """
 
     def __init__(
@@ -180,6 +188,7 @@ class Outbox(Generic[MessageT]):
         )
         self.framer = framer
         self.route: Route = route or (lambda kind, batch, to, *_: [framer.frame(kind, to, batch)])
+        self.packet_bytes = frame_bytes_max
         self._codec = codec
         self._compressor = compressor
         # Smaller batches are not compressed.
@@ -214,7 +223,7 @@ class Outbox(Generic[MessageT]):
         to: Sequence[str] = (),
         traffic_class: TrafficClass = TrafficClass.LOG,
         key: object = None,
-        format_: int = 1,
+        delivery: Delivery = _BROADCAST,
         urgent: bool = False,
     ) -> EnqueueResult:
         """
@@ -223,13 +232,11 @@ class Outbox(Generic[MessageT]):
         :param to: receivers; empty means all robots.
         :param key: while this message is queued, a later one with an equal key in the same class
             replaces it (for example, a newer belief about a subject).
-        :param format_: the format that introduced the message kind, DIRECT or SINGLE. Formats
-            after the first use separate frames, which robots that do not support them ignore.
         :param urgent: whether the loss of its batch is worth a fast repair.
         :returns: whether the message was queued, or why not.
         :raises EncodeError: the message exceeds the bounds that every robot checks.
         """
-        data = self._codec.encode(message, () if format_ < 0 else to)
+        data = self._codec.encode(message, to if delivery is _BROADCAST else ())
         count = self.classes[traffic_class]
         count.offered += 1
         if len(data) + HEADER_BYTES > self._bytes_max[traffic_class]:
@@ -251,7 +258,7 @@ class Outbox(Generic[MessageT]):
         self._waiting_bytes[traffic_class] = waiting_bytes
         if self._ready:
             self._ready.pop(traffic_class, None)
-        queue[slot] = _Waiting(tuple(to), data, format_, urgent)
+        queue[slot] = _Waiting(tuple(to), data, type(message), delivery, urgent)
         if older is None:
             self._waiting += 1
             count.waiting += 1
@@ -268,8 +275,8 @@ class Outbox(Generic[MessageT]):
         return len(self._queues[traffic_class])
 
     def has_single(self, traffic_class: TrafficClass) -> bool:
-        """Return whether a message of the format SINGLE is queued in a class."""
-        return any(each.format == SINGLE for each in self._queues[traffic_class].values())
+        """Return whether a message with the delivery SINGLE is queued in a class."""
+        return any(each.delivery is _SINGLE for each in self._queues[traffic_class].values())
 
     def waiting_bytes(self, traffic_class: TrafficClass) -> int:
         """Return the size in bytes of a class's queued messages."""
@@ -414,21 +421,23 @@ class Outbox(Generic[MessageT]):
         :param room: maximum size of a batch with several messages.
         """
         room -= HEADER_BYTES
+        packet_room = self.packet_bytes - HEADER_BYTES
         count_max = self._codec.limits.batch_messages_max
         slots: list[object] = []
         parts: list[bytes] = []
         receivers: set[tuple[str, ...]] = set()
         size = 0
-        format_ = 0
+        delivery = None
         first: tuple[str, ...] = ()
+        kind = None
         for slot, waiting in self._queues[traffic_class].items():
-            format_ = format_ or waiting.format
-            if waiting.format != format_:
+            delivery = delivery or waiting.delivery
+            if waiting.delivery is not delivery:
                 continue
-            if format_ == SINGLE:
+            if delivery is _SINGLE:
                 return _Pack([slot], [waiting.data], DIRECT_MARK + waiting.to[0], len(waiting.data))
             first = first or waiting.to
-            if format_ == DIRECT and waiting.to != first:
+            if delivery is _DIRECT and waiting.to != first:
                 if set(first).isdisjoint(waiting.to):
                     continue
                 # A receiver gets its messages in order.
@@ -437,15 +446,17 @@ class Outbox(Generic[MessageT]):
             # Always include the first message, whatever its size.
             if parts and (size + length > room or len(parts) == count_max):
                 break
+            if size + length > packet_room and delivery is _BROADCAST and waiting.kind is not kind:
+                if parts and traffic_class is not TrafficClass.AGREEMENT:
+                    break
+            kind = waiting.kind
             size += length
             slots.append(slot)
             parts.append(waiting.data)
             receivers.add(waiting.to)
         only = receivers.pop() if len(receivers) == 1 else ()
         whom = only[0] if len(only) == 1 else ''
-        if format_ == DIRECT:
-            return _Pack(slots, parts, whom, size, only)
-        return _Pack(slots, parts, whom if format_ == 1 else f'{FORMAT_MARK}{format_}', size)
+        return _Pack(slots, parts, whom, size, only if delivery is _DIRECT else ())
 
     def _send(self, traffic_class: TrafficClass, pack: _Pack, now_ns: int) -> list[Frame]:
         """Remove a pack from its queue, and return its frames."""

@@ -27,7 +27,7 @@ from typing import Annotated
 from swarm_consensus.core.base.backoff import Backoff
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.transport.budget import FrameCost, TokenBucket, wire_bytes
+from swarm_consensus.core.transport.budget import TokenBucket, wire_bytes
 from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.core.transport.frame import TrafficClass
 
@@ -123,7 +123,6 @@ class OutgoingLane:
     :param run_max: maximum number of pieces per datagram.
     :param queue_bytes_max: maximum queue size; further batches are dropped.
     :param timeouts_max: consecutive timeouts after which the lane discards its batches.
-    :param frame_cost: the size of an extra probe, as its allowance counts it.
     :ivar due_ns: when `take_due` is next due, unless the lane is empty.
     """
 
@@ -134,14 +133,12 @@ class OutgoingLane:
         run_max: int,
         queue_bytes_max: int,
         timeouts_max: int = TIMEOUTS_MAX,
-        frame_cost: FrameCost = wire_bytes,
     ) -> None:
         self._first = number
         self._piece_bytes = piece_bytes
         self._run_max = run_max
         self._queue_bytes_max = queue_bytes_max
         self._timeouts_max = timeouts_max
-        self._frame_cost = frame_cost
         self._transfers: deque[_Transfer] = deque()
         self._queue_bytes = 0
         self._run = 1
@@ -236,7 +233,7 @@ class OutgoingLane:
                 pieces = [self._datagram(0, _lowest_set_bit(transfers[0].unacked), 1, now_ns)]
                 if allowance is not None:
                     allowance.borrow(
-                        self._frame_cost(0, 0, PIECE_OVERHEAD_BYTES + len(pieces[0].data), 0)
+                        wire_bytes(0, 0, PIECE_OVERHEAD_BYTES + len(pieces[0].data), 0)
                     )
         self.due_ns = self._probe_at_ns()
         if repeat_ns and not self._gave_up:

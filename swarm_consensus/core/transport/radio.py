@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable
 
-from swarm_consensus.core.transport.budget import Budget, FrameCost
+from swarm_consensus.core.transport.budget import Budget, wire_bytes
 from swarm_consensus.core.transport.frame import DIRECT_MARK, Frame, TrafficClass
 
 _MTU = 1_500
@@ -17,21 +17,17 @@ class Radio:
 
     :param budget: byte budget; None sends everything immediately.
     :param listeners: returns how many robots get a copy of a frame that is not direct.
-    :param frame_cost: the size of one copy of a frame.
     :ivar held: classes whose frames are waiting for the budget; callers should not build more.
     :ivar due_ns: when the next held frame may be sent; None if there is none.
     """
 
-    def __init__(
-        self, budget: Budget | None, listeners: Callable[[], int], frame_cost: FrameCost
-    ) -> None:
+    def __init__(self, budget: Budget | None, listeners: Callable[[], int]) -> None:
         self.budget = budget
         self.sent_packets = 0
         self.sent_bytes = 0
         self.held: tuple[TrafficClass, ...] = ()
         self.due_ns: int | None = None
         self._listeners = listeners
-        self._frame_cost = frame_cost
         self._queues: tuple[deque[Frame], ...] = tuple(deque() for _ in TrafficClass)
 
     def waiting_bytes(self, traffic_class: TrafficClass) -> int:
@@ -76,6 +72,6 @@ class Radio:
     def _cost(self, frame: Frame) -> tuple[int, int]:
         """Return the packets and bytes of all copies of a frame."""
         header, batch, signature = frame
-        size = self._frame_cost(len(header.sender), len(header.to), len(batch), len(signature))
+        size = wire_bytes(len(header.sender), len(header.to), len(batch), len(signature))
         copies = 1 if header.to[:1] == DIRECT_MARK else self._listeners()
         return copies * -(-size // _MTU), copies * size

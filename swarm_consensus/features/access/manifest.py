@@ -14,7 +14,6 @@ from swarm_consensus.core.manifest import (
 )
 from swarm_consensus.core.transport.frame import TrafficClass
 
-FORMAT = 16
 KEY_NEWS = 82
 RECORD_PREFIX = 'keys/'
 
@@ -36,12 +35,7 @@ MANIFEST = Manifest(
             on_demand=False,
         ),
     ),
-    messages=(
-        # A guest has no log, so it never learns the format in force.
-        MessageKind(
-            KEY_NEWS, 'history.messages:KeyNews', TrafficClass.ELECTION, FORMAT, any_time=True
-        ),
-    ),
+    messages=(MessageKind(KEY_NEWS, 'history.messages:KeyNews', TrafficClass.ELECTION),),
     records=(RecordKind(RECORD_PREFIX, 1, 'history.messages:KeyringChange'),),
     part=Part('node:KeyServices', enabled_by=('keys_folder',)),
     diagnostics=(Diagnostic('keys', 'key_problems', separator='; '),),

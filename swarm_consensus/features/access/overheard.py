@@ -8,14 +8,12 @@ from swarm_consensus.core.runtime_types.events import FrameArrived
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.compression import MARK, Decompressor
 from swarm_consensus.core.transport.errors import MalformedError
-from swarm_consensus.core.transport.frame import FORMAT_MARK
 from swarm_consensus.core.transport.keyring import Keyring
 from swarm_consensus.core.transport.links import PACKET_BYTES
 from swarm_consensus.core.transport.signing import Verifier
 from swarm_consensus.features.access.history.messages import KeyNews
-from swarm_consensus.features.access.manifest import FORMAT, KEY_NEWS
+from swarm_consensus.features.access.manifest import KEY_NEWS
 
-_ADDRESS = f'{FORMAT_MARK}{FORMAT}'
 # Other kinds are skipped, so an unknown sender reaches no other decoder.
 _NEWS: Codec[KeyNews] = Codec({KEY_NEWS: KeyNews})
 
@@ -29,7 +27,7 @@ class NewsReader:
     def read(self, frame: FrameArrived) -> Iterator[KeyNews]:
         """Yield the KeyNews of a frame; a malformed frame has none."""
         batch = frame.batch
-        if frame.header.to != _ADDRESS or len(batch) > PACKET_BYTES:
+        if frame.header.to or len(batch) > PACKET_BYTES:
             return
         try:
             if batch[:1] == bytes((MARK,)):

@@ -45,7 +45,7 @@ MANIFEST = Manifest(
         _bulk(68, 'protocol.messages:OutcomeNotification', coalescing=('subject',)),
         _bulk(69, 'protocol.messages:StandingsWanted', coalescing=('after',)),
         _bulk(70, 'protocol.messages:Standings', coalescing=('after',)),
-        _bulk(71, 'runtime.retention:InstancesUsed', format=29),
+        _bulk(71, 'runtime.retention:InstancesUsed'),
         _bulk(79, 'runtime.accusations:Accusation', coalescing=('first.sender',)),
     ),
     records=(

@@ -17,7 +17,7 @@ from swarm_consensus.core.manifest import (
 )
 from swarm_consensus.core.transport.frame import TrafficClass
 
-_message = partial(MessageKind, traffic_class=TrafficClass.BULK, format=12)
+_message = partial(MessageKind, traffic_class=TrafficClass.BULK)
 
 _APPEND = Right(
     'append_events', Use.CHANGE, 'Write into the event log.', 'stream', changes=NameSpace.STREAM

@@ -24,9 +24,9 @@ from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metri
 from swarm_consensus.core.base.commit import commit
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.core.membership.protocol.messages import MemberState
-from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 from swarm_consensus.core.runtime_types.events import RadioStatus, RobotStatus
 from swarm_consensus.core.settings.version import package_version
+from swarm_consensus.core.state.storage_format import STORAGE_FORMAT
 from swarm_consensus.features.metrics.vitals import StatusSample, Vitals
 
 Labels = TypeVar('Labels', bound=tuple[str, ...])
@@ -47,7 +47,7 @@ class RobotMetrics:
     def __init__(self, vitals: Vitals, labels: Mapping[str, str]) -> None:
         self._vitals = vitals
         self._labels = labels
-        self._build = (package_version(), commit(), str(NEWEST_FORMAT))
+        self._build = (package_version(), commit(), str(STORAGE_FORMAT))
         self._stops = 0
         self._activity: dict[tuple[str], int] = {}
         self._may_be_off: dict[tuple[str], int] = {}
@@ -180,7 +180,7 @@ def _of_sample(sample: StatusSample) -> Iterator[Metric]:
     status = sample.status
     findings = Tally((each.code, each.severity.value) for each in sample.findings)
     yield _gauges('findings', 'Problems that this robot reports.', ('code', 'severity'), findings)
-    yield _gauge('format', 'Format that the swarm uses.', status.format)
+    yield _gauge('format', 'Storage format of the log.', status.format)
     yield _gauge('peers', 'Other robots that this robot knows.', len(status.peers))
     yield _gauge('peers_alive', 'Other robots alive.', sum(each.alive for each in status.peers))
     # Guests come and go without limit, so they get no label.

@@ -17,7 +17,7 @@ from swarm_consensus.core.manifest import (
 )
 from swarm_consensus.core.transport.frame import TrafficClass
 
-_message = partial(MessageKind, traffic_class=TrafficClass.BULK, format=11, named_only=True)
+_message = partial(MessageKind, traffic_class=TrafficClass.BULK, named_only=True)
 
 _REMEMBER = Right('remember', Use.CHANGE, 'Store a memory.', 'kind', changes=NameSpace.MEMORY_KIND)
 # An event is stored once, so a memory of any kind with such an event would suppress the robot's.

@@ -48,12 +48,7 @@ MANIFEST = Manifest(
     ),
     messages=(
         MessageKind(
-            108,
-            'protocol.messages:FileChunks',
-            TrafficClass.BULK,
-            FORMAT,
-            named_only=True,
-            log_guests=True,
+            108, 'protocol.messages:FileChunks', TrafficClass.BULK, named_only=True, log_guests=True
         ),
     ),
     commands=(LogCommandKind(COMMAND, 'protocol.table:RolloutTable', format=FORMAT),),

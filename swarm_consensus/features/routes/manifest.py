@@ -85,9 +85,7 @@ MANIFEST = Manifest(
     name='routes',
     requires=('charging', 'driving', 'keyvalue', 'site', 'tasks'),
     findings='finding_kinds',
-    messages=(
-        MessageKind(128, 'protocol.operations:RouteProgress', format=FORMAT, coalescing=('robot',)),
-    ),
+    messages=(MessageKind(128, 'protocol.operations:RouteProgress', coalescing=('robot',)),),
     commands=(LogCommandKind(_TABLE, 'protocol.table:RouteTable', format=FORMAT),),
     records=(RecordKind(NEW_DISK_KEY, 1, 'predecessor:FloorUnchecked'),),
     runtime=(

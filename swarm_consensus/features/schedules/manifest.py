@@ -32,7 +32,7 @@ MANIFEST = manifest.Manifest(
     requires=('dispatch', 'missions', 'site', 'tasks'),
     findings='finding_kinds',
     consensus_settings=manifest.NodeSettings('settings:SchedulesSettings'),
-    messages=(manifest.MessageKind(136, 'protocol.clock:ClockReading', format=FORMAT),),
+    messages=(manifest.MessageKind(136, 'protocol.clock:ClockReading'),),
     commands=(manifest.LogCommandKind(COMMAND, 'protocol.table:ScheduleTable', format=FORMAT),),
     runtime=(
         manifest.RuntimePart(

@@ -10,7 +10,6 @@ from swarm_consensus.core.manifest import (
 )
 from swarm_consensus.core.transport.frame import TrafficClass
 
-FORMAT = 16
 STATION_NODE = 'station_node'
 
 MANIFEST = Manifest(
@@ -37,10 +36,10 @@ MANIFEST = Manifest(
         ),
     ),
     messages=(
-        MessageKind(91, 'protocol.messages:SessionRequest', TrafficClass.ELECTION, FORMAT),
-        MessageKind(92, 'protocol.messages:SessionOffer', TrafficClass.ELECTION, FORMAT),
-        MessageKind(93, 'protocol.messages:SessionData', TrafficClass.BULK, FORMAT),
-        MessageKind(94, 'protocol.messages:SessionEnd', TrafficClass.ELECTION, FORMAT),
-        MessageKind(95, 'protocol.messages:KeyRejected', TrafficClass.ELECTION, FORMAT),
+        MessageKind(91, 'protocol.messages:SessionRequest', TrafficClass.ELECTION),
+        MessageKind(92, 'protocol.messages:SessionOffer', TrafficClass.ELECTION),
+        MessageKind(93, 'protocol.messages:SessionData', TrafficClass.BULK),
+        MessageKind(94, 'protocol.messages:SessionEnd', TrafficClass.ELECTION),
+        MessageKind(95, 'protocol.messages:KeyRejected', TrafficClass.ELECTION),
     ),
 )

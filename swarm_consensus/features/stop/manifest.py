@@ -43,8 +43,8 @@ MANIFEST = Manifest(
         ),
     ),
     messages=(
-        MessageKind(80, 'protocol.messages:StopNews', TrafficClass.ELECTION, format=7),
-        MessageKind(81, 'protocol.messages:HoldNews', TrafficClass.ELECTION, format=13),
+        MessageKind(80, 'protocol.messages:StopNews', TrafficClass.ELECTION),
+        MessageKind(81, 'protocol.messages:HoldNews', TrafficClass.ELECTION),
     ),
     commands=(LogCommandKind(16, 'protocol.releases:StopReleases', format=7),),
     records=(RecordKind('stops', 1, 'runtime.records:KeptStops'),),

@@ -21,8 +21,8 @@ import msgspec
 
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 from swarm_consensus.core.state.snapshots import SnapshotError, restore_state
+from swarm_consensus.core.state.storage_format import STORAGE_FORMAT
 from swarm_consensus.core.storage.files import atomic_write
 from swarm_consensus.core.storage.folder import make_folder, sync_folder, validate_name
 from swarm_consensus.features.backup.files import content_of
@@ -140,10 +140,10 @@ class Archive:
             in_force = self.state().format
         except (tarfile.TarError, ValueError, msgspec.DecodeError, SnapshotError) as error:
             raise BackupError(f'the archive has invalid content: {error}') from None
-        if in_force > NEWEST_FORMAT:
+        if in_force > STORAGE_FORMAT:
             raise BackupError(
                 f'the swarm of the archive used format {in_force}, and this release knows formats '
-                f'up to {NEWEST_FORMAT}: update it'
+                f'up to {STORAGE_FORMAT}: update it'
             )
 
     @property

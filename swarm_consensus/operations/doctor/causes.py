@@ -19,6 +19,7 @@ from swarm_consensus.core.health.finding_kinds import (
     NO_SPARE_VOTER,
     OTHER_GENERATION,
     RECOVERY_UNCONFIRMED,
+    RELEASE_DIFFERS,
     SETTINGS_DIFFER,
 )
 from swarm_consensus.operations.doctor.examination import Examination
@@ -43,6 +44,7 @@ _SYMPTOMS_ON_ROBOT = {
 }
 # Codes that explain an absent robot if there is no network fault, in order of preference.
 _CAUSES_OF_ABSENCE = (
+    RELEASE_DIFFERS.code,
     KEY_REFUSED.code,
     CERTIFICATE_DATE.code,
     LINK_PROBLEM.code,

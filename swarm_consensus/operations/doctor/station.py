@@ -6,7 +6,9 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 import re
 
+from swarm_consensus.core.comparison.releases import UPDATE_FIX
 from swarm_consensus.core.health.finding import Finding, Severity
+from swarm_consensus.core.health.finding_kinds import RELEASE_DIFFERS
 from swarm_consensus.core.subjects.belief_health import listed
 from swarm_consensus.features.stations.status_values import ONLY_ROBOTS, REASON
 from swarm_consensus.operations.doctor.examination import Examination
@@ -37,11 +39,16 @@ def unlisted_robots(station: NodeStatus | None, view: SwarmView) -> tuple[str, .
 def examine_station(
     station: NodeStatus | None, view: SwarmView, absent: Collection[str]
 ) -> Examination:
-    """Return the refused keys and the robots that the station's file lacks."""
+    """Return the refused keys, the other releases, and the robots that the station's file lacks."""
     findings = [
         KEY_REFUSED.finding(reason, _KEY_FIX, Severity.ERROR, robots)
         for reason, robots in _reasons(station, absent).items()
         if _ABOUT_KEYS.search(reason)
+    ]
+    findings += [
+        RELEASE_DIFFERS.finding(reason.partition('; ')[0], UPDATE_FIX, Severity.ERROR, robots)
+        for reason, robots in _reasons(station, absent).items()
+        if reason.endswith(UPDATE_FIX)
     ]
     if not (unlisted := unlisted_robots(station, view)):
         return Examination(tuple(findings))

@@ -36,7 +36,7 @@ NOISY_OUTPUTS = 6
 # Each period is shorter than the nominal one by up to this fraction, so that phases drift.
 JITTER = 0.05
 FIRST_SCENE_NS = 2 * SECOND
-# Additional time before the first scene, to agree on the format and commit a tuning.
+# Additional time before the first scene, to elect a leader and commit a tuning.
 TUNE_NS = 8 * SECOND
 TROUBLED_NS = SECOND
 # Time for a belief to reach all peers, also after a boot, a reconnection or a loss.

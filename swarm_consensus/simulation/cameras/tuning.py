@@ -23,7 +23,7 @@ def schedule_tunings(world: World, plan: CameraPlan, random: Random) -> None:
     def tune(time_ns: int, policy: Policy) -> None:
         world.at(time_ns, partial(world.put, random.choice(world.robots), _request(policy)))
 
-    # The first requests are refused, until there is a leader and the format is in force.
+    # The first requests are refused, until there is a leader.
     for time_ns in range(SECOND, plan.scenes[0].begin_ns, SECOND):
         tune(time_ns, plan.policy)
     for number, scene in enumerate(plan.scenes, start=1):

@@ -6,8 +6,6 @@ from swarm_testing.finding_codes import produces
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime.proposals import NOT_ALL_KNOW
 from swarm_consensus.features.tally.messages import TallyRequest, TallyResponse
 from swarm_consensus.features.tally.protocol import TallyState
 
@@ -15,11 +13,6 @@ from swarm_consensus.features.tally.protocol import TallyState
 def test_additions_are_replicated_once_and_survive_a_restart() -> None:
     swarm = VirtualSwarm(3, snapshot_entries=4, trailing_entries=0)
     swarm.elect()
-    # The command is refused until all robots have announced its format.
-    swarm.world.put('r1', TallyRequest(0, 1, 'early#1', SECOND))
-    swarm.run(2.0)
-    [refused] = swarm.outputs('r1', TallyResponse)
-    assert (refused.status, refused.reason) == (Status.REFUSED, NOT_ALL_KNOW)
     key = 0
     for _ in range(4):
         for name in swarm.robots:

@@ -12,7 +12,6 @@ import pytest
 from swarm_consensus.core.client.channels import Channels
 from swarm_consensus.core.client.service_calls import ServiceCall
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 from swarm_consensus.core.transport.dealing import deal
 from swarm_consensus.core.transport.key_files import write_keys
 from swarm_testing.mission_robots import PARAMETERS
@@ -44,8 +43,7 @@ def start_channel_robot(processes: ProcessGroup, directory: Path) -> Process:
         'storage_folder': str(directory),
     }
     robot = RobotProcesses(processes, 1, parameters).start('robot_1')
-    # Transactions and tasks with data are refused until then.
-    robot.wait_for_output(f'all robots support format {NEWEST_FORMAT}')
+    robot.wait_for_output('in contact with a quorum')
     return robot
 
 

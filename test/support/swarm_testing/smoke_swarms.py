@@ -7,7 +7,6 @@ from contextlib import contextmanager
 from pathlib import Path
 import shlex
 
-from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 from swarm_testing import commands
 from swarm_testing.patience import WAIT_S
 from swarm_testing.robot_processes import RobotProcesses
@@ -32,8 +31,6 @@ def ready_swarm(directory: Path, content: str) -> Iterator[RobotProcesses]:
 def wait_until_ready(robots: RobotProcesses) -> None:
     """Wait until the robots have a quorum and accept the requests of every feature."""
     robots.wait_for_quorum()
-    for robot in robots.names:
-        robots[robot].wait_for_output(f'all robots support format {NEWEST_FORMAT}')
 
 
 def run_command(line: str, expected_code: int = 0) -> str:

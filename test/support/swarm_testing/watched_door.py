@@ -3,7 +3,6 @@
 import math
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.decisions.types import LIVE_FORMAT
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.core.subjects.messages import BeliefSeen, DecisionReadResponse
 from swarm_consensus.simulation.robot_settings import settings_of
@@ -29,7 +28,7 @@ class Site:
         self.run = self.swarm.run
         self.swarm.elect()
         states = [self.swarm.runtime(robot).state for robot in self.robots]
-        self.swarm.run_until(lambda: all(state.format >= LIVE_FORMAT for state in states))
+        self.swarm.run_until(lambda: all(state.index for state in states))
 
     def cameras(self, *timings_s):
         """Start unsynchronized cameras, each with a period and a latency; by default 5 Hz."""

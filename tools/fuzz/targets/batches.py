@@ -40,7 +40,6 @@ from swarm_consensus.core.state import snapshots
 from swarm_consensus.core.state.commands import COMMANDS, keyvalue_command
 from swarm_consensus.core.transport.codec import Unknown
 from swarm_consensus.core.transport.errors import MalformedError
-from swarm_consensus.core.transport.frame import FORMAT_MARK
 from swarm_consensus.features.access.history import changes
 from swarm_consensus.features.access.history.messages import KeyNews, KeyringChange
 from swarm_consensus.features.access.runtime import log_key
@@ -164,7 +163,7 @@ def _deliver(member: Member, sender: str, wait_ms: int, batch: bytes, first: obj
     """Send a batch, with right signatures and digests in its first message."""
     to = f'>{ROBOT if isinstance(member, Robot) else STATION}'
     if type(first) is KeyNews:
-        to = f'{FORMAT_MARK}{KINDS[KeyNews].format}' if sender == 'guest' else to
+        to = '' if sender == 'guest' else to
         batch = MESSAGES.encode_batch([replace(first, changes=tuple(map(_signed, first.changes)))])
     elif type(first) is SnapshotChunk and not first.digest:
         data = _snapshot(first.data)

@@ -136,7 +136,6 @@ class Swim:
         self._push_pull = PushPull(config, self._table, random)
         self._news = Dissemination()
         self.throttled = False
-        self._direct = False
         self._audience: tuple[str, ...] = ()
         # Robots that this one has accused, and claims about them to broadcast to all robots.
         self._accused: set[str] = set()
@@ -241,7 +240,6 @@ class Swim:
 
     def set_neighbours(
         self,
-        direct: bool,
         watched: tuple[str, ...],
         audience: tuple[str, ...],
         hubs: Collection[str],
@@ -252,7 +250,6 @@ class Swim:
 
         An accuser still broadcasts its accusation and the outcome to all robots.
 
-        :param direct: other robots may have such limits, and so cannot check an accusation.
         :param watched: robots to probe when they are silent; (): all.
         :param audience: receivers of gossip; (): all.
         :param hubs: robots with cheap links to all, which are preferred for indirect probes.
@@ -260,7 +257,6 @@ class Swim:
         """
         self._probes.silence_ticks_min = silence_ticks_min
         self._probes.hubs = hubs
-        self._direct = direct
         self._table.watched = watched
         self._audience = audience
 
@@ -454,7 +450,7 @@ class Swim:
                     )
             self._events_seen = len(table.events)
         for claim in table.news:
-            if self._direct and self._is_unconfirmed(claim):
+            if self._is_unconfirmed(claim):
                 continue
             if claim.accuser == self._config.robot:
                 # Only the first accuser tells all robots; confirmations travel by gossip.

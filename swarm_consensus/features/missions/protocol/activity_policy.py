@@ -23,12 +23,10 @@ ANY_ROBOT = '*'
 # its error kind if the robot is taken off duty.
 ROBOT_ACTIVITY = 'swarm_consensus.robot'
 OFF_DUTY = 'OffDuty'
-# Name of the activity that stands for a task (tasks.py), and the format from which it starts.
+# Name of the activity that stands for a task (tasks.py).
 TASK_ACTIVITY = 'swarm_consensus.task'
-TASK_STEP_FORMAT = 22
 # The same for a search (searches.py).
 SEARCH_ACTIVITY = 'swarm_consensus.search'
-SEARCH_STEP_FORMAT = 23
 # Error kind of an AT_MOST_ONCE activity that was interrupted by a stop.
 FLEET_STOP = 'FleetStop'
 

@@ -11,8 +11,6 @@ from typing import Annotated
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import value
 
-# From this format on, robots exchange scores, and a decided question can be opened again.
-SCORES_FORMAT = 28
 # The directions around an object form this many equal sides, anticlockwise from the x axis.
 SIDES = 12
 # A question is on the page whose number is its own modulo this.

@@ -9,7 +9,7 @@ from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import Feature, ticks_until
 from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.transport.budget import TokenBucket
-from swarm_consensus.core.transport.frame import DIRECT_BIT, FrameHeader
+from swarm_consensus.core.transport.frame import FrameHeader
 from swarm_consensus.core.transport.guard import NAME_CHARACTERS_MAX, FrameVerdict, Receipt
 from swarm_consensus.features.access.history.messages import KeyNews
 from swarm_consensus.features.stations.messages import CallItem, EndCall
@@ -111,7 +111,7 @@ class StationsFeature(Feature):
             reason = keyring.refusal(name, '')
         self._callee.refused[counter] += 1
         if spend(self._rejections, now_ns):
-            message = KeyRejected(header.nonce & ~DIRECT_BIT, reason)
+            message = KeyRejected(header.nonce, reason)
             self._sender.offer_to_station(message, name, class_of(message))
         if now_ns >= self._notice_ns:
             self._notice_ns = now_ns + NOTICE_PERIOD_NS

@@ -7,12 +7,14 @@ from random import Random
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.comparison.releases import UPDATE_FIX, other_release_text
 from swarm_consensus.core.runtime.ports import Clock, Transport
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.runtime_types.events import FrameArrived, FrameUnreadable, Input, Output
 from swarm_consensus.core.transport.frame import (
     DIRECT_MARK,
     STATION_INCARNATION,
+    VERSION,
     FrameCounters,
     FrameHeader,
     TrafficClass,
@@ -165,6 +167,10 @@ class StationRuntime:
 
     def _frame(self, frame: FrameArrived, now_ns: int) -> None:
         header, caller = frame.header, self._caller
+        if header.version != VERSION and same_swarm(header.swarm, self._swarm):
+            reason = f'it runs {other_release_text(header.version)}; {UPDATE_FIX}'
+            caller.explain(header.sender, reason, now_ns)
+            return
         if header.to != self._address:
             self._overheard(header, now_ns)
             if self._follower and same_swarm(header.swarm, self._swarm):

@@ -14,7 +14,6 @@ from swarm_consensus.features.tasks.protocol.roster import WorkerRoster
 
 # The key holds `MissionRow.begun` of the newest mission that ran when this generation began.
 RESTORED_MISSIONS_KEY = 'swarm_consensus/restored_missions'
-RESTORED_MISSIONS_FORMAT = 25
 
 _TableT = TypeVar('_TableT', bound=ReplicatedType)
 

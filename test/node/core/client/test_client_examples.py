@@ -34,8 +34,6 @@ subjects:
 @pytest.fixture(scope='module')
 def swarm(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RobotProcesses]:
     with shared_swarm(tmp_path_factory.mktemp('swarm'), YAML) as robots:
-        # Transactions are refused until then.
-        robots['robot_1'].wait_for_output('all robots support format')
         yield robots
 
 

@@ -103,7 +103,7 @@ def test_retried_writes_are_applied_once_by_a_paused_robot(processes, tmp_path, 
         'model_files': [model, model],
     }
     robot = RobotProcesses(processes, 1, parameters).start('robot_1')
-    robot.wait_for_output('all robots support format')
+    robot.wait_for_output('in contact with a quorum')
     # The robot answers a stop only at its timeout, so the client must allow for busy cores.
     monkeypatch.setattr(client_calls, 'GRACE_S', WAIT_S)
     sent, send = Counter(), ServiceCall._send_to_service

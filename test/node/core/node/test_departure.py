@@ -6,8 +6,6 @@ import signal
 from swarm_testing.robot_processes import RobotProcesses, names
 from swarm_testing.swarm_probe import SwarmProbe
 
-from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
-
 FILE = """
 swarm: evening
 robots: 2
@@ -23,7 +21,6 @@ def test_only_voter_hands_over_unless_it_restarts(processes, tmp_path):
     robots = RobotProcesses.from_swarm_up(processes, names(2), file)
     with SwarmProbe(robots.names) as probe:
         robots.start_all()
-        robots[voter].wait_for_output(f'format {NEWEST_FORMAT}')
         probe.wait_for_equal_logs()
         os.kill(robots[voter].pid, signal.SIGHUP)
         assert robots[voter].wait() == 0

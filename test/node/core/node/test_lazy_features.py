@@ -16,7 +16,6 @@ from swarm_testing.swarm_probe import SwarmProbe
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.client import Status, SwarmClient
-from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 from swarm_consensus.msg import TaskState
 
 # Loaded by the first request to each feature.
@@ -61,7 +60,7 @@ def start_listing(robots: RobotProcesses) -> RobotProcesses:
     for robot in robots.names:
         robots.start(robot, module=listing_node.__name__)
     for robot in robots.names:
-        robots[robot].wait_for_output(f'all robots support format {NEWEST_FORMAT}')
+        robots[robot].wait_for_output('in contact with a quorum')
     return robots
 
 

@@ -8,23 +8,18 @@ from __future__ import annotations
 
 import os
 from pathlib import Path
-import re
 import shutil
 import subprocess
 import sys
-import time
 
 import pytest
 from swarm_testing.patience import WAIT_S
-
-from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 
 SUPPORT = Path(__file__).parents[3] / 'support'
 ROOT = Path(__file__).parents[4]
 PACKAGE = ROOT / 'swarm_consensus'
 NEW = SUPPORT / 'new_feature'
 SWARM = ('-m', 'swarm_consensus.cli.main')
-FORMAT = NEWEST_FORMAT + 1
 FILE = """\
 swarm: tally
 robots: [alpha, beta, gamma]
@@ -43,8 +38,6 @@ def package(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
     features = root / PACKAGE.name / 'features'
     shutil.copytree(PACKAGE, features.parent)
     shutil.copytree(NEW / 'tally', features / 'tally')
-    manifest = features / 'tally' / 'manifest.py'
-    manifest.write_text(re.sub(r'FORMAT = \d+', f'FORMAT = {FORMAT}', manifest.read_text()))
     table = features / '__init__.py'
     table.write_text(table.read_text().replace('FEATURES = (\n', "FEATURES = (\n    'tally',\n"))
     # Without PYTHONSAFEPATH, the package in the working directory would take precedence.
@@ -110,26 +103,18 @@ def test_it_passes_the_layer_test(package: dict[str, str]) -> None:
     assert '5 passed' in run({**os.environ, **package}, '-m', 'pytest', '-q', test, '-k', rules)
 
 
-@pytest.mark.parametrize(
-    ('mistake', 'advice'),
-    [
-        ((f'FORMAT = {FORMAT}', 'FORMAT = 17'), f'the format {FORMAT} in its manifest.py'),
-        (("TallyState', format=FORMAT", "TallyState', format=7"), 'command 200 has format 7'),
-        (("name='tally'", "name='count'"), "set name='tally' in its manifest.py"),
-    ],
-)
-def test_a_mistake_names_the_feature_and_the_fix(package, mistake, advice: str) -> None:
+def test_a_wrong_name_names_the_feature_and_the_fix(package) -> None:
     root = Path(package['PYTHONPATH'].partition(os.pathsep)[0])
     manifest = root / PACKAGE.name / 'features' / 'tally' / 'manifest.py'
     text = manifest.read_text()
-    manifest.write_text(text.replace(*mistake))
+    manifest.write_text(text.replace("name='tally'", "name='count'"))
     try:
         environment = {**os.environ, **package, 'PYTHONDONTWRITEBYTECODE': '1'}
         shutil.rmtree(manifest.with_name('__pycache__'), ignore_errors=True)
         error = run(environment, *SWARM, '--version', code=1)
     finally:
         manifest.write_text(text)
-    assert 'feature tally: ' in error and advice in error
+    assert 'feature tally: ' in error and "set name='tally' in its manifest.py" in error
 
 
 def test_new_feature_setting_is_validated(package: dict[str, str], tmp_path: Path) -> None:
@@ -149,12 +134,6 @@ def test_new_feature_verb_and_client_work_on_real_robots(
     up = [sys.executable, *SWARM, 'up', str(file), '--stop-timeout', str(WAIT_S)]
     swarm = processes.start(up, 'swarm up', environment)
     swarm.wait_for_output('ready after')
-    # A follower refuses the new command until it has applied the format itself.
-    deadline = time.monotonic() + WAIT_S
-    for robot in ('alpha', 'beta', 'gamma'):
-        while not re.search(f'{robot}/.*all robots support format {FORMAT}', swarm.output):
-            assert swarm.alive and time.monotonic() < deadline, swarm.output
-            time.sleep(0.1)
 
     def tally(amount: int, robot: str, code: int = 0) -> str:
         words = ('tally', str(amount), '--robot', robot, '--timeout', str(WAIT_S))

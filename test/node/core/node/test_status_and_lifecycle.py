@@ -36,8 +36,6 @@ def node_of(robot: str) -> str:
 
 def test_swarm_status_names_the_leader_the_members_and_the_quorum(swarm, probe):
     leader = probe.leader()
-    # The leader logs the format a second after its election, which would change the index.
-    swarm[leader].wait_for_output('all robots support format')
     probe.proposed(probe.propose('robot_1', 'goal', 'go'))
     index, digest = probe.wait_for_equal_logs()
     probe.wait_for(

@@ -12,6 +12,7 @@ from swarm_testing.node_probe import NodeProbe
 from swarm_testing.robot_processes import SWARM, RobotProcesses
 
 from swarm_consensus.core.ros.convert import ROLES, status_from_message
+from swarm_consensus.core.transport.frame import VERSION
 from swarm_consensus.core.transport.hashes import swarm_hash
 from swarm_consensus.inference.node.sensors import stamp_and_frame
 from swarm_consensus.msg import Frame, PeerStatus, SwarmStatus
@@ -32,8 +33,8 @@ def test_an_invalid_time_on_the_clock_is_ignored(processes):
 
 def test_a_frame_with_an_overlong_sender_is_counted(processes):
     robot = RobotProcesses(processes, 1).start('robot_1')
-    robot.wait_for_output('all robots support format')
-    frame = Frame(version=1, swarm=swarm_hash(SWARM), sender='x' * 257, sequence=1)
+    robot.wait_for_output('in contact with a quorum')
+    frame = Frame(version=VERSION, swarm=swarm_hash(SWARM), sender='x' * 257, sequence=1)
     with NodeProbe('/robot_1') as probe:
         frames = probe.publisher(Frame, '/swarm/frames/control')
         statuses = probe.collect(SwarmStatus, 'swarm_status')

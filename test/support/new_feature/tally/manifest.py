@@ -13,16 +13,12 @@ from swarm_consensus.core.manifest import (
     Verb,
 )
 
-# The swarm uses this feature once all robots announce its format. A new feature takes the next free
-# one, and keeps it: a derived number would differ between releases.
-FORMAT = 31
-
 MANIFEST = Manifest(
     name='tally',
     consensus_settings=NodeSettings('settings:TallySettings'),
     # Take numbers that docs/wire.md does not list, and never change them.
-    messages=(MessageKind(200, 'protocol:TallyAnnouncement', format=FORMAT),),
-    commands=(LogCommandKind(200, 'protocol:TallyState', format=FORMAT),),
+    messages=(MessageKind(200, 'protocol:TallyAnnouncement'),),
+    commands=(LogCommandKind(200, 'protocol:TallyState'),),
     runtime=(
         RuntimePart('runtime:TallyFeature', requests=('messages:TallyRequest',), receives=True),
     ),

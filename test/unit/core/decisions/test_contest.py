@@ -62,7 +62,7 @@ def test_summaries_are_never_surer_than_full_beliefs(rule, seed):
     random = np.random.default_rng(seed)
     for _ in range(40):
         logits, weights = random_beliefs(random)
-        # Robots of older releases send whole beliefs.
+        # Some robots send whole beliefs.
         sent = [exact_bounds(row) if random.random() < 0.2 else as_sent(row) for row in logits]
         contest = contest_of(rule, sent, weights)
         true = full_fusion(rule, logits, weights)[contest.contenders[0]]

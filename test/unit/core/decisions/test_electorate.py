@@ -11,7 +11,8 @@ from swarm_testing.seeds import seeds
 from swarm_testing.virtual_swarm import LABELS, VirtualSwarm, policy
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.electorate import STRICTER
+from swarm_consensus.core.comparison.exchange import ProfileExchange
+from swarm_consensus.core.decisions.electorate import ALONE, STRICTER
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.types import Decision, Level, Status
 from swarm_consensus.core.transport.hashes import labels_hash
@@ -210,32 +211,19 @@ def test_isolated_robot_fuses_with_last_known_policies() -> None:
     assert set(answers(swarm)) == {'r3'}
 
 
-@LEVELS
-@pytest.mark.parametrize('format_max', [12, 16])
-def test_robot_decides_among_peers_of_older_releases(level: Level, format_max: int) -> None:
-    older = {'format_max': format_max, 'policies': (strict(level, name='other'),)}
-    if level is Level.AGREED:
-        older['policies'] = (loose(level),)
-    swarm = VirtualSwarm(3, policies=[loose(level)], own={'r1': older, 'r2': older})
-    swarm.run(3)
-    swarm.believe('r3', *WEAK)
-    swarm.run(0.4)
-    assert 'r3' in answers(swarm)
-
-
 @pytest.mark.slow
 @LEVELS
-def test_policy_comparison_does_not_delay_first_decision(level: Level) -> None:
-    def first_s(seed: int, format_max: int) -> float:
-        swarm = VirtualSwarm(
-            3, seed, policies=[strict(level)], name_probe_ns=SECOND, format_max=format_max
-        )
+def test_policy_comparison_does_not_delay_first_decision(level: Level, monkeypatch) -> None:
+    def first_s(seed: int) -> float:
+        swarm = VirtualSwarm(3, seed, policies=[strict(level)], name_probe_ns=SECOND)
         while not answers(swarm):
             all_believe(swarm, STRONG)
             swarm.run(0.02)
         return swarm.world.now_ns / SECOND
 
-    assert sum(first_s(seed, 0) - first_s(seed, 16) for seed in range(3)) / 3 <= 0.04
+    compared_s = sum(map(first_s, range(3)))
+    monkeypatch.setattr(ProfileExchange, 'electorate', lambda *_: ALONE)
+    assert (compared_s - sum(map(first_s, range(3)))) / 3 <= 0.04
 
 
 @pytest.mark.slow

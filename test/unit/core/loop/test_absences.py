@@ -3,15 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from functools import partial, partialmethod
+from functools import partial
 
 import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm, policy
 
-from swarm_consensus.core.base.behaviour import RELEASE_0_2
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decisions.types import Decision, Level, Status
-from swarm_consensus.core.loop.robot import RobotRuntime
 
 SETTLE_S = 0.3
 SEEDS = range(3)
@@ -114,16 +112,3 @@ def test_absence_is_tracked_per_policy() -> None:
     swarm.world.crash(dead)
     decide(swarm, 'animal/0', [leader, *others])
     assert decide(swarm, 'door', [leader, *others]).latency_s >= SETTLE_S
-
-
-def test_replay_of_earlier_release_always_waits_settle_time(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
-    boot = partialmethod(RobotRuntime.__init__, behaviour=RELEASE_0_2)
-    monkeypatch.setattr(RobotRuntime, '__init__', boot)
-    swarm = VirtualSwarm(3, policies=[policy(3, settle_ns=int(SETTLE_S * SECOND))], format_max=12)
-    leader = swarm.elect()
-    dead, other = (robot for robot in swarm.robots if robot != leader)
-    swarm.world.crash(dead)
-    for number in range(2):
-        assert decide(swarm, f'animal/{number}', [leader, other]).latency_s >= SETTLE_S

@@ -10,6 +10,7 @@ from swarm_testing.virtual_swarm import VirtualSwarm, names
 from swarm_consensus.cli.members import describe
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.membership.admission import Admission
 from swarm_consensus.core.membership.messages import VoterChangeResponse
 from swarm_consensus.core.runtime_types.events import Notice
 from swarm_consensus.features.keyvalue.messages import KeyValueResponse, RangeResponse
@@ -189,11 +190,10 @@ def test_robot_unlisted_by_peers_reports_problem_and_fix() -> None:
     assert value_at(swarm, 'r3') == ''
 
 
-def test_robot_infers_it_is_unlisted_when_peers_do_not_respond() -> None:
-    """A robot infers that it is unlisted if an older format keeps peers from reporting it."""
-    swarm = VirtualSwarm(
-        3, own={'r1': {'robots': names(2), 'format_max': 1}, 'r2': {'robots': names(2)}}
-    )
+def test_robot_infers_it_is_unlisted_when_peers_do_not_respond(monkeypatch) -> None:
+    """A robot infers that it is unlisted if the notifications of its peers are lost."""
+    monkeypatch.setattr(Admission, 'due_notification', lambda *_: None)
+    swarm = VirtualSwarm(3, own={'r1': {'robots': names(2)}, 'r2': {'robots': names(2)}})
     swarm.run(13.0)
     (said,) = warnings(swarm, 'r3')
     assert said == (

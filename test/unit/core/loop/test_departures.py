@@ -74,10 +74,10 @@ def test_restarting_voter_keeps_its_vote():
         swarm.run(2)
 
 
-def test_voters_of_an_older_format_are_replaced_once_two_have_left():
-    swarm = started(7, voters_max=5, replace_ns=60 * SECOND, own={'r1': {'format_max': 24}})
+def test_voters_that_leave_unannounced_are_replaced_once_two_have_left():
+    swarm = started(7, voters_max=5, replace_ns=60 * SECOND)
     for robot in ('r1', 'r2', 'r3'):
-        assert shut_down(swarm, robot) == 0
+        swarm.world.leave(robot)
         swarm.run(3)
     assert voters(swarm) == {'r3', 'r4', 'r5', 'r6', 'r7'}
 
@@ -94,19 +94,18 @@ def test_votes_return_to_the_robots_that_a_person_chose():
     assert voters(swarm) == {'r3', 'r4', 'r5'}
 
 
-def test_update_keeps_the_voters_of_the_older_release(monkeypatch):
+def test_log_without_a_stored_choice_keeps_its_voters(monkeypatch):
     monkeypatch.setattr(UsualVoters, 'on_tick', lambda *_: None)
-    swarm = started(4, format_max=24)
+    swarm = started(4)
     swarm.world.crash('r1')
     swarm.run(3 * REPLACE_S)
     monkeypatch.undo()
     for robot in swarm.robots:
         swarm.world.leave(robot)
-        swarm.reconfigure(robot, format_max=0)
         swarm.world.start(robot)
         swarm.run(2)
     swarm.run(5 * REPLACE_S)
-    assert swarm.runtime('r1').state.format >= 25 and voters(swarm) == {'r2', 'r3', 'r4'}
+    assert voters(swarm) == {'r2', 'r3', 'r4'}
 
 
 def test_robots_without_a_quorum_name_the_voters_of_the_newest_log():

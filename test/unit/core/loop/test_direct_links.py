@@ -42,24 +42,9 @@ def link(swarm, robot, peer):
     return next(each for each in radio(swarm, robot).links if each.robot == peer)
 
 
-def test_swarm_broadcasts_while_robot_with_older_format_is_present():
-    swarm, _, _ = led(own={'r3': {'format_max': 13}})
-    assert [(radio(swarm, r).direct, radio(swarm, r).legacy) for r in swarm.robots] == [
-        (False, ('r3',))
-    ] * 3
-    assert write(swarm, 'r3', 1, 20_000, 0) == {Status.DECIDED}
-    swarm.world.crash('r3')
-    swarm.reconfigure('r3', format_max=0)
-    swarm.world.start('r3')
-    swarm.run(5)
-    assert all(radio(swarm, robot).direct for robot in swarm.robots)
-    assert len(set(swarm.digests().values())) == 1
-
-
 @pytest.mark.slow
-@pytest.mark.parametrize('format_max', [0, 13])
-def test_status_counts_sent_bytes_and_packets(format_max):
-    swarm, leader, _ = led(5, format_max=format_max)
+def test_status_counts_sent_bytes_and_packets():
+    swarm, leader, _ = led(5)
     write(swarm, leader, 5, 5_000, 1)
     network = swarm.world.network
     for robot in swarm.robots:
@@ -134,10 +119,9 @@ def test_a_robot_that_sends_but_receives_nothing_is_not_alive():
 
 @pytest.mark.slow
 @pytest.mark.rotate(1)
-@pytest.mark.parametrize('format_max', [0, 13])
-def test_radio_budget_covers_all_unicast_copies(format_max):
+def test_radio_budget_covers_all_unicast_copies():
     rate = 60_000
-    swarm, leader, _ = led(5, radio_bytes_per_second=rate, format_max=format_max)
+    swarm, leader, _ = led(5, radio_bytes_per_second=rate)
     before = swarm.world.network.bytes_by[leader]
     statuses = write(swarm, leader, 200, 2_000, 0.04)
     assert {Status.DECIDED, Status.REFUSED} <= statuses

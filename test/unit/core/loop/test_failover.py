@@ -11,7 +11,6 @@ from swarm_testing.virtual_swarm import VirtualSwarm
 from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.leadership.failure_detector import MEMORY_NS
 from swarm_consensus.core.loop.raft_driver import RaftDriver
-from swarm_consensus.core.membership.messages import RESYNC_FORMAT
 from swarm_consensus.core.membership.protocol.messages import Claim, MemberGossip, MemberState
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.simulation.robot_settings import settings_of
@@ -107,7 +106,6 @@ def test_early_election_respects_priorities():
         ('election_ticks: 60, failover: adaptive', True),
         ('clock_drift: 5', False),
         ('loss_repair: false', False),
-        (f'format_max: {RESYNC_FORMAT - 1}', False),
     ],
 )
 def test_settings_choose_the_failover(consensus, is_early):
@@ -127,7 +125,6 @@ def test_voters_keep_their_promise_while_only_the_leader_has_leases():
 
 @pytest.mark.parametrize(('fixed', 'is_early'), [(1, True), (2, False)])
 def test_early_election_needs_a_majority_of_voters_that_take_part(fixed, is_early):
-    """A robot of an earlier release answers as one with fixed timers does."""
     own = {f'r{number + 2}': {'failover': 'fixed'} for number in range(fixed)}
     swarm = settled(5, own=own | {'r1': {'priority': 1}})
     swarm.run_until(lambda: swarm.leader == 'r1')

@@ -6,7 +6,6 @@ from dataclasses import replace
 
 import pytest
 from swarm_testing.deciding_swarm import DecidingSwarm
-from swarm_testing.finding_codes import produces
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions import ledger
@@ -108,15 +107,6 @@ def test_leader_with_a_shorter_keep_than_the_majority_does_not_erase(keep_s: int
     assert (swarm.leader, swarm.subjects()) == (swarm.first_leader, {'sign/1'})
     swarm.run(9)
     assert bool(swarm.subjects()) == (keep_s == 0)
-
-
-@produces('keep-not-in-force')
-def test_older_format_forgets_nothing_and_reports_it() -> None:
-    swarm = DecidingSwarm('keep: 1', 'format_max: 28', robots=1)
-    swarm.propose('sign/1')
-    swarm.run(6)
-    assert swarm.subjects() == {'sign/1'}
-    assert 'keep-not-in-force' in swarm.codes()
 
 
 @pytest.mark.parametrize('history_max', [1, 100])

@@ -9,7 +9,7 @@ from swarm_testing.seeds import seeds
 from swarm_testing.virtual_swarm import VirtualSwarm, names, policy
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import GATHER_FORMAT, Level
+from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.core.fusion.gathering import Gatherer
 from swarm_consensus.core.fusion.protocol.messages import PassOn
 from swarm_consensus.core.runtime.sender import Sender
@@ -46,11 +46,6 @@ def count_belief_packets(swarm):
         for sent in swarm.frames
         if sent.frame.header.traffic_class == BELIEF
     )
-
-
-def test_new_swarm_uses_the_newest_format_within_three_seconds():
-    swarm = formed()
-    assert min(swarm.runtime(robot).format_in_force for robot in swarm.robots) >= GATHER_FORMAT
 
 
 @pytest.mark.parametrize('robots', [ROBOTS, pytest.param(40, marks=pytest.mark.slow)])
@@ -128,19 +123,6 @@ def test_neighbours_exchange_what_the_gatherer_withholds(monkeypatch):
     show(swarm, CAT)
     swarm.run(6)
     assert answers(swarm) == {('cat', ROBOTS)}
-
-
-@pytest.mark.parametrize(
-    'old', [('r1', 'r2', 'r3', 'r4', 'r5'), ('r9',)], ids=['leader', 'learner']
-)
-@pytest.mark.parametrize('level', [Level.FUSED, Level.COMMITTED])
-def test_robots_of_an_earlier_format_take_part(level, old):
-    swarm = formed(level, own={robot: {'format_max': 28} for robot in old})
-    show(swarm, CAT)
-    swarm.run(0.2)
-    assert answers(swarm) == {('cat', ROBOTS)}
-    for robot in old:
-        assert 'UNKNOWN_KIND' not in swarm.status(robot).status.evidence_dropped
 
 
 @pytest.mark.parametrize('keyed', [False, True])

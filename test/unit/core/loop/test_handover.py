@@ -72,7 +72,7 @@ def test_a_leader_that_shuts_down_is_replaced_without_an_election_timeout(seed):
 @pytest.mark.slow
 def test_a_leader_that_leaves_without_a_transfer_causes_no_warning(monkeypatch):
     swarm, leader, others = settled(3)
-    # As a leader of an earlier release does.
+    # As if the request to campaign were lost.
     monkeypatch.setattr(
         'swarm_consensus.core.loop.raft_driver.RaftDriver.hand_over_leadership', lambda self: None
     )

@@ -3,16 +3,14 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from functools import partialmethod
 from random import Random
 
 import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
-from swarm_consensus.core.base.behaviour import Behaviour
 from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.loop import robot
+from swarm_consensus.core.transport.pieces import OutgoingLane
 from swarm_consensus.features.keyvalue.messages import KeyValueResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 
@@ -42,9 +40,7 @@ def totals(**settings):
 
 def without_and_with_probes(monkeypatch, **settings):
     with_probes = totals(**settings)
-    behaviour = Behaviour(probes_lossy_links=False)
-    boot = partialmethod(robot.RobotRuntime.__init__, behaviour=behaviour)
-    monkeypatch.setattr(robot.RobotRuntime, '__init__', boot)
+    monkeypatch.setattr(OutgoingLane, 'on_peer_heard', lambda *_: None)
     return totals(**settings), with_probes
 
 

@@ -1,4 +1,4 @@
-"""Tests of neighbor-only messaging in a large swarm, compared with `format_max: 13`."""
+"""Tests of neighbor-only messaging in a large swarm."""
 
 from __future__ import annotations
 
@@ -102,9 +102,9 @@ def test_learners_fill_their_gaps_and_serve_their_own_writes_despite_loss(seed):
 
 @pytest.mark.slow
 @pytest.mark.every_third_run
-def test_failure_detection_is_as_fast_as_with_broadcasts():
-    def seconds(format_max, dead):
-        swarm = settled(format_max=format_max, status_period_ns=50 * MILLISECOND, crowd=True)
+def test_failure_is_detected_within_two_seconds():
+    def seconds(dead):
+        swarm = settled(status_period_ns=50 * MILLISECOND, crowd=True)
         swarm.world.crash(dead)
         for step in range(100):
             if not any(dead in each for each in alive(swarm)):
@@ -112,8 +112,7 @@ def test_failure_detection_is_as_fast_as_with_broadcasts():
             swarm.run(0.05)
         raise AssertionError(f'{dead} is still alive')
 
-    direct, broadcast = (mean(seconds(kind, r) for r in ('r7', 'r9', 'r12')) for kind in (0, 13))
-    assert direct <= broadcast
+    assert mean(map(seconds, ('r7', 'r9', 'r12'))) <= 2.0
 
 
 @pytest.mark.slow
@@ -227,8 +226,8 @@ def test_motion_gates_stay_open_during_election_and_close_without_majority():
 @pytest.mark.slow
 @pytest.mark.every_third_run
 def test_evidence_on_a_committed_subject_goes_to_the_voters_only():
-    def cost(format_max):
-        swarm = settled(20, policies=[policy(20, revise=True)], format_max=format_max, crowd=True)
+    def cost():
+        swarm = settled(20, policies=[policy(20, revise=True)], crowd=True)
         total = 0
         for robot in swarm.robots * 10:
             swarm.believe(robot, 0.8, 0.1, 0.1)
@@ -237,7 +236,8 @@ def test_evidence_on_a_committed_subject_goes_to_the_voters_only():
         assert {swarm.status(robot).status.sees for robot in swarm.robots} == {'yes'}
         return total
 
-    assert cost(0) < cost(13) / 4
+    # Broadcasts would take 15,000 packets.
+    assert cost() < 1_500
 
 
 @pytest.mark.slow

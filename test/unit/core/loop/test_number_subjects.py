@@ -194,25 +194,6 @@ def test_subject_of_numbers_takes_no_proposal(level):
     assert 'measurements only' in swarm.decision_for(key).reason
 
 
-def test_subject_waits_for_the_update_of_an_older_robot_and_others_go_on():
-    swarm = swarm_of(options={'own': {'r3': {'format_max': 28}}})
-    measure_for(swarm, 1, 1.0, 1.0, 1.0)
-    for robot in swarm.robots:
-        swarm.believe(robot, 0.9, 0.1)
-    key = swarm.decide('r1', 'level')
-    swarm.run(1)
-    refusal = swarm.decision_for(key)
-    assert refusal.status is Status.REFUSED and 'needs an update of r3' in refusal.reason
-    assert 'subject-needs-update' in [each.code for each in swarm.status('r1').status.findings]
-    assert answer(swarm, subject='animal').choice == 'cat'
-    swarm.reconfigure('r3', format_max=0)
-    swarm.world.crash('r3')
-    swarm.world.start('r3')
-    measure_for(swarm, 3, 1.0, 1.0, 1.0)
-    assert answer(swarm).status is Status.DECIDED
-    assert not swarm.status('r1').status.findings
-
-
 @pytest.mark.parametrize('level', ['fused', 'committed'])
 def test_one_sighting_is_enough_but_absence_needs_every_robot(level):
     swarm = swarm_of(level=level, expires_after_ns=2 * SECOND, **SIGHTING)

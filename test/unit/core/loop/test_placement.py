@@ -9,7 +9,7 @@ from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.leadership.round_trips import ROUND_NS, ROUNDS, MajorityRoundTrips
-from swarm_consensus.core.membership.messages import PLACEMENT_FORMAT, TransferResponse
+from swarm_consensus.core.membership.messages import TransferResponse
 from swarm_consensus.core.raft.entry import Membership
 
 pytestmark = pytest.mark.slow
@@ -109,14 +109,6 @@ def test_lead_does_not_move_to_voters_that_miss_a_robot():
     run.swarm.world.network.miss([link for x in others for link in ((x, 'r4'), ('r4', x))])
     assert not run.elections_in(MOVE_S + 5)
     assert 'reaches fewer robots' in run.findings()[0].text
-
-
-def test_lead_stays_while_a_robot_of_an_earlier_release_is_in_the_swarm():
-    run = Dozing(3, own={'r1': {'format_max': PLACEMENT_FORMAT - 1}})
-    run.slow_down_leader()
-    assert not run.elections_in(MOVE_S)
-    for robot in run.swarm.robots:
-        assert not run.swarm.status(robot).status.evidence_dropped
 
 
 @pytest.mark.parametrize(('late_rounds', 'expected_ms'), [(0, 2), (10, 2), (11, 300)])

@@ -14,13 +14,10 @@ import zstandard
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.membership.name_claim import Presence
 from swarm_consensus.core.node.consensus_diagnostics import diagnosis
-from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.runtime_types.events import FrameArrived, Notice
 from swarm_consensus.core.transport.frame import (
-    DIRECT_BIT,
     MAC_BYTES,
-    MAC_FORMAT,
     Frame,
     FrameCounters,
     TrafficClass,
@@ -63,7 +60,7 @@ def test_flooding_robot_is_rate_limited_and_reported_while_others_commit(seed: i
     swarm.world.crash('r3')
     leader = swarm.elect()
     signer, _, macs = keys['r3'].authentication(keys['r3'].keyring())
-    flood = Framer('r3', swarm_hash('zoo'), 9, DIRECT_BIT, signer, FrameCounters(), macs)
+    flood = Framer('r3', swarm_hash('zoo'), 9, 1, signer, FrameCounters(), macs)
     for _ in range(4):
         # The frames pile up while the leader is busy, and arrive in one step.
         swarm.world.stall(leader)
@@ -107,29 +104,11 @@ def test_honest_robots_are_never_rate_limited_under_load_and_faults() -> None:
 
 
 @pytest.mark.slow
-def test_large_swarm_reaches_newest_format_and_uses_macs() -> None:
-    """The leader must learn the format of robots that are not its neighbours."""
+def test_large_swarm_uses_macs() -> None:
     seen = LogFrames()
     swarm = VirtualSwarm(9, keys=swarm_keys(names(9)), crowd=True, observer=seen)
     leader = swarm.elect()
     swarm.run(6.0)
-    assert swarm.status(leader).status.format == NEWEST_FORMAT
     seen.counts.clear()
     assert commits(swarm, leader)
     assert {has_mac for _, _, has_mac in seen.counts} == {True}
-
-
-def test_macs_are_used_only_if_receiver_format_supports_them() -> None:
-    seen, older = LogFrames(), {'format_max': MAC_FORMAT - 1}
-    swarm = VirtualSwarm(3, keys=swarm_keys(names(3)), observer=seen, own={'r3': older})
-    swarm.elect()
-    assert commits(swarm, 'r3') and not any(has_mac for _, _, has_mac in seen.counts)
-    for format_max, expected in ((0, True), (MAC_FORMAT - 1, False)):
-        swarm.world.crash('r3')
-        swarm.reconfigure('r3', format_max=format_max)
-        swarm.world.start('r3')
-        swarm.run(3.0)
-        seen.counts.clear()
-        assert commits(swarm, 'r3')
-        assert {has_mac for _, to, has_mac in seen.counts if to == 'r3'} == {expected}
-    assert not any(swarm.status(robot).status.frames.forged for robot in swarm.robots)

@@ -53,7 +53,7 @@ def test_a_ping_is_answered():
 
 def test_robot_is_not_suspected_before_the_least_silence():
     me = Lone('a')
-    me.swim.set_neighbours(True, (), (), (), silence_ticks_min=4 * PROBE)
+    me.swim.set_neighbours((), (), (), silence_ticks_min=4 * PROBE)
     me.hear('a', Ping(1))
     me.pass_time(4 * PROBE - 1)
     assert len(me.sent(Ping)) > 1 and not me.told(News.SUSPECTED)
@@ -63,7 +63,7 @@ def test_robot_is_not_suspected_before_the_least_silence():
 
 def test_helpers_are_asked_only_in_a_round_that_can_end_in_a_suspicion():
     me = Lone('a', 'b')
-    me.swim.set_neighbours(True, ('a',), (), (), silence_ticks_min=8 * PROBE)
+    me.swim.set_neighbours(('a',), (), (), silence_ticks_min=8 * PROBE)
     me.hear('a', Ping(1))
     me.pass_time(4 * PROBE)
     assert me.sent(Ping) and not me.sent(PingRequest)
@@ -73,7 +73,7 @@ def test_helpers_are_asked_only_in_a_round_that_can_end_in_a_suspicion():
 
 def test_several_silent_neighbours_are_suspected_after_twice_the_least_silence():
     me = Lone('a', 'b')
-    me.swim.set_neighbours(True, ('a', 'b'), (), (), silence_ticks_min=8 * PROBE)
+    me.swim.set_neighbours(('a', 'b'), (), (), silence_ticks_min=8 * PROBE)
     me.hear('a', Ping(1))
     me.hear('b', Ping(1))
     me.pass_time(16 * PROBE - 1)

@@ -28,7 +28,7 @@ from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.runtime_types.events import FrameArrived, Notice
 from swarm_consensus.core.runtime_types.robot_findings import robot_findings
 from swarm_consensus.core.storage.memory import DurabilityPoint, SimulatedCrash
-from swarm_consensus.core.transport.frame import DIRECT_BIT, FrameCounters
+from swarm_consensus.core.transport.frame import FrameCounters
 from swarm_consensus.core.transport.framer import Framer
 from swarm_consensus.core.transport.hashes import recovery_hash, swarm_hash
 from swarm_consensus.core.transport.signing import Signer
@@ -409,7 +409,7 @@ def test_a_station_reaches_recovered_and_fenced_robots(with_keys):
 
 def announce(swarm, sender, signer, to='r1', nonce_offset=0):
     """Hand a robot the news of a recovery that never happened; return whether it is fenced."""
-    nonce = next(f.header.nonce for _, at, f in swarm.frames[::-1] if at == to) & ~DIRECT_BIT
+    nonce = next(f.header.nonce for _, at, f in swarm.frames[::-1] if at == to)
     news = GenerationNews(nonce + nonce_offset, Generation(NUMBER), True)
     framer = Framer(sender, recovery_hash('zoo'), 1, 1, signer, FrameCounters())
     swarm.world.put(to, FrameArrived(*framer.frame(0, to, MESSAGES.encode_batch((news,)))))

@@ -18,6 +18,7 @@ from swarm_consensus.core.manifest import (
     RecordKind,
     manifests,
 )
+from swarm_consensus.core.membership.messages import Resync
 from swarm_consensus.core.membership.name_claim import Presence
 from swarm_consensus.core.runtime.wire import (
     KINDS,
@@ -99,42 +100,40 @@ show()
 """
     batch = MESSAGES.encode_batch([MESSAGES.table[67]('sign', 1)])
     output = subprocess.check_output([sys.executable, '-c', program, batch.hex()], text=True)
-    # Every robot applies the log commands of stops and routes, which contain their message types.
-    assert output.splitlines() == ['stop routes', 'stop agreed routes']
+    assert output.splitlines() == ['', 'agreed']
 
 
-# Released values: numbers, traffic class, format, named robots only, admitted guests too.
-RELEASED = [
-    ((1, 2, 5, 6, 11, 14, 15), 'ELECTION', 1, True, False),
-    ((3, 4, 7, 8, 9, 10), 'LOG', 1, True, False),
-    ((12, 13, 67, 68, 69, 70, 79), 'BULK', 1, True, False),
-    ((32, 33, 34, 35, 96, 97), 'BELIEF', 1, False, False),
-    ((36, 37), 'BELIEF', 1, True, False),
-    ((38,), 'BELIEF', 2, False, False),
-    ((48, 49, *range(52, 58)), 'ELECTION', 1, False, False),
-    ((50, 51), 'ELECTION', 1, True, True),
-    ((58, 98, 99, 100), 'BULK', 1, False, False),
-    ((59,), 'ELECTION', 2, False, False),
-    ((60,), 'ELECTION', 6, False, False),
-    ((61,), 'ELECTION', 14, False, False),
-    ((64, 65, 66), 'AGREEMENT', 1, True, False),
-    ((80,), 'ELECTION', 7, False, False),
-    ((81,), 'ELECTION', 13, False, False),
-    ((84, 85, 86), 'LOG', 14, False, False),
-    ((88, 89, 90), 'BULK', 12, False, False),
-    (range(104, 108), 'BULK', 1, True, True),
-    (range(112, 116), 'BELIEF', 1, True, True),
-    (range(120, 127), 'BULK', 11, True, False),
+# Numbers, traffic class, named robots only, admitted guests too.
+RULES = [
+    ((1, 2, 5, 6, 11, 14, 15), 'ELECTION', True, False),
+    ((3, 4, 7, 8, 9, 10), 'LOG', True, False),
+    ((12, 13, 67, 68, 69, 70, 79), 'BULK', True, False),
+    ((32, 33, 34, 35, 96, 97), 'BELIEF', False, False),
+    ((36, 37), 'BELIEF', True, False),
+    ((38,), 'BELIEF', False, False),
+    ((48, 49, *range(52, 58)), 'ELECTION', False, False),
+    ((50, 51), 'ELECTION', True, True),
+    ((58, 98, 99, 100), 'BULK', False, False),
+    ((60, 63), 'ELECTION', False, False),
+    ((61,), 'ELECTION', False, False),
+    ((64, 65, 66), 'AGREEMENT', True, False),
+    ((80,), 'ELECTION', False, False),
+    ((81,), 'ELECTION', False, False),
+    ((84, 85, 86), 'LOG', False, False),
+    ((88, 89, 90), 'BULK', False, False),
+    (range(104, 108), 'BULK', True, True),
+    (range(112, 116), 'BELIEF', True, True),
+    (range(120, 127), 'BULK', True, False),
 ]
 
 
-def test_released_messages_keep_traffic_class_and_format() -> None:
+def test_messages_have_their_traffic_class_and_receivers() -> None:
     table = MESSAGES.table
-    for numbers, of_class, *expected in RELEASED:
+    for numbers, of_class, *expected in RULES:
         for number in numbers:
             rules = KINDS[table[number]]
             assert rules.traffic_class is TrafficClass[of_class], number
-            assert [rules.format, rules.named_only, rules.log_guests] == expected, number
+            assert [rules.named_only, rules.log_guests] == expected, number
 
 
 def test_stop_command_has_declared_number_and_format() -> None:
@@ -180,3 +179,13 @@ def test_each_feature_gets_only_its_own_records() -> None:
     records = [Record(key, b'') for keys in (*owned.values(), ['stops2', 'other/']) for key in keys]
     for manifest in manifests():
         assert [each.key for each in manifest.own_records(records)] == owned.get(manifest.name, [])
+
+
+def test_unknown_message_kind_does_not_discard_its_batch() -> None:
+    fewer = Codec({kind: cls for kind, cls in MESSAGES.table.items() if cls is not Resync})
+    batch = MESSAGES.encode_batch([Presence(probing=False), Resync(2), Presence(probing=True)])
+    assert fewer.decode_batch(batch) == (Presence(False), Unknown(62), Presence(True))
+    assert [item.kind for item in fewer.inspect_batch(batch)] == [48, 62, 48]
+    for broken in (batch[:-1], MESSAGES.join([b'\x92\x30\x92\xc2\x01', b'\x92\x3e\x91\x02'])):
+        with pytest.raises(MalformedError):
+            fewer.decode_batch(broken + b'\xc1')

@@ -7,7 +7,8 @@ from swarm_consensus.core.settings.swarm_file import parse_swarm
 
 
 @pytest.mark.parametrize(
-    ('section', 'key'), [('consensus', 'tasks_busy_bids'), ('worker', 'charge_fully')]
+    ('section', 'key'),
+    [('consensus', 'tasks_busy_bids'), ('consensus', 'format_max'), ('worker', 'charge_fully')],
 )
 def test_removed_setting_is_named_and_not_taken_for_a_typo(section, key):
     with pytest.raises(SwarmFileError) as raised:

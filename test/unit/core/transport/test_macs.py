@@ -13,6 +13,7 @@ from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.transport.frame import (
     MAC_BYTES,
     SIGNATURE_BYTES,
+    VERSION,
     Frame,
     FrameCounters,
     FrameHeader,
@@ -22,7 +23,7 @@ from swarm_consensus.core.transport.framer import Framer
 from swarm_consensus.core.transport.guard import Contact, FrameVerdict, Guard
 from swarm_consensus.core.transport.keyring import KeyHolder, Keyring
 from swarm_consensus.core.transport.keys import Keys
-from swarm_consensus.core.transport.macs import Macs
+from swarm_consensus.core.transport.macs import Macs, _mac
 from swarm_consensus.core.transport.signing import SignedFrame, Verifier
 
 ROBOTS = ('r1', 'r2', 'r3')
@@ -77,7 +78,7 @@ def test_a_mac_covers_every_field_and_the_batch() -> None:
 
 
 def test_mac_key_is_specific_to_pair_and_direction() -> None:
-    claimed = FrameHeader(1, LOG, 1, 'r2', '>r1', 5, 6, 1)
+    claimed = FrameHeader(VERSION, LOG, 1, 'r2', '>r1', 5, 6, 1)
     assert guard('r1').receive(claimed, BATCH, macs_of('r3').create(claimed, BATCH)).verdict is (
         FrameVerdict.FORGED
     )
@@ -85,12 +86,11 @@ def test_mac_key_is_specific_to_pair_and_direction() -> None:
     assert not macs_of('r1').is_valid(reflected, BATCH, macs_of('r1').create(reflected, BATCH))
 
 
-@pytest.mark.parametrize(('traffic_class', 'to'), [(TrafficClass.AGREEMENT, '>r1'), (LOG, '@r1')])
+@pytest.mark.parametrize(('traffic_class', 'to'), [(TrafficClass.AGREEMENT, '>r1'), (LOG, 'r1')])
 def test_a_correct_mac_is_refused_where_a_signature_is_required(traffic_class, to) -> None:
-    header = FrameHeader(1, traffic_class, 1, 'r2', to, 5, 6, 1)
-    frame = Frame(header, BATCH, macs_of('r2').create(header, BATCH))
+    header = FrameHeader(VERSION, traffic_class, 1, 'r2', to, 5, 6, 1)
+    frame = Frame(header, BATCH, _mac(macs_of('r2')._pair('r1').send_key, header, BATCH))
     it = guard('r1')
-    it._for_us.add(to)
     assert macs_of('r1').is_valid(*frame) and it.receive(*frame).verdict is FrameVerdict.FORGED
 
 

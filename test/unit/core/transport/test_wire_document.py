@@ -16,6 +16,7 @@ from swarm_consensus.core.raft.entry import Entry, EntryKind
 from swarm_consensus.core.raft.messages import AppendEntries
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.state.commands import COMMAND_KINDS
+from swarm_consensus.core.state.storage_format import STORAGE_FORMAT
 from swarm_consensus.core.transport import curve
 from swarm_consensus.core.transport.compression import MARK, WINDOW_BYTES_MAX, Decompressor
 from swarm_consensus.core.transport.dealing import deal
@@ -108,6 +109,23 @@ def test_documented_compressed_batch_example_decodes(repository: Path) -> None:
     assert compressed[0] == MARK and f'a window of at most {WINDOW_BYTES_MAX:,} bytes' in text
 
 
+def test_documented_wire_version_and_storage_format_match_code(repository: Path) -> None:
+    text = (repository / 'docs' / 'wire.md').read_text()
+    assert f'(#wire-version), {VERSION} |' in text
+    assert f'has not applied format {STORAGE_FORMAT} ' in text and f'| {STORAGE_FORMAT} |' in text
+
+
+def test_stored_frame_of_wire_version_1_keeps_its_signature() -> None:
+    signer = Signer(bytes(range(32)))
+    header = FrameHeader(
+        1, 1, swarm_hash('team'), 'r1', '', 1_700_000_000_000, 0x0123456789ABCDEF, 1
+    )
+    assert signer.sign(header, b'\x90').hex() == (
+        'dc9bcd81c15bfdcf5326230c797708cfca72dc83bd888a40edd77bec825e2643'
+        'eabf5c3377fca5ff17fa84f620d1f9a5a9850b6e2a83a6ab8f50e5629c1d5b0f'
+    )
+
+
 def test_documented_signature_examples_match_code(repository: Path) -> None:
     signer = Signer(bytes(range(32)))
     numbers = (1_700_000_000_000, 0x0123456789ABCDEF, 1)
@@ -159,7 +177,7 @@ def test_documented_mac_example_matches_code(repository) -> None:
     both = hashlib.blake2b(shared + min(own, other) + max(own, other)).digest()
     sending, receiving = (both[32:], both[:32]) if own < other else (both[:32], both[32:])
     header = FrameHeader(
-        1, 1, swarm_hash('team'), 'r1', '>r2', 1_700_000_000_000, 0x0123456789ABCDEF, 1
+        VERSION, 1, swarm_hash('team'), 'r1', '>r2', 1_700_000_000_000, 0x0123456789ABCDEF, 1
     )
     mac = bindings.crypto_generichash_blake2b_salt_personal(
         signed_bytes(header, b'\x90'), digest_size=32, key=sending
