@@ -1,4 +1,4 @@
-"""The routes of /api/ that run an operation of /v1/ keep their released form."""
+"""The routes of /api/ that run an operation of /v1/ have the form that the page uses."""
 
 from __future__ import annotations
 
