@@ -7,6 +7,7 @@ from types import SimpleNamespace
 import pytest
 from swarm_testing.finding_codes import produces
 from swarm_testing.keyed_swarm import OPERATOR, swarm_keys
+from swarm_testing.stored import RELEASES, unpack
 from swarm_testing.virtual_stations import StationDriver
 from swarm_testing.virtual_swarm import VirtualSwarm, names
 
@@ -18,13 +19,19 @@ from swarm_consensus.core.comparison.releases import (
     OtherReleases,
 )
 from swarm_consensus.core.health.finding import Severity
+from swarm_consensus.core.node.recording import runtime_factory
 from swarm_consensus.core.raft.messages import Heartbeat
+from swarm_consensus.core.recording.replay import replay
+from swarm_consensus.core.recording.values import fields_of
 from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import FrameArrived
 from swarm_consensus.core.transport.frame import VERSION, FrameHeader
 from swarm_consensus.core.transport.hashes import swarm_hash
+from swarm_consensus.features.keyvalue.messages import RangeResponse
 from swarm_consensus.features.stations.messages import RobotLost
 from swarm_consensus.features.stations.status_values import REASON
+from swarm_consensus.features.stop.messages import StopNotification
 from swarm_consensus.operations.doctor.station import examine_station
 from swarm_consensus.views.picture import Picture
 
@@ -67,6 +74,37 @@ def test_robot_of_another_wire_version_is_ignored_and_reported(step, age, genera
     assert (finding.fix, finding.severity) == (UPDATE_FIX, Severity.ERROR)
     status = swarm.status('r1').status
     assert (status.term, status.alive, status.frames.foreign) == (term, ('r1', 'r2'), 1)
+
+
+@pytest.mark.parametrize('release', RELEASES)
+def test_real_frames_of_a_release_change_nothing_and_are_reported(tmp_path, release):
+    """They are all that robot_2 sent in test/stored: an election, log entries, beliefs, a stop."""
+    unpack(release, tmp_path)
+    (path,) = (tmp_path / 'recording').iterdir()
+    recorded = replay(path, runtime_factory, lambda step: step.input_fields('FrameArrived'))
+    robots = ('robot_1', 'robot_2', 'robot_3')
+    swarm = VirtualSwarm([RuntimeConfig('depot', robot, robots) for robot in robots])
+    swarm.world.crash('robot_2')
+    swarm.wait_for(swarm.range('robot_1', timeout=30.0), RangeResponse)
+    swarm.run(2.0)
+    before = swarm.digests(), swarm.leader, swarm.status('robot_1').status.term
+
+    for header, *body in recorded.extracted:
+        for robot in swarm.running:
+            swarm.world.put(
+                robot, FrameArrived(FrameHeader(*fields_of(header, 'FrameHeader')), *body)
+            )
+        swarm.run(0.01)
+    swarm.run(3.5)
+
+    assert (swarm.digests(), swarm.leader, swarm.status('robot_1').status.term) == before
+    for robot in swarm.running:
+        status = swarm.status(robot).status
+        assert status.has_quorum and status.alive == ('robot_1', 'robot_3')
+        assert status.frames.foreign == len(recorded.extracted) > 100
+        assert not any(each.stops for each in swarm.outputs(robot, StopNotification))
+        (finding,) = [each for each in status.findings if each.code == 'release-differs']
+        assert finding.text.startswith('robot_2 runs an older release')
 
 
 def test_report_expires_after_the_last_frame():
