@@ -95,7 +95,6 @@ def test_doctor_reports_a_disk_restored_from_an_older_copy(fleet: Fleet) -> None
     fleet.write(3)
     fleet.start(1, 2, 3)
     fleet.wait()
-    fleet.put()
     kill(fleet, 1, 2, 3)
     disk = next(fleet.storage.glob('**/ward/robot_2'))
     copy = shutil.copytree(disk, fleet.directory / 'copy')
