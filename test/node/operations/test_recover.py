@@ -9,7 +9,7 @@ import sys
 import pytest
 from swarm_testing.keyed_swarm import OPERATOR, write_keys_section
 from swarm_testing.polling import wait_until
-from swarm_testing.robot_processes import RobotProcesses
+from swarm_testing.robot_processes import IN_CONTACT, RobotProcesses
 
 FENCED = 'the swarm was recovered without'
 
@@ -76,7 +76,7 @@ def test_a_swarm_is_recovered_and_its_old_voters_are_fenced(processes, tmp_path,
     fleet = Fleet(processes, tmp_path, count, link)
     survivors, old = fleet.names[: count // 2], fleet.names[count // 2 :]
     first, *others = survivors
-    fleet.start(fleet.names, 'it is used from now on')
+    fleet.start(fleet.names, IN_CONTACT)
     fleet.put(first, 'before')
     fleet.kill([first])
     repeated(lambda: fleet.recover(first, '--dry-run', '--listen', 3), 'a quorum is alive')

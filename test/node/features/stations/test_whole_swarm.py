@@ -23,7 +23,7 @@ from swarm_testing.namespaces import Hosts, Namespaces
 from swarm_testing.patience import WAIT_S
 from swarm_testing.polling import wait_until
 from swarm_testing.processes import Process, ProcessGroup
-from swarm_testing.robot_processes import RobotProcesses
+from swarm_testing.robot_processes import IN_CONTACT, RobotProcesses
 import yaml
 
 from swarm_consensus.core.processes.node_commands import node_commands
@@ -374,7 +374,7 @@ def test_a_command_with_its_own_station_stops_a_robot_whose_graph_stays_private(
     }
     with watched_hosts(processes, 1) as (hosts, packets):
         site = Site(processes, hosts, tmp_path, content)
-        site.start_robot('robot_1').wait_for_output('it is used from now on')
+        site.start_robot('robot_1').wait_for_output(IN_CONTACT)
         site.stop()
         site.run('stop', '--release')
     assert any(b'>robot_1' in packet and OPERATOR.encode() in packet for packet in packets)
