@@ -406,8 +406,9 @@ consensus:
   # The reachable robot with the highest priority becomes the leader. Raise it for a robot with
   # mains power or a good radio. Between 0 and 1000.
   #priority: 0
-  # Set it if this robot was a member before and its storage is now empty, as after a disk
-  # replacement. It then votes only after the swarm has readmitted it. Ignored if a log exists.
+  # With an empty storage, never begin a new log, and vote only after the swarm has readmitted this
+  # robot. Without it, the robot learns that from any peer that has the log. Ignored if a log
+  # exists.
   #rejoin: false
   # Maximum number of voters, initially the first of `robots`. The others replicate the log and
   # replace lost voters. 0: all robots vote, and none is replaced. Must be the same on all robots.

@@ -106,6 +106,10 @@ def _recover(swarm: Swarm, arguments: argparse.Namespace) -> None:
     heard = [] if arguments.offline else _listen(swarm, arguments.listen)
     for each in (*local.values(), *heard):
         print(f'  {each.robot:<16} {_describe(each)}')
+    if not arguments.robot and any(
+        each.has_other_log_than(local[robot]) for each in local.values()
+    ):
+        raise RecoveryError('the logs on this machine differ: name the one to keep with --robot')
     if unheard := sorted(running - {each.robot for each in heard}):
         raise RecoveryError(f'{", ".join(unheard)} runs on this machine but was not heard: stop it')
     plan = plan_recovery(
@@ -187,6 +191,8 @@ def _describe(survivor: Survivor) -> str:
         words.append(f'has applied entry {survivor.committed}')
     else:
         words.append('no log' if survivor.end else 'log unknown')
+    if survivor.differs_from:
+        words.append(f'log {survivor.log_id:08x} differs from {" ".join(survivor.differs_from)}')
     return ', '.join(words)
 
 

@@ -98,9 +98,8 @@ RECOVERY_UNCONFIRMED = FindingKind(
 LOGS_DIFFER = FindingKind(
     'logs-differ',
     FindingGroup.SWARM,
-    meaning='robots have different states at one log index, or committed entries conflict',
-    fix='look for a second swarm of this name, or [a copied '
-    'disk](storage.md#an-older-copy-of-a-disk)',
+    meaning='robots hold different logs, and serve no reads or writes',
+    fix='[choose the log to keep](storage.md#when-logs-differ)',
 )
 ROBOT_LIED = FindingKind(
     'robot-lied',

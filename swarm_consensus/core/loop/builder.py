@@ -16,6 +16,7 @@ from swarm_consensus.core.leadership.placement import LeaderPlacement
 from swarm_consensus.core.loop.announcer import Announcer
 from swarm_consensus.core.loop.core_builder import BootOptions, CoreBuilder
 from swarm_consensus.core.loop.departures import Departures
+from swarm_consensus.core.loop.differing_logs import DifferingLogs
 from swarm_consensus.core.loop.disk_wait import WatchedStorage
 from swarm_consensus.core.loop.feature_loader import FeatureSet, request_types
 from swarm_consensus.core.loop.forgetting import Forgetting
@@ -117,7 +118,7 @@ def build_robot(config: RuntimeConfig, options: BootOptions) -> tuple[Core, Loop
     departures = Departures(core, features.with_hook('robots_out_of_service'))
     features.add(MEMBERSHIP_ORDER, departures, QuorumAdvice(core), usual_voters)
     detector = LeaderFailureDetector(core, may_hold_lease=profiles.may_differ_in_leases)
-    features.add(MEMBERSHIP_ORDER, detector, placement)
+    features.add(MEMBERSHIP_ORDER, detector, placement, DifferingLogs(core))
 
     reach = LeaderReachability(
         config,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, fields, replace
 from random import Random
 from typing import TYPE_CHECKING, Any
 
@@ -16,7 +16,7 @@ from swarm_consensus.core.loop.voter_changes import initialize_log
 from swarm_consensus.core.membership.admission import Admission
 from swarm_consensus.core.membership.log_members import LogMembers
 from swarm_consensus.core.membership.peer_tracker import PeerTracker
-from swarm_consensus.core.raft.entry import Restored
+from swarm_consensus.core.raft.entry import LOG_ID_MAX, UNNAMED_LOG_ID, Restored
 from swarm_consensus.core.raft.raft import Raft
 from swarm_consensus.core.raft.state import RaftHost
 from swarm_consensus.core.runtime.core import BootInfo, Core, RobotCredentials
@@ -134,7 +134,7 @@ class CoreBuilder:
         members = self._build_peer_tracker()
         sender = self._build_sender(members)
         raft = self._build_raft(sender)
-        log_writer = LogWriter(self.disk)
+        log_writer = LogWriter(self.disk, is_lost=bool(self.restored.hard_state.lost))
         log_members = LogMembers(config, raft)
         admission = Admission(config, raft, members, log_members)
         request_ids = RequestIds(config.robot, self._boot.incarnation)
@@ -254,7 +254,12 @@ class CoreBuilder:
             objection=self.limits.objection,
             opening_command=self._opening_command,
         )
-        return Raft(raft_config(self._config), self.restored, self._options.random, host)
+        settings = replace(
+            raft_config(self._config),
+            new_log_id=max(UNNAMED_LOG_ID + 1, self.nonce & LOG_ID_MAX),
+            incarnation=self._boot.incarnation,
+        )
+        return Raft(settings, self.restored, self._options.random, host)
 
     def _opening_command(self, last_index: int) -> bytes:
         """Return the entry that raises the log's format, unless this robot has applied one."""

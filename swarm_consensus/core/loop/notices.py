@@ -2,24 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
-from swarm_consensus.core.health.finding import Finding, Severity
-from swarm_consensus.core.health.finding_kinds import LOGS_DIFFER
-from swarm_consensus.core.membership.peer_tracker import PeerTracker
 from swarm_consensus.core.raft.entry import Membership
-from swarm_consensus.core.raft.status import LogConflict, RaftStatus
+from swarm_consensus.core.raft.status import RaftStatus
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.subjects.coordinator import SUBJECT_CHARACTERS_MAX
 from swarm_consensus.core.transport.allowances import Allowances
 from swarm_consensus.core.transport.frame import LimitedSender
-
-FORK_ADVICE = (
-    'A disk was restored from an older copy while other robots were off. Both sides keep their '
-    'data and nothing is overwritten. Choose the side whose data to keep. On each robot of the '
-    'other side: stop it, move its storage directory away, and start it with rejoin: true'
-)
 
 
 class RaftNotices:
@@ -117,60 +106,3 @@ class DropNotices:
                 outputs.append(Notice(sender.problem, warning=True))
         self._limited = {sender.name for sender in limited if sender.problem}
         return limited
-
-
-class ForkNotices:
-    """
-    Reports once per peer that its log contradicts ours.
-
-    A log forks when a disk is restored from an older copy and uninformed robots continue from
-    there. The robots cannot tell which data is right, so the operator chooses.
-    """
-
-    def __init__(self) -> None:
-        self._reported: set[str] = set()
-        # The newest conflict with conflict peer, and the boot of the peer at that time.
-        self._seen: dict[str, tuple[LogConflict, int]] = {}
-
-    def has_unreported(self, contradictions: tuple[LogConflict, ...]) -> bool:
-        """Return whether there is an unreported contradiction."""
-        return any(conflict.robot not in self._reported for conflict in contradictions)
-
-    def report(self, status: RaftStatus, outputs: list[Output]) -> None:
-        """Report new contradictions."""
-        for conflict in status.contradictions:
-            if conflict.robot not in self._reported:
-                self._reported.add(conflict.robot)
-                outputs.append(Notice(f'{_fork_text(conflict)}. {FORK_ADVICE}', error=True))
-
-    def findings(self, status: RaftStatus, peers: PeerTracker, now_ns: int) -> Iterator[Finding]:
-        """Report the contradictions with peers that have not restarted since, as a repair does."""
-        current = []
-        for conflict in status.contradictions:
-            boot = peers.silence(conflict.robot, now_ns)[1]
-            # Raft creates a new object whenever it meets the conflict again.
-            if conflict.robot not in self._seen or self._seen[conflict.robot][0] is not conflict:
-                self._seen[conflict.robot] = conflict, boot
-            # Both sides know of the conflict, and the side that cannot commit reports it.
-            if self._seen[conflict.robot][1] == boot and not status.has_quorum:
-                current.append(conflict)
-        if not current:
-            return
-        # Each new leader of the other side adds a contradiction, but the fork is one problem.
-        first, *others = current
-        text = _fork_text(first)
-        if others:
-            text += f'. The same holds for {", ".join(conflict.robot for conflict in others)}'
-        yield LOGS_DIFFER.finding(text, FORK_ADVICE, Severity.ERROR)
-
-
-def _fork_text(conflict: LogConflict) -> str:
-    if conflict.other_term:
-        here = f'of term {conflict.term}' if conflict.term else 'missing'
-        what = f'entry {conflict.index} is {here} here and of term {conflict.other_term} there'
-    else:
-        what = f'its snapshot of the state at entry {conflict.index} differs'
-    return (
-        f'the log of {conflict.robot} contradicts what this robot has committed: {what}. Neither '
-        'follows the other'
-    )

@@ -8,7 +8,7 @@ from swarm_consensus.core.decisions.belief_flow import BeliefFlow
 from swarm_consensus.core.fusion.pace import EvidencePace
 from swarm_consensus.core.loop.feature_loader import FeatureSet
 from swarm_consensus.core.loop.link_health import LinkHealth
-from swarm_consensus.core.loop.notices import DropNotices, ForkNotices, RaftNotices
+from swarm_consensus.core.loop.notices import DropNotices, RaftNotices
 from swarm_consensus.core.membership.admission import Admission
 from swarm_consensus.core.membership.handover import HandoverWatch
 from swarm_consensus.core.membership.protocol.swim import MemberView
@@ -60,7 +60,6 @@ class Reporter:
         self._links = LinkHealth(core)
         self._raft_notices = RaftNotices(core)
         self._drop_notices = DropNotices(core, allowances)
-        self._fork_notices = ForkNotices()
         election_ns = core.config.election_ticks * core.config.tick_ns
         self._handover_watch = HandoverWatch(core.raft, election_ns)
         # The values at the last report. A change of leadership is reported in the same step, and a
@@ -95,13 +94,10 @@ class Reporter:
             raft.membership,
             raft.lost_log_token,
             raft.excluded_by,
+            self._core.log_members.halt_reason,
             self._swim.change_count,
         )
-        has_changed = (
-            leadership != self._leadership
-            or watched != self._watched
-            or self._fork_notices.has_unreported(raft.log_conflicts)
-        )
+        has_changed = leadership != self._leadership or watched != self._watched
         if not has_changed and now_ns < self._due_ns:
             return
         self._leadership = leadership
@@ -112,7 +108,6 @@ class Reporter:
         self._raft_notices.report(status, alive, outputs, handover=handover)
         self._drop_notices.report(outputs)
         self._core.coordinator.belief_health.update_status(alive, now_ns, outputs)
-        self._fork_notices.report(status, outputs)
         self._report_status(status, alive, now_ns, outputs, handover=handover)
 
     def _report_flow(self, now_ns: int, outputs: list[Output]) -> None:
@@ -187,8 +182,7 @@ class Reporter:
     def _feature_fields(self, status: RaftStatus, now_ns: int, *, handover: bool) -> dict[str, Any]:
         """Return the features' fields of `RobotStatus`, with all findings."""
         fields = dict(self._features.idle_status)
-        findings = list(self._fork_notices.findings(status, self._core.members, now_ns))
-        findings += self._links.findings(now_ns)
+        findings = list(self._links.findings(now_ns))
         for feature in self._features.all:
             fields.update(feature.status())
             findings += fields.pop('findings', ())

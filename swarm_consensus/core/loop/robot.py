@@ -20,11 +20,18 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.core.loop.builder import build_robot
 from swarm_consensus.core.loop.core_builder import BootOptions
 from swarm_consensus.core.runtime.features import Feature
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.runtime_types.events import FrameArrived, Input, Outdated, Output
+from swarm_consensus.core.runtime_types.events import (
+    FrameArrived,
+    Input,
+    Outdated,
+    Output,
+    RestartRequired,
+)
 from swarm_consensus.core.state.replicated import ReplicatedState
 
 if TYPE_CHECKING:
@@ -141,10 +148,17 @@ class RobotRuntime:
         if reason := parts.raft_driver.decoder.outdated_reason:
             self._stop(Outdated(reason), outputs)
             return
+        if self._core.log_writer.has_found_loss and self._uses_agreed_level():
+            # That level reads at boot whether it has forgotten its statements.
+            self._stop(RestartRequired(self._core.boot.incarnation, ''), outputs)
+            return
         if parts.raft_driver.propose_time(now_ns):
             parts.raft_driver.process_effects(now_ns, outputs)
 
         self._step_features(ticked, now_ns, outputs)
+
+    def _uses_agreed_level(self) -> bool:
+        return any(policy.level is Level.AGREED for policy in self._core.config.policies)
 
     def _step_features(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
         """Step each feature. If it proposes commands, pass them to Raft and step it again."""

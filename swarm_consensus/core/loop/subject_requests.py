@@ -266,7 +266,7 @@ class SubjectRequests(Feature):
                 f'the value has {len(request.value)} bytes, value_bytes_max allows '
                 f'{self._config.value_bytes_max}'
             )
-        if reason := self._guest_refusal_reason(request.subject):
+        if reason := self._member_refusal_reason(request.subject):
             return reason
         agreed = self._coordinator.level(request.subject) is Level.AGREED
         if reason := self._agreed_refusal_reason() if agreed else self._proposals.refusal_reason():
@@ -317,10 +317,10 @@ class SubjectRequests(Feature):
         self, request: DecisionReadRequest, now_ns: int, outputs: list[Output]
     ) -> None:
         """Answer a local read immediately, or start confirming a linearizable one."""
-        if not request.linearizable:
+        if not request.linearizable and not self._halt_reason(request.subject):
             outputs.append(self.answer_read(request))
             return
-        reason = self._guest_refusal_reason(request.subject) or self._queue_refusal_reason(
+        reason = self._member_refusal_reason(request.subject) or self._queue_refusal_reason(
             request.timeout_ns
         )
         if reason:
@@ -368,10 +368,12 @@ class SubjectRequests(Feature):
         """Respond with the current decision, or wait for one."""
         level = self._coordinator.level(request.subject)
         current = self._coordinator.answer(request.subject, now_ns)
+        if self._halt_reason(request.subject):
+            current = None
         if current is not None and not current.expired and current.revision >= request.revision_min:
             outputs.append(DecideResponse(request.key, current))
             return
-        reason = self._guest_refusal_reason(request.subject) or self._queue_refusal_reason(
+        reason = self._member_refusal_reason(request.subject) or self._queue_refusal_reason(
             request.timeout_ns
         )
         if not request.subject:
@@ -443,10 +445,16 @@ class SubjectRequests(Feature):
             outputs=outputs,
         )
 
-    def _guest_refusal_reason(self, subject: str) -> str:
-        """Return why this robot cannot serve a subject as a guest, or '' if it can."""
-        fused = self._coordinator.level(subject) is Level.FUSED
-        return '' if fused else self._log_members.guest_reason
+    def _member_refusal_reason(self, subject: str) -> str:
+        """Return why this robot cannot serve a subject as a guest or in a halt; '' if it can."""
+        if self._log_members.is_guest and self._coordinator.level(subject) is not Level.FUSED:
+            return self._log_members.guest_reason
+        return self._halt_reason(subject)
+
+    def _halt_reason(self, subject: str) -> str:
+        """Return why the log is halted, if the subject's decisions are in the log."""
+        reason = self._log_members.halt_reason
+        return reason if reason and self._coordinator.level(subject) is Level.COMMITTED else ''
 
     def _queue_refusal_reason(self, timeout_ns: int) -> str:
         """Return why a request cannot be queued, or '' if it can."""

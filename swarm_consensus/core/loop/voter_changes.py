@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
+from swarm_consensus.core.base.records import FIRST_BOOT_KEY, Record
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.membership.messages import VoterChangeRequest, VoterChangeResponse
 from swarm_consensus.core.raft.effects import ChangeEnd, ChangeResult, Persist
@@ -58,7 +59,8 @@ def initialize_log(
     hard_state = restored.hard_state
     if config.rejoin and not hard_state.lost:
         hard_state = replace(hard_state, lost=f'{config.robot}:{incarnation}')
-    storage.write(Persist(hard_state=hard_state, snapshot=first))
+    first_boot = Record(FIRST_BOOT_KEY, str(incarnation).encode())
+    storage.write(Persist(hard_state=hard_state, snapshot=first), (first_boot,))
     return replace(restored, hard_state=hard_state, snapshot=first)
 
 

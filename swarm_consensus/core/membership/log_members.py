@@ -31,7 +31,11 @@ def members_command(
 
 
 class LogMembers:
-    """One robot's view of the log members."""
+    """
+    One robot's view of the log members.
+
+    :ivar halt_reason: why the log is halted; '' if it is not.
+    """
 
     def __init__(self, config: RuntimeConfig, raft: Raft) -> None:
         self._config = config
@@ -40,6 +44,7 @@ class LogMembers:
         self._file = frozenset(config.robots)
         self._membership: Membership | None = None
         self._robots = self._file
+        self.halt_reason = ''
 
     @property
     def robots(self) -> frozenset[str]:
@@ -63,9 +68,9 @@ class LogMembers:
 
     @property
     def guest_reason(self) -> str:
-        """Return why this robot cannot serve log requests as a guest, or '' if it can."""
+        """Return why this robot serves no log requests, as a guest or in a halt; '' if it does."""
         if self._is_named or not self.is_guest:
-            return ''
+            return self.halt_reason
         config = self._config
         return (
             f"this robot is a guest of swarm '{config.swarm}' and takes part at the level fused "

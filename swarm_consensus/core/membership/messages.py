@@ -13,6 +13,7 @@ from swarm_consensus.core.runtime_types.feature_values import FeatureInput, Feat
 
 # The coalescing key of `Resync(0)`, which two parts may send in one step.
 PROBE_KEY = 'probe the leader'
+DIFFERING_PEERS_MAX = 4
 
 _Voters = Annotated[tuple[str, ...], Bounds(length_max=ROBOTS_MAX)]
 
@@ -184,6 +185,36 @@ class KnownVoters:
     def log_end(self) -> tuple[int, int]:
         """Compares logs as an election does."""
         return self.last_term, self.last_index
+
+
+@value
+class PeerBoot:
+    """A robot, and the number of one of its boots."""
+
+    robot: str
+    boot: int
+
+
+@value
+class LogsDiffer:
+    """
+    Notification that the sender has halted its log, and where that log ends.
+
+    :param log_id: 0 if the log is not founded.
+    :param peers: robots with another log; empty if the halt has ended.
+    """
+
+    log_id: int
+    last_term: int
+    last_index: int
+    peers: Annotated[tuple[PeerBoot, ...], Bounds(length_max=DIFFERING_PEERS_MAX)]
+
+
+@value
+class LogGivenUp:
+    """Response to `LogsDiffer`: the sender no longer has the log of that boot."""
+
+    boot: int
 
 
 @value

@@ -11,7 +11,7 @@ seen, e.g. with a new disk and a clock in the past, would be mistaken for an ear
 restarts with a higher number.
 
 Peers keep this information only in memory. If they were off too, the robot trusts its disk, and a
-fork is detected when the logs meet (`ForkNotices`).
+fork is detected when the logs meet (core/loop/differing_logs.py).
 
 A report is a `BootReport`, followed in its frame by the robot's own earlier Raft messages.
 """

@@ -14,15 +14,18 @@ from __future__ import annotations
 from collections.abc import Iterable
 import struct
 
-from swarm_consensus.core.raft.entry import Membership
+from swarm_consensus.core.base.values import replace
+from swarm_consensus.core.raft.entry import LOG_ID_MAX, Membership
 
 ROBOTS_MAX = 4096
 NAME_BYTES_MAX = 255
 # A name, a colon and a 63-bit number.
 TOKEN_BYTES_MAX = NAME_BYTES_MAX + 20
 
-_FORMAT = 1
+# The number of name lists in each layout. The second layout ends with the log id.
+_LISTS = {1: 5, 2: 6}
 _U16 = struct.Struct('<H')
+_U32 = struct.Struct('<I')
 
 
 def encode_membership(membership: Membership) -> bytes:
@@ -30,26 +33,31 @@ def encode_membership(membership: Membership) -> bytes:
     Serialize a membership; equal memberships give equal bytes.
 
     :param membership: a valid membership (`is_valid_membership`).
-    :returns: a format byte, then for each field the name count and the length-prefixed names;
-        numbers are 16-bit little-endian, names are UTF-8.
+    :returns: a layout byte, then for each list the name count and the length-prefixed names;
+        numbers are little-endian, names are UTF-8.
     """
-    parts = [bytes([_FORMAT])]
-    for names in _decode_fields(membership):
+    layout = 2 if membership.log_id or membership.unstarted else 1
+    parts = [bytes([layout])]
+    for names in _name_lists(membership)[: _LISTS[layout]]:
         parts.append(_U16.pack(len(names)))
         for name in names:
             data = name.encode()
             parts += [_U16.pack(len(data)), data]
+    if layout == 2:
+        parts.append(_U32.pack(membership.log_id))
     return b''.join(parts)
 
 
 def decode_membership(data: bytes) -> Membership | None:
     """Deserialize a membership, or return None if it is invalid."""
-    if data[:1] != bytes([_FORMAT]):
+    layout = data[0] if data else 0
+    if layout not in _LISTS:
         return None
     fields = []
+    log_id = 0
     at = 1
     try:
-        for _ in range(5):
+        for _ in range(_LISTS[layout]):
             (count,) = _U16.unpack_from(data, at)
             at += 2
             names = []
@@ -58,26 +66,36 @@ def decode_membership(data: bytes) -> Membership | None:
                 at += 2 + size
                 names.append(data[at - size : at].decode())
             fields.append(tuple(names))
+        if layout == 2:
+            (log_id,) = _U32.unpack_from(data, at)
+            at += _U32.size
     except (struct.error, UnicodeDecodeError):
         return None
-    membership = Membership(*fields)
+    voters, learners, outgoing, learners_next, readmitted, *later = fields
+    unstarted = later[0] if later else ()
+    membership = Membership(
+        voters, learners, outgoing, learners_next, readmitted, unstarted, log_id
+    )
     # A truncated last name leaves the offset past the end of the data.
     return membership if at == len(data) and is_valid_membership(membership) else None
 
 
-def _decode_fields(membership: Membership) -> tuple[tuple[str, ...], ...]:
+def _name_lists(membership: Membership) -> tuple[tuple[str, ...], ...]:
     m = membership
-    return m.voters, m.learners, m.outgoing, m.learners_next, m.readmitted
+    return m.voters, m.learners, m.outgoing, m.learners_next, m.readmitted, m.unstarted
 
 
 def is_valid_membership(membership: Membership) -> bool:
     """Return whether a membership is consistent and within the size limits."""
-    voters, learners, outgoing, learners_next, readmitted = map(set, _decode_fields(membership))
+    lists = _name_lists(membership)
+    voters, learners, outgoing, learners_next, readmitted, unstarted = map(set, lists)
     return (
-        all(len(set(names)) == len(names) for names in _decode_fields(membership))
+        all(len(set(names)) == len(names) for names in lists)
         and bool(voters)
         and not learners & (voters | outgoing)
         and learners_next <= outgoing - voters
+        and unstarted <= voters | learners | outgoing
+        and 0 <= membership.log_id <= LOG_ID_MAX
         and len(membership.robots) <= ROBOTS_MAX
         and len(readmitted) <= ROBOTS_MAX
         and all(_fits(name, NAME_BYTES_MAX) for name in membership.robots)
@@ -139,21 +157,22 @@ def begin_change(
     tokens = {robot_of_token(token): token for token in (*membership.readmitted, *readmitted)}
     kept = tuple(sorted(token for robot, token in tokens.items() if robot not in voters))
     old = membership.voters
+    unstarted = tuple(name for name in membership.unstarted if name in voters + learners)
+    final = Membership(voters, learners, (), (), kept, unstarted, membership.log_id)
     if set(voters) == set(old):
-        return Membership(voters, learners, readmitted=kept)
-    return Membership(
-        voters,
-        tuple(name for name in learners if name not in old),
-        tuple(sorted(old)),
-        tuple(name for name in learners if name in old),
-        kept,
+        return final
+    return replace(
+        final,
+        learners=tuple(name for name in learners if name not in old),
+        outgoing=tuple(sorted(old)),
+        learners_next=tuple(name for name in learners if name in old),
     )
 
 
 def leave_joint(joint: Membership) -> Membership:
     """Return the membership that ends the joint phase."""
     learners = tuple(sorted(joint.learners + joint.learners_next))
-    return Membership(joint.voters, learners, readmitted=joint.readmitted)
+    return replace(joint, learners=learners, outgoing=(), learners_next=())
 
 
 def robot_of_token(token: str) -> str:

@@ -99,6 +99,10 @@ class RaftConfig:
         is no wait if all respond or a log exists. 0 disables the check.
     :param grace_ticks: how long after election_ticks a robot campaigns or a leader steps down at
         the earliest, so that a probe after a roaming gap can still be answered.
+    :param new_log_id: the id of a log that this robot founds: random, and above UNNAMED_LOG_ID. 0
+        disables ids and the record of started members (identity.py), for a caller whose disks are
+        never emptied; it must then be 0 on all robots.
+    :param incarnation: number of this boot, for the token of a log loss that identity.py finds.
     :raises ConfigError: the settings are inconsistent; the message says what to change.
     """
 
@@ -127,6 +131,8 @@ class RaftConfig:
     clock_drift_percent: int = -1
     founding_ticks: int = 0
     grace_ticks: int = 0
+    new_log_id: int = 0
+    incarnation: int = 0
 
     def __post_init__(self) -> None:
         """Validate the constraints that the types cannot express."""

@@ -22,6 +22,7 @@ from random import Random
 
 from swarm_consensus.core.raft.config import NUMBER_MAX, RANK_DECAY_ROUNDS
 from swarm_consensus.core.raft.effects import Send
+from swarm_consensus.core.raft.identity import LogIdentity
 from swarm_consensus.core.raft.messages import VoteReply, VoteRequest
 from swarm_consensus.core.raft.outsiders import Outsiders
 from swarm_consensus.core.raft.quorum import Tally, tally, voter_groups
@@ -52,11 +53,14 @@ class Elector:
     :ivar _yield_until: tick before which this robot holds no early pre-vote.
     """
 
-    def __init__(self, state: RaftState, outsiders: Outsiders, random: Random) -> None:
+    def __init__(
+        self, state: RaftState, outsiders: Outsiders, identity: LogIdentity, random: Random
+    ) -> None:
         self._state = state
         self._config = state.config
         self._log = state.log
         self._outsiders = outsiders
+        self._identity = identity
         self._random = random
         self.timeout = self._draw_timeout()
         self._votes: dict[str, bool] = {}
@@ -105,7 +109,9 @@ class Elector:
         4.2.2).
         """
         state = self._state
-        return not state.lost and any(
+        if state.lost or state.is_halted or not self._identity.may_lead:
+            return False
+        return any(
             state.robot in membership.voters or state.robot in membership.outgoing
             for membership in state.memberships.last_two(self._log.commit)
         )
@@ -115,6 +121,8 @@ class Elector:
         if self._outsiders.waiting:
             if self._outsiders.check_wait_timeout():
                 self._on_campaign_won()
+            else:
+                self._outsiders.query_silent_voters(self._votes)
         elif self._state.now - self._state.timer_reset_at >= self.timeout:
             if self._may_campaign:
                 self._campaign(pre=True)
@@ -181,6 +189,8 @@ class Elector:
             pre=pre,
             transfer=transfer,
             priority=self._config.priority,
+            log_id=state.log_id,
+            is_founded=state.is_founded,
         )
         # Persist the self-vote first, or this robot could vote twice in a term after a crash.
         queue = state.effects.send_now if pre else state.effects.send_after

@@ -10,6 +10,11 @@ from enum import IntEnum
 
 from swarm_consensus.core.base.values import value
 
+# The id of a stored log that was begun without one. Its copies may share no entry, since each is
+# compacted by itself, so nothing but the swarm and its generation can identify them.
+UNNAMED_LOG_ID = 1
+LOG_ID_MAX = 2**32 - 1
+
 
 class EntryKind(IntEnum):
     """Type of a log entry."""
@@ -70,6 +75,8 @@ class Membership:
     :param learners_next: outgoing voters that become learners when the joint phase ends.
     :param readmitted: tokens of handled log losses (HardState.lost). Each is carried through later
         changes, so that snapshots include it, until its robot is a voter again.
+    :param unstarted: members that have not held the log yet (identity.py).
+    :param log_id: the number that the first leader drew; 0 if the log was begun without one.
     """
 
     voters: tuple[str, ...]
@@ -77,6 +84,8 @@ class Membership:
     outgoing: tuple[str, ...] = ()
     learners_next: tuple[str, ...] = ()
     readmitted: tuple[str, ...] = ()
+    unstarted: tuple[str, ...] = ()
+    log_id: int = 0
 
     @property
     def joint(self) -> bool:

@@ -7,6 +7,7 @@ must be appended. Receivers trust only the types and validate every value before
 
 Each message names its sender. The `sender` property exposes that field uniformly, so that the loop
 can compare it with the frame's sender. Unless stated otherwise, `term` is the sender's term.
+`log_id` and `is_founded` describe the sender's log (identity.py); the id of an empty log is 0.
 """
 
 from __future__ import annotations
@@ -40,6 +41,8 @@ class VoteRequest:
     pre: bool
     transfer: bool = False
     priority: int = 0
+    log_id: int = 0
+    is_founded: bool = False
 
     sender = property(attrgetter('candidate'))
 
@@ -79,6 +82,8 @@ class AppendEntries:
     prev_term: int
     entries: tuple[Entry, ...]
     commit: int
+    log_id: int = 0
+    is_founded: bool = False
 
     sender = property(attrgetter('leader'))
 
@@ -121,6 +126,8 @@ class Heartbeat:
     leader: str
     commit: int
     round: int
+    log_id: int = 0
+    is_founded: bool = False
 
     sender = property(attrgetter('leader'))
 
@@ -250,6 +257,8 @@ class SnapshotChunk:
     digest: bytes
     offset: int
     data: bytes
+    log_id: int = 0
+    is_founded: bool = False
 
     sender = property(attrgetter('leader'))
 
@@ -314,6 +323,33 @@ class ChangeReply:
     sender = property(attrgetter('leader'))
 
 
+@value
+class LogQuery:
+    """The question of a robot without the receiver's log, whether it is new to that log."""
+
+    robot: str
+
+    sender = property(attrgetter('robot'))
+
+
+@value
+class LogReply:
+    """
+    The response of a robot with a founded log to a robot without it.
+
+    :param has_started: whether the receiver has held this log before.
+    """
+
+    robot: str
+    log_id: int
+    has_started: bool
+
+    sender = property(attrgetter('robot'))
+
+
+TaggedMessage = VoteRequest | AppendEntries | Heartbeat | SnapshotChunk
+TAGGED_TYPES: frozenset[type[TaggedMessage]] = frozenset(get_args(TaggedMessage))
+
 # Append only: the position of a type is its wire number.
 Message = (
     VoteRequest
@@ -331,12 +367,15 @@ Message = (
     | SnapshotReply
     | ChangeRequest
     | ChangeReply
+    | LogQuery
+    | LogReply
 )
 MESSAGE_TYPES: tuple[type[Message], ...] = get_args(Message)
 
 # Messages sent first when the radio is congested, because losing them causes an election.
 ELECTION_TYPES: frozenset[type[Message]] = frozenset(
     {VoteRequest, VoteReply, Heartbeat, HeartbeatReply, TimeoutNow, ChangeRequest, ChangeReply}
+    | {LogQuery, LogReply}
 )
 
 # Messages sent last: snapshot transfers to robots that were offline for a long time.

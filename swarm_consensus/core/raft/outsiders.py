@@ -83,6 +83,12 @@ class Outsiders:
             voters = self._state.membership.voters
             self._send_query(tuple(robot for robot in self._others if robot not in voters))
 
+    def query_silent_voters(self, responded: Container[str]) -> None:
+        """Query the voters again, so that one lost packet does not hide a log."""
+        voters = self._state.membership.voters
+        self._send_query(tuple(robot for robot in voters if robot not in responded))
+        self._state.dirty = True
+
     def query_random_peers(self) -> None:
         """Query a few peers instead of campaigning, if the log is empty."""
         state = self._state

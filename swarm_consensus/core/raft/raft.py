@@ -30,6 +30,7 @@ from swarm_consensus.core.raft.effects import Effects, Send
 from swarm_consensus.core.raft.election import Elector
 from swarm_consensus.core.raft.entry import Membership, Restored
 from swarm_consensus.core.raft.following import LogFollower
+from swarm_consensus.core.raft.identity import LogIdentity
 from swarm_consensus.core.raft.outsiders import Outsiders
 from swarm_consensus.core.raft.promises import PeerDurabilityTracker, Promise
 from swarm_consensus.core.raft.proposals import ProposalIntake, ProposalTracker
@@ -39,7 +40,7 @@ from swarm_consensus.core.raft.reconfiguration import Reconfigurer
 from swarm_consensus.core.raft.replication import LogReplicator
 from swarm_consensus.core.raft.snapshots import SnapshotReceiver, SnapshotSender
 from swarm_consensus.core.raft.state import RaftHost, RaftListeners, RaftState
-from swarm_consensus.core.raft.status import Drop, LogConflict, RaftStatus, Role
+from swarm_consensus.core.raft.status import Drop, RaftStatus, Role
 from swarm_consensus.core.raft.transfer import LeaderTransfer
 from swarm_consensus.core.raft.voter_manager import VoterManager
 
@@ -65,7 +66,8 @@ class Raft:
         self._state = state
         host = host or RaftHost()
         self.host = host
-        self._conflicts = ConflictTracker(state)
+        self._conflicts = ConflictTracker(state, host)
+        self._identity = LogIdentity(state, self._conflicts)
         self._follower = LogFollower(state, host, self._conflicts)
         self._snapshot_receiver = SnapshotReceiver(state, host, self._follower, self._conflicts)
         replicator = LogReplicator(state, host)
@@ -80,7 +82,7 @@ class Raft:
         self._voters = VoterManager(state, replicator, transfer, self._changes, host)
         self._promises = PeerDurabilityTracker(state, replicator, self._follower)
         self._outsiders = Outsiders(state, random)
-        self._elector = Elector(state, self._outsiders, random)
+        self._elector = Elector(state, self._outsiders, self._identity, random)
         self._handlers: dict[type[messages.Message], Callable[[Any], None]] = {
             messages.VoteRequest: self._on_vote_request,
             messages.VoteReply: self._on_vote_reply,
@@ -97,6 +99,8 @@ class Raft:
             messages.SnapshotReply: self._snapshot_sender.on_reply,
             messages.ChangeRequest: self._changes.on_request,
             messages.ChangeReply: self._changes.on_reply,
+            messages.LogQuery: self._identity.on_query,
+            messages.LogReply: self._on_log_reply,
         }
         self._connect_listeners()
         if restored.snapshot is not None:
@@ -190,13 +194,22 @@ class Raft:
 
     # -- messages -----------------------------------------------------------------------------
 
-    def receive(self, message: messages.Message) -> None:
+    def receive(self, message: Any) -> None:
         """Process a peer's message. Invalid messages are counted and dropped, never raised."""
-        handler = self._handlers.get(type(message))
+        kind = type(message)
+        handler = self._handlers.get(kind)
         if handler is None:
             self._state.count_drop(Drop.MALFORMED)
+        elif kind in messages.TAGGED_TYPES and not self._identity.admits(message):
+            return
+        elif self._state.is_halted and kind not in (messages.LogQuery, messages.LogReply):
+            self._state.count_drop(Drop.HALTED)
         else:
             handler(message)
+
+    def _on_log_reply(self, message: messages.LogReply) -> None:
+        if (held := self._identity.on_reply(message)) is not None:
+            self.receive(held)
 
     def _on_vote_request(self, message: messages.VoteRequest) -> None:
         if not self._outsiders.on_vote_request(message):
@@ -208,10 +221,8 @@ class Raft:
         self._elector.on_vote_reply(message)
 
     def _on_append_reply(self, message: messages.AppendReply) -> None:
-        # Rejections also carry responses to outsiders and reports of conflicts.
-        if message.rejected and (
-            self._outsiders.on_rejection(message) or self._conflicts.on_rejection(message)
-        ):
+        # Rejections also carry responses to outsiders.
+        if message.rejected and self._outsiders.on_rejection(message):
             return
         self._replicator.on_append_reply(message)
         if message.lost:
@@ -329,6 +340,14 @@ class Raft:
             self._proposals.on_resumed()
             self._replicator.on_resumed()
 
+    def set_halted(self, is_halted: bool) -> None:
+        """Stop or resume taking part. A halted robot only tells others which log it has."""
+        state = self._state
+        if is_halted != state.is_halted:
+            state.is_halted = is_halted
+            self._conflicts.ignored_leaders.clear()
+            state.become_follower(state.term)
+
     def resync(self, robot: str) -> None:
         """Report that a robot, possibly this one, may have missed messages. Only a leader acts."""
         if self._state.role is _LEADER:
@@ -424,6 +443,8 @@ class Raft:
         return state.effects.take_batch(hard_state)
 
     def _flush_leader(self) -> None:
+        if self._state.membership.unstarted:
+            self._changes.record_first_starts()
         self._reads.flush_leader()
         if compacted := self._replicator.flush_appends():
             self._snapshot_sender.start(compacted)
@@ -465,7 +486,6 @@ class Raft:
             drops=dict(state.drops),
             changing=leads and bool(self._changes.pending_index) or state.membership.joint,
             lost=state.lost,
-            contradictions=self.log_conflicts,
             outside=self.excluded_by,
         )
 
@@ -487,9 +507,9 @@ class Raft:
         return self._state.lost
 
     @property
-    def log_conflicts(self) -> tuple[LogConflict, ...]:
-        """Return the contradictions between peers' logs and the local log."""
-        return tuple(self._conflicts.latest.values())
+    def founded_log_id(self) -> int:
+        """Return the id of the log, or 0 while another log may replace it (identity.py)."""
+        return self._state.log_id if self._state.is_founded else 0
 
     @property
     def role(self) -> Role:
@@ -557,15 +577,11 @@ class Raft:
         return tuple(peer.robot for peer in candidates if peer.priority >= priority_min)
 
     def silent_followers(self, ticks: int) -> tuple[str, ...]:
-        """
-        Return the followers that have not responded for `ticks` ticks.
-
-        Followers with a contradicting log are excluded: they would ignore any other leader too.
-        """
+        """Return the followers that have not responded for `ticks` ticks."""
         return tuple(
             peer.robot
             for peer in self._replicator.followers
-            if self._state.now - peer.heard_at >= ticks and peer.robot not in self._conflicts.latest
+            if self._state.now - peer.heard_at >= ticks
         )
 
     @property

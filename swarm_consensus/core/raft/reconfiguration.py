@@ -37,16 +37,11 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from swarm_consensus.core.raft.changes import (
-    begin_change,
-    change_error,
-    encode_membership,
-    has_members,
-    leave_joint,
-)
+from swarm_consensus.core.base.values import replace
+from swarm_consensus.core.raft.changes import begin_change, change_error, has_members, leave_joint
 from swarm_consensus.core.raft.effects import ChangeEnd, ChangeResult, Send
-from swarm_consensus.core.raft.entry import Entry, EntryKind, Membership
-from swarm_consensus.core.raft.messages import ChangeReply, ChangeRequest, Heartbeat, TimeoutNow
+from swarm_consensus.core.raft.entry import Entry, Membership
+from swarm_consensus.core.raft.messages import ChangeReply, ChangeRequest, TimeoutNow
 from swarm_consensus.core.raft.quorum import majority
 from swarm_consensus.core.raft.replication import LogReplicator
 from swarm_consensus.core.raft.state import RaftHost, RaftState
@@ -56,6 +51,9 @@ from swarm_consensus.core.raft.transfer import LeaderTransfer
 # Maximum number of pending changes per robot, and of results a leader caches for retries.
 CHANGES_MAX = 16
 ENDS_MAX = 1024
+# Each entry repeats the membership, so the first starts of learners are recorded in batches: one in
+# as many election timeouts as the swarm has multiples of this number of robots.
+ROBOTS_PER_BATCH_TIMEOUT = 10
 
 _Key = tuple[str, str]
 
@@ -82,6 +80,9 @@ class Reconfigurer:
     :ivar _results: at the leader, the results of this term's changes, by (origin, request ID).
     :ivar pending_index: at the leader, the entry that must commit before the next change: the
         latest membership entry or the term's first entry; 0 if there is none.
+    :ivar _busy_until: at the leader, an entry of its own for whose commit requests wait instead of
+        being refused: the term's first, or a record of first starts.
+    :ivar _batch_at: earliest tick for the next record of learners' first starts.
     :ivar _leaving: whether the leader must step down because its removal as a voter is committed.
     """
 
@@ -103,6 +104,8 @@ class Reconfigurer:
         self._change: _Key | None = None
         self._results: dict[_Key, tuple[ChangeEnd, str]] = {}
         self.pending_index = 0
+        self._busy_until = 0
+        self._batch_at = 0
         self._leaving = False
 
     def on_leader_known(self) -> None:
@@ -115,6 +118,7 @@ class Reconfigurer:
     def on_elected(self) -> None:
         """Allow no change until the term's first entry is committed."""
         self.pending_index = self._replicator.term_start
+        self._busy_until = self.pending_index
 
     # -- at every robot -------------------------------------------------------------------------
 
@@ -167,7 +171,7 @@ class Reconfigurer:
                 state.effects.send_now.append(Send((state.leader,), request))
 
     def _start_local_change(self, change: _Change) -> None:
-        if change.term or self._log.commit < self._replicator.term_start:
+        if change.term or self._log.commit < self._busy_until:
             return
         change.term = self._state.term
         key = (self._state.robot, change.request_id)
@@ -198,8 +202,8 @@ class Reconfigurer:
         if state.role is not Role.LEADER or message.term != state.term:
             # The origin discovers the new term's leader by itself.
             state.count_drop(Drop.UNASKED)
-        elif self._log.commit >= self._replicator.term_start:
-            # Before the term's first commit, ignore the request; the origin retries.
+        elif self._log.commit >= self._busy_until:
+            # Before that commit, ignore the request; the origin retries.
             key = (message.origin, message.request_id)
             self._report_result(key, self._try_start_change(key, message.voters, message.learners))
 
@@ -249,13 +253,44 @@ class Reconfigurer:
     def append_change(self, voters: Iterable[str], learners: Iterable[str]) -> None:
         """Append the first membership of a valid change."""
         losses = [peer.lost for peer in self._replicator.followers if peer.lost]
-        self._append_membership(begin_change(self._state.membership, voters, learners, losses))
+        old = self._state.membership
+        new = begin_change(old, voters, learners, losses)
+        if self._config.new_log_id:
+            added = [robot for robot in new.robots if robot not in old.robots]
+            new = replace(new, unstarted=self._without_log([*new.unstarted, *added]))
+        self._append_membership(new)
+
+    def record_first_starts(self) -> None:
+        """Record the members that now hold the log (identity.py); a voter at once."""
+        state = self._state
+        membership = state.membership
+        if self.pending_index or self._transfer.active or self._leaving:
+            return
+        is_batch_due = self._replicator.heartbeat_due and state.now >= self._batch_at
+        candidates = membership.unstarted
+        if not is_batch_due:
+            candidates = tuple(robot for robot in membership.voters if robot in candidates)
+        if self._without_log(candidates) == candidates:
+            return
+        timeouts = 1 + len(membership.robots) // ROBOTS_PER_BATCH_TIMEOUT
+        self._batch_at = state.now + timeouts * self._config.election_ticks
+        unstarted = self._without_log(membership.unstarted)
+        self._append_membership(replace(membership, unstarted=unstarted))
+        self._busy_until = self.pending_index
+
+    def _without_log(self, robots: Iterable[str]) -> tuple[str, ...]:
+        """Return the robots of which no entry is known to be durable."""
+        progress = self._replicator.progress
+
+        def has_log(robot: str) -> bool:
+            if robot == self._state.robot:
+                return self._log.persisted > 0
+            return robot in progress and progress[robot].match > 0
+
+        return tuple(robot for robot in robots if not has_log(robot))
 
     def _append_membership(self, membership: Membership) -> None:
-        index = self._replicator.append(EntryKind.CONFIG, encode_membership(membership))
-        self._state.memberships.append(index, membership)
-        self.pending_index = index
-        self._state.adopt_membership()
+        self.pending_index = self._replicator.append_membership(membership)
 
     def _report_result(self, key: _Key, ended: tuple[ChangeEnd, str] | None) -> None:
         """Report a change's result and cache it for retries."""
@@ -304,8 +339,7 @@ class Reconfigurer:
         state = self._state
         gone = [name for name in self._replicator.names if name not in state.membership.robots]
         if gone:
-            farewell = Heartbeat(state.term, state.robot, self._log.commit, 0)
-            self._replicator.send(tuple(gone), farewell)
+            self._replicator.send_heartbeat(tuple(gone), self._log.commit, 0)
             self._replicator.track_members()
 
     def step_down_if_removed(self) -> None:

@@ -12,10 +12,11 @@ syncs in sequence cost more. Reads would also have to wait for commits that only
 
 from __future__ import annotations
 
-from swarm_consensus.core.raft.changes import TOKEN_BYTES_MAX, robot_of_token
+from swarm_consensus.core.base.values import replace
+from swarm_consensus.core.raft.changes import TOKEN_BYTES_MAX, encode_membership, robot_of_token
 from swarm_consensus.core.raft.config import ENTRY_OVERHEAD_BYTES, NUMBER_MAX
 from swarm_consensus.core.raft.effects import Send
-from swarm_consensus.core.raft.entry import Entry, EntryKind
+from swarm_consensus.core.raft.entry import Entry, EntryKind, Membership
 from swarm_consensus.core.raft.learners import PATIENCE, Learners
 from swarm_consensus.core.raft.messages import (
     AppendEntries,
@@ -93,6 +94,10 @@ class LogReplicator:
         self.track_members()
         self.heartbeat_at = state.now + self._config.heartbeat_ticks
         self.uncommitted_bytes = _size(log.slice(log.commit + 1, log.last_index))
+        if self._config.new_log_id and not log.last_index:
+            first = state.membership
+            log_id = self._config.new_log_id
+            self.append_membership(replace(first, unstarted=first.robots, log_id=log_id))
         # This entry lets the leader commit entries of older terms immediately (thesis 6.4).
         command = self._host.opening_command(log.last_index)
         self.term_start = self.append(EntryKind.COMMAND if command else EntryKind.NOOP, command)
@@ -155,7 +160,7 @@ class LogReplicator:
             peer.resynced_at = state.now
             if peer.flow is _REPLICATE and not self._has_queued_messages(peer):
                 peer.resend()
-            self._send_heartbeat((robot,), min(self._log.commit, peer.next - 1), 0)
+            self.send_heartbeat((robot,), min(self._log.commit, peer.next - 1), 0)
             self._appends_due = True
             state.dirty = True
 
@@ -187,6 +192,13 @@ class LogReplicator:
         self.uncommitted_bytes += len(data) + ENTRY_OVERHEAD_BYTES
         self._appends_due = True
         self._state.dirty = True
+        return index
+
+    def append_membership(self, membership: Membership) -> int:
+        """Append a membership, which takes effect at once, and return its index."""
+        index = self.append(EntryKind.CONFIG, encode_membership(membership))
+        self._state.memberships.append(index, membership)
+        self._state.adopt_membership()
         return index
 
     def has_room(self, size: int) -> bool:
@@ -294,15 +306,16 @@ class LogReplicator:
             and peer.sent_commit < peer.next - 1
         ]
         if behind:
-            self._send_heartbeat(self.recipients(behind), commit, 0)
+            self.send_heartbeat(self.recipients(behind), commit, 0)
             for peer in behind:
                 peer.sent_commit = commit
         return False
 
-    def _send_heartbeat(self, to: tuple[str, ...], commit: int, round_: int) -> None:
-        self._send_queue.append(
-            Send(to, Heartbeat(self._state.term, self._state.robot, commit, round_))
-        )
+    def send_heartbeat(self, to: tuple[str, ...], commit: int, round_: int) -> None:
+        """Send a heartbeat; round 0 asks for no response."""
+        state = self._state
+        message = Heartbeat(state.term, state.robot, commit, round_, state.log_id, state.is_founded)
+        self._send_queue.append(Send(to, message))
 
     def _send_learner_heartbeats(self) -> None:
         """Send the upcoming round's heartbeats to the learners."""
@@ -310,7 +323,7 @@ class LogReplicator:
         now = self._state.now
         groups = self.learners.due_heartbeats(self.followers, self._log.commit, lossy, now)
         for (commit, ask), names in groups.items():
-            self._send_heartbeat(tuple(names), commit, self.round + 1 if ask else 0)
+            self.send_heartbeat(tuple(names), commit, self.round + 1 if ask else 0)
 
     def _begin_round(self) -> None:
         """Send a heartbeat that requires a response and carries the commit index."""
@@ -318,7 +331,7 @@ class LogReplicator:
         commit = self._log.commit
         asked = [peer for peer in self.followers if peer.robot not in self.learners.names]
         if asked:
-            self._send_heartbeat(self.recipients(asked), commit, self.round)
+            self.send_heartbeat(self.recipients(asked), commit, self.round)
         for peer in asked:
             peer.sent_commit = commit
         if self.heartbeat_due:
@@ -395,6 +408,8 @@ class LogReplicator:
             prev_term=log.term(first - 1),
             entries=tuple(entries),
             commit=log.commit,
+            log_id=state.log_id,
+            is_founded=state.is_founded,
         )
         self._send_queue.append(Send(self.recipients(group), message))
         end = first - 1 + len(entries)

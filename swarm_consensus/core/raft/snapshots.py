@@ -193,6 +193,8 @@ class SnapshotSender:
             digest=source.digest,
             offset=offset,
             data=data,
+            log_id=self._state.log_id,
+            is_founded=self._state.is_founded,
         )
         self._replicator.send(self._replicator.recipients(group), chunk)
         for peer in group:

@@ -13,11 +13,18 @@ from dataclasses import dataclass
 from swarm_consensus.core.raft.changes import decode_membership
 from swarm_consensus.core.raft.config import NUMBER_MAX, TERM_JUMP_MAX, RaftConfig
 from swarm_consensus.core.raft.effects_buffer import EffectsBuffer
-from swarm_consensus.core.raft.entry import Entry, EntryKind, HardState, Restored, Snapshot
+from swarm_consensus.core.raft.entry import (
+    UNNAMED_LOG_ID,
+    Entry,
+    EntryKind,
+    HardState,
+    Restored,
+    Snapshot,
+)
 from swarm_consensus.core.raft.errors import InvariantError
 from swarm_consensus.core.raft.log import RaftLog
 from swarm_consensus.core.raft.memberships import Memberships
-from swarm_consensus.core.raft.status import Drop, Role
+from swarm_consensus.core.raft.status import Drop, LogConflict, Role
 
 _Listeners = Sequence[Callable[[], None]]
 
@@ -41,6 +48,7 @@ class RaftHost:
     :ivar usual_voters: the robots that get their votes back once they are stable.
     :ivar on_voters_chosen: is called on the leader when a request changes the voters.
     :ivar objection: returns why the data of a local proposal is refused, or ''.
+    :ivar on_conflict: is called whenever a peer's log proves to differ; it must not call Raft.
     """
 
     in_transit: Callable[[str, bool], bool] = lambda robot, snapshot: False
@@ -55,6 +63,7 @@ class RaftHost:
     usual_voters: Collection[str] = ()
     on_voters_chosen: Callable[[tuple[str, ...]], None] = lambda voters: None
     objection: Callable[[bytes], str] = lambda data: ''
+    on_conflict: Callable[[LogConflict], None] = lambda conflict: None
 
 
 @dataclass(frozen=True, slots=True, eq=False, repr=False)
@@ -91,6 +100,7 @@ class RaftState:
     :ivar now: ticks since start.
     :ivar timer_reset_at: tick at which the election timer was reset by leader contact, a granted
         vote or a new campaign.
+    :ivar is_halted: see `Raft.set_halted`.
     :ivar dirty: whether effects may be pending.
     """
 
@@ -106,6 +116,7 @@ class RaftState:
         self.hard_state_changed = False
         self.role = Role.FOLLOWER
         self.leader = ''
+        self.is_halted = False
         self.now = 0
         self.timer_reset_at = 0
         self.drops: dict[Drop, int] = {}
@@ -158,6 +169,12 @@ class RaftState:
         self.vote = candidate
         self.hard_state_changed = True
 
+    def mark_log_lost(self) -> None:
+        """Record that this robot has lost its log."""
+        self.lost = f'{self.robot}:{self.config.incarnation}'
+        self.hard_state_changed = True
+        self.dirty = True
+
     def clear_loss_token(self) -> None:
         """Clear the token for the loss of this robot's log."""
         self.lost = ''
@@ -176,6 +193,22 @@ class RaftState:
         return bool(self.leader) and self.now - self.timer_reset_at < self.config.election_ticks
 
     # -- log and membership -------------------------------------------------------------------
+
+    @property
+    def log_id(self) -> int:
+        """The id of the log (identity.py); 0 if it is empty."""
+        if not self.log.last_index or not self.config.new_log_id:
+            return 0
+        return self.membership.log_id or UNNAMED_LOG_ID
+
+    @property
+    def is_founded(self) -> bool:
+        """Whether the log is known to be committed, so that no other log may replace it."""
+        log_id = self.log_id
+        if log_id <= UNNAMED_LOG_ID:
+            return log_id == UNNAMED_LOG_ID
+        # A power failure can lose the commit index. A second membership also proves a commit.
+        return self.log.highest_commit > 0 or self.memberships.latest_index > 1
 
     def commit_to(self, index: int) -> list[Entry]:
         """Advance the commit index and return the newly committed entries."""

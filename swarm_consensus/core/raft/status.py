@@ -28,6 +28,8 @@ class Drop(Enum):
     MALFORMED = 'malformed'  # entries with gaps, decreasing terms or mismatched lists
     SECOND_LEADER = 'second_leader'  # a second leader in the same term
     BELOW_COMMIT = 'below_commit'  # would overwrite committed entries
+    OTHER_LOG = 'other_log'  # belongs to a log with another id
+    HALTED = 'halted'  # arrived while the log is halted
     UNASKED = 'unasked'  # an unsolicited response, or a message for another role
     LEADER_HEARD = 'leader_heard'  # a vote request while in contact with the leader
     TOO_LARGE = 'too_large'  # a snapshot larger than snapshot_bytes_max
@@ -37,14 +39,14 @@ class Drop(Enum):
 @value
 class LogConflict:
     """
-    A conflict between a leader's log and a locally committed entry.
+    A conflict between a peer's log and the locally committed entries.
 
-    A crash cannot cause this. It means that a disk lost acknowledged data, for example by being
-    restored from an older copy, and that robots continued from there, so the committed log has
-    diverged. Neither branch is overwritten; a robot never follows a leader of the other branch.
+    A crash cannot cause this. It means that disks lost acknowledged data, by being emptied or
+    restored from an older copy, and that robots continued from there. Neither log is overwritten; a
+    robot never follows a leader of the other one.
 
-    :param robot: the leader.
-    :param index: log index of the conflict.
+    :param robot: the peer.
+    :param index: log index of the conflict; 0 if the logs have different ids.
     :param term: term of the local entry; 0 if it is not in the log.
     :param other_term: term of the leader's entry; 0 if it is covered by a snapshot that conflicts
         with the entries up to `index`.
@@ -79,8 +81,6 @@ class RaftStatus:
     :param drops: number of peer messages dropped since startup, by reason; omits zero counts.
     :param changing: whether a membership change is in progress or, at the leader, not yet possible.
     :param lost: token for the loss of this robot's log (HardState.lost); '' if there is none.
-    :param contradictions: latest contradiction of each leader whose log conflicts with the local
-        committed log.
     :param outside: a robot that holds a log excluding this robot; '' if there is none.
     """
 
@@ -104,5 +104,4 @@ class RaftStatus:
     drops: Mapping[Drop, int]
     changing: bool = False
     lost: str = ''
-    contradictions: tuple[LogConflict, ...] = ()
     outside: str = ''

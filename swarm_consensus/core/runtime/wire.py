@@ -27,6 +27,8 @@ from swarm_consensus.core.membership.messages import (
     KnownVoters,
     LeaderChosen,
     Leaving,
+    LogGivenUp,
+    LogsDiffer,
     Resync,
     VoterPing,
     VoterPong,
@@ -44,7 +46,7 @@ from swarm_consensus.core.transport.frame import TrafficClass
 from swarm_consensus.core.transport.links import LINK_MESSAGES
 
 # Kind of the message between generations, which is imported only after a recovery.
-GENERATION_NEWS = 16
+GENERATION_NEWS = 28
 _GENERATION_NEWS_TYPE = 'swarm_consensus.core.recovery.messages:GenerationNews'
 
 # Returns the coalescing key of a message to the given receivers, or None to keep the message.
@@ -83,7 +85,7 @@ _RAFT_COALESCING: dict[type, Coalescing] = {
 _ELECTION = TrafficClass.ELECTION
 _BELIEF = TrafficClass.BELIEF
 _BULK = TrafficClass.BULK
-_PLACEMENT = MessageRules(_ELECTION, named_only=True, log_guests=True)
+_AMONG_MEMBERS = MessageRules(_ELECTION, named_only=True, log_guests=True)
 
 
 def _raft_rules(cls: type) -> MessageRules:
@@ -94,9 +96,11 @@ def _raft_rules(cls: type) -> MessageRules:
 
 _CORE: tuple[tuple[int, type, MessageRules], ...] = (
     *[(number, cls, _raft_rules(cls)) for number, cls in enumerate(raft.MESSAGE_TYPES, 1)],
-    (29, VoterPing, _PLACEMENT),
-    (30, VoterPong, _PLACEMENT),
-    (31, LeaderChosen, _PLACEMENT),
+    (26, LogsDiffer, _AMONG_MEMBERS),
+    (27, LogGivenUp, _AMONG_MEMBERS),
+    (29, VoterPing, _AMONG_MEMBERS),
+    (30, VoterPong, _AMONG_MEMBERS),
+    (31, LeaderChosen, _AMONG_MEMBERS),
     (32, RobotEvidence, MessageRules(_BELIEF)),
     (33, fusion.Hello, MessageRules(_BELIEF)),
     (34, fusion.Items, MessageRules(_BELIEF)),

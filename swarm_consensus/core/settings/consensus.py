@@ -69,8 +69,9 @@ class ConsensusSettings(SettingsGroup):
     """The reachable robot with the highest priority becomes the leader. Raise it for a robot with
     mains power or a good radio."""
     rejoin: bool = False
-    """Set it if this robot was a member before and its storage is now empty, as after a disk
-    replacement. It then votes only after the swarm has readmitted it. Ignored if a log exists."""
+    """With an empty storage, never begin a new log, and vote only after the swarm has readmitted
+    this robot. Without it, the robot learns that from any peer that has the log. Ignored if a log
+    exists."""
     voters_max: Annotated[int, Option(0, 99, compared=True)] = 5
     """Maximum number of voters, initially the first of `robots`. The others replicate the log and
     replace lost voters. 0: all robots vote, and none is replaced. Must be the same on all

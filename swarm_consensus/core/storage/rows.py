@@ -78,7 +78,9 @@ _STATE = struct.Struct('<QQIQIIIII')
 _SNAPSHOT = struct.Struct('<QQIQ')
 _COMMITTED = struct.Struct('<QQ')
 _IDENTITY = struct.Struct('<QI')
-_KEYS = tuple(field.name for field in fields(Membership))
+# The keys of every stored membership. The other fields are stored only if they are set.
+_KEYS = ('voters', 'learners', 'outgoing', 'learners_next', 'readmitted')
+_FIELDS = tuple(field.name for field in fields(Membership))
 
 Row = tuple[object, ...]
 
@@ -209,7 +211,8 @@ def read_identity(rows: Sequence[Row]) -> tuple[str, str, int]:
 def snapshot_row(snapshot: Snapshot) -> Row:
     """Return the columns of `snapshot` after `id`, with the checksum last."""
     mark = snapshot.mark
-    members = {key: list(getattr(mark.membership, key)) for key in _KEYS}
+    values = {key: getattr(mark.membership, key) for key in _FIELDS}
+    members = {key: each for key, each in values.items() if each or key in _KEYS}
     membership = json.dumps(members, ensure_ascii=False, separators=(',', ':'))
     head = _SNAPSHOT.pack(mark.index, mark.term, len(membership.encode()), len(snapshot.data))
     checksum = zlib.crc32(snapshot.data, zlib.crc32(membership.encode(), zlib.crc32(head)))
@@ -228,9 +231,11 @@ def read_snapshot(rows: Sequence[Row], state: StateRow) -> Snapshot | None:
     index, term, text, data, checksum = row
     try:
         members = json.loads(text)  # type: ignore[arg-type]
-        if set(members) != set(_KEYS):
+        if not set(_KEYS) <= set(members) <= set(_FIELDS):
             raise RowError('the stored membership is unreadable')
-        membership = Membership(**{key: tuple(names) for key, names in members.items()})
+        log_id = members.pop('log_id', 0)
+        lists = {key: tuple(names) for key, names in members.items()}
+        membership = Membership(**lists, log_id=log_id)
         snapshot = Snapshot(SnapshotMark(index, term, membership), data)  # type: ignore[arg-type]
         intact = snapshot_row(snapshot) == row
     except (struct.error, ValueError, TypeError, AttributeError) as error:

@@ -93,10 +93,14 @@ def plan_recovery(
     own = stored_generation(stored.records).generation
     if source.end is None or not source.has_log:
         raise RecoveryError(f'{robot} has no log: recover from another robot, or restore a backup')
-    peers = _peers_in(own, others, named)
-    _check_stopped(robot, peers)
+    found = _peers_in(own, others, named)
+    _check_stopped(robot, found)
+    # With differing logs, a recovery is the operator's choice, whichever side has a quorum.
+    peers = [each for each in found if not each.has_other_log_than(source)]
+    rivals = sorted({*source.differs_from, *(each.robot for each in found if each not in peers)})
+    is_choice = bool(rivals) or any(each.differs_from for each in found)
     alive = {robot, *named, *(each.robot for each in peers if each.has_log)}
-    if source.generation != FENCED_MARK and has_quorum(old, alive):
+    if not is_choice and source.generation != FENCED_MARK and has_quorum(old, alive):
         raise RecoveryError(_needless(robot, own, [each for each in old.voters if each in alive]))
     objections = list(_objections(source, own, peers, others))
     if objections and not force:
@@ -115,9 +119,9 @@ def plan_recovery(
     return RecoveryPlan(
         source=source,
         generation=generation,
-        membership=_with_only_voter(robot, old, allowed),
+        membership=_with_only_voter(robot, old, missing, allowed),
         missing=missing,
-        doubts=(*objections, *_uncompared_logs(old, peers)),
+        doubts=(*objections, *_dropped_logs(rivals), *_uncompared_logs(old, peers)),
     )
 
 
@@ -156,10 +160,20 @@ def _next_number(own: Generation, now_ms: int) -> int:
     return max(own.number + 1, min(now_ms, GENERATION_MAX - _SPARE_GENERATIONS))
 
 
-def _with_only_voter(robot: str, old: Membership, allowed: Collection[str] | None) -> Membership:
+def _with_only_voter(
+    robot: str, old: Membership, missing: Collection[str], allowed: Collection[str] | None
+) -> Membership:
     """Return the membership in which the robot alone votes, and the allowed others are learners."""
-    learners = (x for x in old.robots if x != robot and (allowed is None or x in allowed))
-    return Membership((robot,), tuple(learners))
+    learners = tuple(x for x in old.robots if x != robot and (allowed is None or x in allowed))
+    # A robot that follows begins with an empty log. A missing voter with one has lost its disk.
+    unstarted = tuple(x for x in learners if x not in missing or x in old.unstarted)
+    return Membership((robot,), learners, unstarted=unstarted, log_id=old.log_id)
+
+
+def _dropped_logs(rivals: Sequence[str]) -> list[str]:
+    """Return a warning about the robots with another log, if there are any."""
+    text = f'the log of {", ".join(rivals)} differs, and its writes will no longer be served'
+    return [text] if rivals else []
 
 
 def _uncompared_logs(old: Membership, peers: Sequence[Survivor]) -> list[str]:

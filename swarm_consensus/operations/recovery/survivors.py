@@ -5,8 +5,10 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from swarm_consensus.core.base.values import replace, value
+from swarm_consensus.core.loop.differing_logs import stored_differing_peers
+from swarm_consensus.core.membership.messages import LogsDiffer
 from swarm_consensus.core.raft.changes import decode_membership
-from swarm_consensus.core.raft.entry import EntryKind, Membership
+from swarm_consensus.core.raft.entry import UNNAMED_LOG_ID, EntryKind, Membership
 from swarm_consensus.core.raft.log import RaftLog
 from swarm_consensus.core.raft.messages import AppendEntries, Heartbeat, VoteRequest
 from swarm_consensus.core.recovery.generation import stored_generation
@@ -34,6 +36,8 @@ class Survivor:
     :param committed: an index that it knows to be committed.
     :param running: whether its process runs.
     :param leads: whether it was heard as a leader, which it stays only with a quorum.
+    :param log_id: the id of its log; 0 if it has none, or the id is unknown.
+    :param differs_from: robots whose logs it has found to differ from its own.
     """
 
     robot: str
@@ -42,11 +46,20 @@ class Survivor:
     committed: int = 0
     running: bool = False
     leads: bool = False
+    log_id: int = 0
+    differs_from: tuple[str, ...] = ()
 
     @property
     def has_log(self) -> bool:
         """Return whether it is known to hold entries."""
         return self.end is not None and self.end[1] > 0
+
+    def has_other_log_than(self, other: Survivor) -> bool:
+        """Return whether the two logs are known to differ."""
+        if not (self.log_id and other.log_id):
+            return False
+        is_named = other.robot in self.differs_from or self.robot in other.differs_from
+        return is_named or self.log_id != other.log_id
 
     def is_ahead_of(self, other: Survivor) -> bool:
         """Return whether its log is known to be more advanced (Raft thesis 3.6.1)."""
@@ -58,7 +71,15 @@ def stored_survivor(robot: str, stored: Recovered) -> Survivor:
     """Return a stopped robot as its storage shows it."""
     log = RaftLog(stored.restored)
     mark = stored_generation(stored.records).mark
-    return Survivor(robot, mark, (log.last_term, log.last_index), log.highest_commit)
+    peers = stored_differing_peers(stored.records, mark)
+    return Survivor(
+        robot,
+        mark,
+        end=(log.last_term, log.last_index),
+        committed=log.highest_commit,
+        log_id=(stored_membership(stored).log_id or UNNAMED_LOG_ID) if log.highest_commit else 0,
+        differs_from=tuple(peer.robot for peer in peers),
+    )
 
 
 def stored_membership(stored: Recovered) -> Membership:
@@ -72,7 +93,8 @@ class HeardSurvivors:
     """
     Collects the running robots from overheard frames, whose signatures are not checked.
 
-    A voter without a leader names the end of its log in each campaign. A learner only reports
+    A voter without a leader names the end of its log in each campaign, and a halted robot in its
+    reports. A learner only reports
     what it has applied, and only to robots that are alive.
 
     :param robots: the robots of swarm.yaml.
@@ -109,5 +131,14 @@ class HeardSurvivors:
                 seen = replace(seen, committed=max(seen.committed, message.applied))
             # A robot also echoes the requests of a booting peer (core/membership/past.py).
             elif isinstance(message, VoteRequest) and message.candidate == robot:
-                seen = replace(seen, end=(message.last_term, message.last_index))
+                log_id = message.log_id if message.is_founded else 0
+                seen = replace(seen, end=(message.last_term, message.last_index), log_id=log_id)
+            elif isinstance(message, LogsDiffer):
+                seen = replace(
+                    seen,
+                    end=(message.last_term, message.last_index),
+                    leads=False,
+                    log_id=message.log_id,
+                    differs_from=tuple(peer.robot for peer in message.peers),
+                )
         self.found[key] = seen

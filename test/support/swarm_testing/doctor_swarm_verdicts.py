@@ -105,7 +105,7 @@ def two_logs(output: DoctorOutput) -> None:
 
 @verdict()
 def older_copy_of_disk(output: DoctorOutput) -> None:
-    only(output, 'logs-differ', lambda x: 'rejoin: true' in x.fix)
+    only(output, 'logs-differ', lambda x: 'swarm recover' in x.fix)
 
 
 # -- members, keys and recovery --------------------------------------------------------------------

@@ -85,18 +85,18 @@ def test_diverged_logs_are_kept_and_reported(snapshot_entries: int) -> None:
     logs = {robot: world.disk(robot).stored_range for robot in swarm.robots}
     world.start('r2')
     swarm.run(8.0)
+    assert any('contradicts' in text for text in errors(swarm, 'r2'))
     for robot in swarm.robots:
-        assert any('contradicts' in text for text in errors(swarm, robot)), robot
-    term = swarm.status('r3').status.term
-    swarm.run(10.0)
-    assert swarm.status('r3').status.term == term, 'leadership does not move for it'
-    assert decided(swarm, 'r3', 'five') and not decided(swarm, 'r2', 'six')
+        assert not decided(swarm, robot, 'five')
+        codes = [each.code for each in swarm.status(robot).status.findings]
+        assert codes.count('logs-differ') == 1, robot
     assert world.disk('r2').stored_range == logs['r2']
-    # r2 meets the conflict again with the next leader, and still has one finding.
-    swarm.transfer(swarm.status('r3').status.leader)
-    swarm.run(8.0)
-    (finding,) = (each for each in swarm.status('r2').status.findings if each.code == 'logs-differ')
-    assert 'r1' in finding.text and 'r3' in finding.text
+
+    world.leave('r2')
+    world.replace_disk('r2')
+    world.start('r2')
+    swarm.run(10.0)
+    assert all(decided(swarm, robot, 'six') for robot in swarm.robots)
 
 
 @pytest.mark.slow
@@ -123,7 +123,7 @@ def test_later_snapshot_does_not_overwrite_diverged_log() -> None:
     swarm.run(8.0)
     assert any('its snapshot of the state at entry' in text for text in errors(swarm, 'r2'))
     swarm.run(10.0)
-    assert decided(swarm, 'r3', 'four') and not decided(swarm, 'r2', 'five')
+    assert not decided(swarm, 'r3', 'four') and not decided(swarm, 'r2', 'five')
     assert world.disk('r2').stored_range == kept
 
 

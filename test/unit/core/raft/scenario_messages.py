@@ -15,6 +15,8 @@ from swarm_consensus.core.raft.messages import (
     ChangeRequest,
     Heartbeat,
     HeartbeatReply,
+    LogQuery,
+    LogReply,
     Message,
     ProposalForward,
     ProposalReply,
@@ -47,6 +49,8 @@ KINDS: dict[str, tuple[type, dict[str, object]]] = {
     'chunk-reply': (SnapshotReply, {}),
     'ask-change': (ChangeRequest, {}),
     'ask-change-reply': (ChangeReply, {}),
+    'ask-log': (LogQuery, {}),
+    'ask-log-reply': (LogReply, {}),
 }
 
 

@@ -427,15 +427,17 @@ def test_leader_contradicting_committed_log_is_reported_and_not_followed(
 ) -> None:
     raft = follower('1111')
     answer(raft, AppendEntries(1, 'b', 4, 1, (), 3))
-    assert answer(raft, append) == [AppendReply(5, 'a', True, place - 1, place, 1)]
+    conflicts = []
+    raft.host.on_conflict = conflicts.append
+    assert answer(raft, append) == []
     assert answer(raft, Heartbeat(5, 'c', 2, 1)) == []
     assert [entry.term for entry in raft._state.log.slice(1, 4)] == [1, 1, 1, 1]
     status = raft.status()
     assert status.drops == {Drop.BELOW_COMMIT: 2} and status.leader != 'c'
-    assert status.contradictions == (LogConflict('c', place, 1, 5),)
+    assert conflicts == [LogConflict('c', place, 1, 5)]
     # Once c has a new disk and has caught up, it is accepted as leader again.
     answer(raft, AppendEntries(6, 'c', 4, 1, (), 3))
-    assert raft.leader == 'c' and raft.status().contradictions == ()
+    assert raft.leader == 'c' and len(conflicts) == 1
 
 
 def test_already_applied_entries_are_not_delivered_again() -> None:

@@ -273,13 +273,15 @@ def test_late_chunks_of_older_snapshot_are_dropped() -> None:
 def test_leader_sending_diverged_snapshot_is_not_followed() -> None:
     raft = follower('11', 1)
     raft.host.continues = lambda entries, data: False
+    conflicts = []
+    raft.host.on_conflict = conflicts.append
     raft.receive(piece())
-    assert raft.take_effects().install is None
+    assert raft.take_effects() is None and raft.last_index == 2
     raft.receive(piece(leader='c', term=6))
     raft.receive(piece(leader='x'))
     raft.receive(piece(leader='c', term=2**62))
     status = raft.status()
-    assert {each.robot for each in status.contradictions} == {'b', 'c'}
+    assert {each.robot for each in conflicts} == {'b', 'c'}
     assert status.drops == {Drop.BELOW_COMMIT: 2, Drop.STRANGER: 1, Drop.OUT_OF_RANGE: 1}
 
 
