@@ -18,10 +18,13 @@ from swarm_consensus.simulation.adversary import arena
 from swarm_consensus.simulation.adversary import report as agreed_report
 from swarm_consensus.simulation.cameras import report as cameras_report
 from swarm_consensus.simulation.cameras import run as cameras_run
+from swarm_consensus.simulation.lost_disks import report as disks_report
+from swarm_consensus.simulation.lost_disks import run as disks_run
 from swarm_consensus.simulation.soak import (
     SeedOutcome,
     agreed_outcome_of,
     cameras_outcome_of,
+    disks_outcome_of,
     outcome_of,
     soak,
 )
@@ -71,6 +74,13 @@ _CAMERAS = _Kind(
     cameras_report.failure_text,
     cameras_report.command,
 )
+_DISKS = _Kind(
+    disks_run.run_seed,
+    disks_outcome_of,
+    disks_report.description,
+    disks_report.failure_text,
+    disks_report.command,
+)
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -80,6 +90,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument(
         '--cameras', action='store_true', help='test decisions on live cameras, at all levels'
+    )
+    parser.add_argument(
+        '--disks', action='store_true', help='test emptied disks, and robots that never start'
     )
     parser.add_argument(
         '--wifi', action='store_true', help='use a radio with loss bursts, long delays and roaming'
@@ -106,6 +119,11 @@ def run(arguments: argparse.Namespace) -> int:
             print('--cameras cannot be combined with --agreed or --wifi', file=sys.stderr)
             return 2
         kind = _CAMERAS
+    if arguments.disks:
+        if arguments.agreed or arguments.wifi or arguments.cameras:
+            print('--disks cannot be combined with --agreed, --cameras or --wifi', file=sys.stderr)
+            return 2
+        kind = _DISKS
     if arguments.wifi:
         kind = kind.on_wifi()
     if arguments.seed is None:

@@ -19,6 +19,7 @@ from swarm_consensus.core.raft.status import Role
 from swarm_consensus.features.agreed.protocol.agreement import Agreement
 from swarm_consensus.features.agreed.protocol.broadcast import PieceRules
 from swarm_consensus.features.agreed.runtime.feature import AgreedFeature
+from swarm_consensus.features.keyvalue.runtime import RANGE_VALUE_BYTES_MAX
 from swarm_consensus.features.missions.protocol.state import with_missions
 from swarm_consensus.features.shared_state.protocol.operations import SharedItem
 from swarm_consensus.features.shared_state.protocol.state import items_at
@@ -74,6 +75,11 @@ class Probe:
     def digest(self) -> str:
         """Return the digest of the state."""
         return self._state.digest
+
+    def keys(self, first: str, last: str, count_max: int) -> tuple[int, frozenset[str]]:
+        """Return the index of the last entry applied, and the keys of a range."""
+        page = self._state.keyvalue.range(first, last, count_max, RANGE_VALUE_BYTES_MAX)
+        return self._state.index, frozenset(item.key for item in page.items)
 
     @property
     def released_stops(self) -> Mapping[str, tuple[int, int]]:

@@ -12,6 +12,7 @@ from swarm_consensus.core.base.garbage import tamed_garbage_collector
 from swarm_consensus.core.base.values import value
 from swarm_consensus.simulation.adversary import arena
 from swarm_consensus.simulation.cameras.run import CameraRun
+from swarm_consensus.simulation.lost_disks.run import DiskRun
 from swarm_consensus.simulation.plan import draw
 from swarm_consensus.simulation.storm import Storm
 
@@ -64,8 +65,17 @@ def agreed_outcome_of(seed: int, wifi: bool = False) -> SeedOutcome:
 
 def cameras_outcome_of(seed: int) -> SeedOutcome:
     """Run a seed with live cameras."""
+    return _outcome_of_run(seed, CameraRun)
+
+
+def disks_outcome_of(seed: int) -> SeedOutcome:
+    """Run a seed with lost disks."""
+    return _outcome_of_run(seed, DiskRun)
+
+
+def _outcome_of_run(seed: int, kind: type[CameraRun | DiskRun]) -> SeedOutcome:
     try:
-        report = CameraRun(seed).run()
+        report = kind(seed).run()
     except Exception as error:  # noqa: BLE001 - any exception is a failure of the seed
         return SeedOutcome(seed, f'{type(error).__name__}: {error}')
     return SeedOutcome(seed, '', report.totals)
