@@ -37,7 +37,9 @@ def test_cached_alive_set_matches_recomputed_set(seed: int) -> None:
             members.left = frozenset(random.sample(NAMES[1:], 2))
         limit = CONFIG.peer_timeout_ns
         there = {name for name, at_ns in heard.items() if now_ns - at_ns <= limit}
-        expected = tuple(sorted((there - members.left) | members.confirmed_alive | {'r0'}))
+        # A robot that hears no peer does not trust the gossip.
+        confirmed = members.confirmed_alive if there else frozenset()
+        expected = tuple(sorted((there - members.left) | confirmed | {'r0'}))
         assert members.alive(now_ns) == expected, f'seed {seed} at {now_ns} ns'
         seen.add(expected)
     assert len(seen) > 20

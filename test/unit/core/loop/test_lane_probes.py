@@ -34,8 +34,9 @@ def run(seed, loss, size=100, bits_per_second=0, delay_ms=1, **changes):
     return done, network.bytes - before
 
 
-def totals(**settings):
-    return [sum(each) for each in zip(*(run(seed, **settings) for seed in range(2)), strict=True)]
+def totals(runs=2, **settings):
+    results = [run(seed, **settings) for seed in range(runs)]
+    return [sum(each) for each in zip(*results, strict=True)]
 
 
 def without_and_with_probes(monkeypatch, **settings):
@@ -44,9 +45,11 @@ def without_and_with_probes(monkeypatch, **settings):
     return totals(**settings), with_probes
 
 
+@pytest.mark.slow
 def test_probes_raise_write_throughput_at_50_percent_loss(monkeypatch):
-    (before, _), (after, _) = without_and_with_probes(monkeypatch, loss=0.5)
-    assert after >= max(1.3 * before, 24)
+    # In about one of ten runs, most writes fail with probes too.
+    (before, _), (after, _) = without_and_with_probes(monkeypatch, runs=12, loss=0.5)
+    assert after >= max(1.3 * before, 144)
 
 
 @pytest.mark.slow

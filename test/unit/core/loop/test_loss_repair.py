@@ -16,6 +16,7 @@ from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.core.loop.roaming import Roaming
 from swarm_consensus.core.runtime_types.events import StatusReport
 from swarm_consensus.core.subjects.messages import DecisionMade
+from swarm_consensus.core.transport import links
 from swarm_consensus.core.transport.links import Links
 from swarm_consensus.features.keyvalue.messages import KeyValueResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put
@@ -73,11 +74,9 @@ def test_repair_at_least_halves_the_time_to_a_decision_at_30_percent_loss(level)
 
 @pytest.mark.slow
 @pytest.mark.every_third_run
-def test_far_fewer_writes_of_a_follower_wait_for_a_heartbeat_at_one_percent_loss():
-    def late_writes(early_repair, seed):
+def test_far_fewer_writes_of_a_follower_wait_for_a_heartbeat_at_one_percent_loss(monkeypatch):
+    def late_writes(seed):
         swarm = started(robots=3, seed=seed)
-        for robot in swarm.robots:
-            swarm.runtime(robot)._core.sender.links.early_repair = early_repair
         # Among the first few frames, a single loss would exceed any limit.
         swarm.run(20)
         set_radio(swarm, loss=0.01)
@@ -90,7 +89,11 @@ def test_far_fewer_writes_of_a_follower_wait_for_a_heartbeat_at_one_percent_loss
             swarm.run(0.11)
         return late
 
-    before, after = (sum(late_writes(early, seed) for seed in range(4)) for early in (False, True))
+    after = sum(map(late_writes, range(4)))
+    # With the limits of other links, the repair between voters starts later.
+    monkeypatch.setattr(links, 'VOTERS_LOSSY', links.LOSSY)
+    monkeypatch.setattr(links, 'VOTERS_CLEAN', links.CLEAN)
+    before = sum(map(late_writes, range(4)))
     assert 3 * after < before
 
 
@@ -104,7 +107,8 @@ def test_lossless_links_carry_no_more_bytes_before_and_after_a_lossy_period():
     swarm.run(4)
     assert bytes_of_decisions(swarm) > 1.2 * plain
     set_radio(swarm, loss=0.0)
-    swarm.run(75)
+    lossy = [swarm.runtime(robot)._core.sender.links.lossy for robot in swarm.robots]
+    swarm.run_until(lambda: not any(lossy), seconds=120, step_s=1)
     assert bytes_of_decisions(swarm) < 1.03 * plain
 
 

@@ -94,6 +94,8 @@ def test_unresponsive_robot_is_probed_indirectly_then_suspected():
     # A single message is sent to all helpers.
     assert len(request.to) == 3 and target not in request.to
     assert request.message == PingRequest(ping.message.number, (target,))
+    # A robot that hears no peer would keep its suspicion to itself.
+    me.swim.record_contact(request.to[0], 1)
     me.pass_time(PROBE - TIMEOUT)
     assert me.told(News.SUSPECTED) == [target]
     assert me.claims() == [suspect(target, 'me')]
@@ -213,7 +215,8 @@ def test_suspect_dies_at_timeout_that_confirmations_shorten():
     me.pass_time(2 * PROBE - 1)
     assert not me.told(News.DIED)
     me.pass_time(2)
-    assert me.told(News.DIED) == ['b'] and dead('b', 'me') in me.claims()
+    # This robot may be the isolated one, so it sends no accusation.
+    assert me.told(News.DIED) == ['b'] and dead('b', 'me') not in me.claims()
 
 
 def test_recently_heard_robots_are_not_probed():

@@ -3,7 +3,8 @@ Checks of the membership guarantees, independent of the code under test.
 
 On each robot: a peer's version never decreases unless the peer was forgotten in between, only the
 peer itself can undo its death or departure, and a peer whose farewell was received is never
-declared dead. Once the swarm is healed and quiet, all robots have the same, correct view.
+declared dead. An accusation that an isolated robot has not sent is provisional, and may be
+withdrawn. Once the swarm is healed and quiet, all robots have the same, correct view.
 """
 
 from __future__ import annotations
@@ -57,6 +58,9 @@ class Checks:
                 order = (member.incarnation, member.refutations, int(member.state))
                 if order < known.get(member.robot, order):
                     raise Violation(f'{name} went back to {member} from {known[member.robot]}')
+                is_provisional = member.robot in robot.swim._unconfirmed
+                if is_provisional and member.state in (MemberState.SUSPECT, MemberState.DEAD):
+                    order = max(known.get(member.robot, ()), (*order[:2], int(MemberState.ALIVE)))
                 known[member.robot] = order
 
     def agree(self, air: Air) -> None:
