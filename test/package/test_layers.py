@@ -75,6 +75,7 @@ PROTOCOL = re.compile(r'core\.raft\b|inference\.parameters\b|.*\.protocol\b')
 # Values and pure functions that a protocol may import besides other protocols.
 PURE = re.compile(
     r'core\.(base|decisions|state\.replicated_type|runtime_types\.feature_values)\b'
+    r'|core\.state\.storage_format\b'
     r'|core\.(geometry\.(segments|types|uncertainty)|settings\.size_limits)\b|features\.\w+\.settings'
     r'|features\.site\.(blockages|locations|site)\b'
     r'|features\.site\.graph\.(curves|exits|infill|lanes|open_floor|parking|paths|roadmap)\b'

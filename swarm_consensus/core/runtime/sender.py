@@ -38,7 +38,7 @@ from swarm_consensus.core.transport.frame import (
 from swarm_consensus.core.transport.hashes import swarm_hash
 from swarm_consensus.core.transport.link_meter import outage_ns
 from swarm_consensus.core.transport.links import Links
-from swarm_consensus.core.transport.outbox import Delivery, EnqueueResult, Outbox
+from swarm_consensus.core.transport.outbox import EnqueueResult, FrameKind, Outbox
 from swarm_consensus.core.transport.radio import Radio
 from swarm_consensus.core.transport.repair import RepairGate
 
@@ -60,8 +60,8 @@ _ELECTION = TrafficClass.ELECTION
 _LOG = TrafficClass.LOG
 _AGREEMENT = TrafficClass.AGREEMENT
 _BELIEF = TrafficClass.BELIEF
-_BROADCAST = Delivery.BROADCAST
-_DIRECT = Delivery.DIRECT
+_BROADCAST = FrameKind.BROADCAST
+_DIRECT = FrameKind.DIRECT
 _VOTES = (VoteRequest, VoteReply, TimeoutNow)
 
 
@@ -209,7 +209,7 @@ class Sender:
 
     def offer_to_station(self, message: object, station: str, of_class: TrafficClass) -> None:
         """Queue a message in a direct frame of its own."""
-        self._enqueue(message, (station,), of_class, None, Delivery.SINGLE)
+        self._enqueue(message, (station,), of_class, None, FrameKind.SINGLE)
 
     def send_to_other_generation(self, swarm: int, to: str, batch: bytes) -> None:
         """Send a batch at once to a robot of another generation, in a frame with this `swarm`."""
@@ -223,7 +223,7 @@ class Sender:
         to: Sequence[str],
         of_class: TrafficClass,
         key: object,
-        delivery: Delivery,
+        delivery: FrameKind,
         urgent: bool = False,
     ) -> EnqueueResult:
         try:

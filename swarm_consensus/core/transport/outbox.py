@@ -47,7 +47,7 @@ SHRINK_MAX = 8
 Route = Callable[[TrafficClass, bytes, str, tuple[str, ...], bool], list[Frame]]
 
 
-class Delivery(Enum):
+class FrameKind(Enum):
     """The kind of frame in which a message is sent."""
 
     BROADCAST = 'broadcast'  # reaches all robots; the message names its receivers
@@ -73,9 +73,9 @@ class EnqueueResult(Enum):
 # Cached because Enum member lookup is slow and this runs for every message.
 _QUEUED = EnqueueResult.QUEUED
 _REPLACED = EnqueueResult.REPLACED
-_BROADCAST = Delivery.BROADCAST
-_DIRECT = Delivery.DIRECT
-_SINGLE = Delivery.SINGLE
+_BROADCAST = FrameKind.BROADCAST
+_DIRECT = FrameKind.DIRECT
+_SINGLE = FrameKind.SINGLE
 _TAKEN = (_QUEUED, _REPLACED)
 
 
@@ -107,7 +107,7 @@ class _Waiting:
     to: tuple[str, ...]
     data: bytes
     kind: type
-    delivery: Delivery
+    delivery: FrameKind
     urgent: bool
 
 
@@ -223,7 +223,7 @@ class Outbox(Generic[MessageT]):
         to: Sequence[str] = (),
         traffic_class: TrafficClass = TrafficClass.LOG,
         key: object = None,
-        delivery: Delivery = _BROADCAST,
+        delivery: FrameKind = _BROADCAST,
         urgent: bool = False,
     ) -> EnqueueResult:
         """

@@ -21,6 +21,7 @@ def test_only_voter_hands_over_unless_it_restarts(processes, tmp_path):
     robots = RobotProcesses.from_swarm_up(processes, names(2), file)
     with SwarmProbe(robots.names) as probe:
         robots.start_all()
+        probe.wait_until_ready()
         probe.wait_for_equal_logs()
         os.kill(robots[voter].pid, signal.SIGHUP)
         assert robots[voter].wait() == 0

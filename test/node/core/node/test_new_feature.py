@@ -111,7 +111,7 @@ def test_a_wrong_name_names_the_feature_and_the_fix(package) -> None:
     try:
         environment = {**os.environ, **package, 'PYTHONDONTWRITEBYTECODE': '1'}
         shutil.rmtree(manifest.with_name('__pycache__'), ignore_errors=True)
-        error = run(environment, *SWARM, '--version', code=1)
+        error = run(environment, *SWARM, '--help', code=1)
     finally:
         manifest.write_text(text)
     assert 'feature tally: ' in error and "set name='tally' in its manifest.py" in error
