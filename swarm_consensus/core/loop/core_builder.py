@@ -140,7 +140,7 @@ class CoreBuilder:
         request_ids = RequestIds(config.robot, self._boot.incarnation)
 
         def refusal_reason() -> str:
-            if reason := log_members.guest_reason or admission.exclusion_reason:
+            if reason := log_members.unavailable_reason or admission.exclusion_reason:
                 return reason
             return DISK_FULL if log_writer.paused_by_full_disk else sender.overload_reason(_LOG)
 

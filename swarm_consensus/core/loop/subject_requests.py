@@ -448,7 +448,7 @@ class SubjectRequests(Feature):
     def _member_refusal_reason(self, subject: str) -> str:
         """Return why this robot cannot serve a subject as a guest or in a halt; '' if it can."""
         if self._log_members.is_guest and self._coordinator.level(subject) is not Level.FUSED:
-            return self._log_members.guest_reason
+            return self._log_members.unavailable_reason
         return self._halt_reason(subject)
 
     def _halt_reason(self, subject: str) -> str:

@@ -80,7 +80,7 @@ class VoterChanges(Feature):
 
     def handle(self, request: VoterChangeRequest, now_ns: int, outputs: list[Output]) -> None:
         """Validate a request and submit it to the log, which completes it by its deadline."""
-        reason = self._log_members.guest_reason or self._refusal_reason(request, now_ns)
+        reason = self._log_members.unavailable_reason or self._refusal_reason(request, now_ns)
         if reason:
             outputs.append(self._response(request.key, Status.REFUSED, reason))
             return

@@ -67,7 +67,7 @@ class LogMembers:
         return not self._is_named and self._config.robot not in self.robots
 
     @property
-    def guest_reason(self) -> str:
+    def unavailable_reason(self) -> str:
         """Return why this robot serves no log requests, as a guest or in a halt; '' if it does."""
         if self._is_named or not self.is_guest:
             return self.halt_reason

@@ -40,7 +40,7 @@ class BackupFeature(Feature):
         core = self._core
         if not request.replicated_state:
             outputs.append(self._response(request, now_ns))
-        elif reason := core.log_members.guest_reason:
+        elif reason := core.log_members.unavailable_reason:
             outputs.append(BackupResponse(request.key, Status.REFUSED, reason))
         else:
             request_id = core.request_ids.new_read()

@@ -182,7 +182,7 @@ class ControlFeature(Feature):
     def listing(self, now_ns: int, *, with_tasks: bool = True) -> FleetListing:
         """Return the fleet according to this robot. The tasks cost searches for paths."""
         core = self._core
-        if reason := core.log_members.guest_reason:
+        if reason := core.log_members.unavailable_reason:
             return FleetListing(Status.REFUSED, reason)
         has_quorum = core.raft.has_quorum
         parked = self._state.controls.parked

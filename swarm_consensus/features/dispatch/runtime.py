@@ -107,7 +107,7 @@ class DispatchFeature(Feature):
             outputs.append(self._read(request, now_ns))
 
     def _refusal(self, request: DispatchInput) -> str:
-        if reason := self._core.log_members.guest_reason:
+        if reason := self._core.log_members.unavailable_reason:
             return reason
         if request.timeout_ns <= 0:
             return TIMEOUT_NEEDED

@@ -154,7 +154,7 @@ class KeyValueRequests(Feature):
         return ''
 
     def _range(self, request: RangeRequest, now_ns: int, outputs: list[Output]) -> None:
-        reason = self._log_members.guest_reason
+        reason = self._log_members.unavailable_reason
         if not request.linearizable and not reason:
             outputs.append(self._read(request))
             return

@@ -106,7 +106,7 @@ class RolloutFeature(Feature):
         """Handle a service request, the status of an inference node, or missing files."""
         if isinstance(request, messages.ModelChangeRequest):
             self._core.proposals.request(
-                ROLLOUT, request, now_ns, outputs, self._core.log_members.guest_reason
+                ROLLOUT, request, now_ns, outputs, self._core.log_members.unavailable_reason
             )
         elif isinstance(request, messages.ModelListRequest):
             outputs.append(messages.ModelListResponse(request.key, self._listing(now_ns)))
@@ -147,7 +147,7 @@ class RolloutFeature(Feature):
         self._check_due_ns = now_ns + CHECK_NS
         if is_current and not (
             self._is_proposing
-            or self._core.log_members.guest_reason
+            or self._core.log_members.unavailable_reason
             or core.log_writer.paused_by_full_disk
         ):
             if operation := self._new_report(now_ns) or self._end_of_trial(now_ns):
@@ -270,7 +270,7 @@ class RolloutFeature(Feature):
         self._is_proposing = False
 
     def _listing(self, now_ns: int) -> messages.ModelListing:
-        if reason := self._core.log_members.guest_reason:
+        if reason := self._core.log_members.unavailable_reason:
             return messages.ModelListing(Status.REFUSED, reason)
         table = self._table
         members = set(self._core.log_members.robots)

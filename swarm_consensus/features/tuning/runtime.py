@@ -171,7 +171,9 @@ class TuningFeature(Feature):
     def _listing(self, now_ns: int) -> PolicyListing:
         core = self._core
         is_current = core.raft.has_quorum and core.state.term == core.raft.term
-        doubt = core.log_members.guest_reason or 'this robot has no quorum; it may be out of date'
+        doubt = (
+            core.log_members.unavailable_reason or 'this robot has no quorum; it may be out of date'
+        )
         return PolicyListing(
             status=Status.DECIDED if is_current else Status.NO_QUORUM,
             reason='' if is_current else doubt,

@@ -160,7 +160,7 @@ class MissionRequests:
     def _look(self, request: MissionsRequest) -> MissionsResponse:
         missions = self._state.missions
         index = self._state.index
-        if reason := self._log_members.guest_reason:
+        if reason := self._log_members.unavailable_reason:
             return MissionsResponse(request.key, index, (), reason=reason)
         if request.mission:
             row = missions.get(request.mission)
@@ -216,7 +216,7 @@ class MissionRequests:
     def _query(self, request: MissionQueryRequest) -> MissionQueryResponse:
         row = self._state.missions.get(request.mission)
         if row is None:
-            reason = self._log_members.guest_reason or REASONS[MissionResultStatus.NOT_FOUND]
+            reason = self._log_members.unavailable_reason or REASONS[MissionResultStatus.NOT_FOUND]
             return MissionQueryResponse(request.key, b'', reason)
         code = self._registry.mission(row.name)
         if code is None:

@@ -142,7 +142,7 @@ class LocalWorker:
         """Warn once that the worker gets no tasks, because this robot is a guest."""
         if not self._guest_warned:
             self._guest_warned = True
-            reason = self._core.log_members.guest_reason
+            reason = self._core.log_members.unavailable_reason
             outputs.append(Notice(f'no tasks are assigned to this robot: {reason}', warning=True))
 
     def findings(self, own: WorkerSummary | None, now_ns: int) -> Iterator[Finding]:
