@@ -54,7 +54,8 @@ def test_transaction_before_the_first_election_is_applied_while_a_robot_never_st
     swarm = without(3, 'r3')
     keys = [swarm.request(r, TransactionRequest, BOTH, f'{r}#7', 5 * SECOND) for r in swarm.running]
     assert {swarm.wait_for(key, KeyValueResponse).status for key in keys} == {Status.DECIDED}
-    assert swarm.runtime('r1').state.keyvalue.get(FORMAT_KEY).modified_index == 1
+    store = swarm.runtime('r1').state.keyvalue
+    assert store.get(FORMAT_KEY).modified_index < store.get('a').created_index
 
 
 def test_format_key_is_hidden_from_users_and_cannot_be_written() -> None:
