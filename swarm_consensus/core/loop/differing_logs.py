@@ -37,12 +37,6 @@ from swarm_consensus.core.transport.hashes import swarm_hash
 PERIOD_NS = SECOND // 2
 VALID_PERIODS = 10
 
-FIX = (
-    'nothing is deleted; choose the log to keep. Stop one robot that has it, run `swarm recover '
-    'FILE --robot NAME` there, and start it. If few robots have the other log, it is enough to '
-    'stop them, move their storage directories away, and start them'
-)
-
 
 @value
 class _Stored:
@@ -155,7 +149,9 @@ class DifferingLogs(Feature):
 
         reason = self._describe()
         if bool(reason) != bool(self._reason):
-            text = f'{reason}: {FIX}' if reason else 'no log differs any more; the log resumes'
+            text = (
+                f'{reason}: {self._fix}' if reason else 'no log differs any more; the log resumes'
+            )
             outputs.append(Notice(text, error=bool(reason)))
         self._set_halted(reason)
 
@@ -200,11 +196,20 @@ class DifferingLogs(Feature):
             return ''
         return f'{cause}, so it serves no reads or writes'
 
+    @property
+    def _fix(self) -> str:
+        robot = self._core.config.robot
+        return (
+            f'nothing is deleted; choose one log. To keep that of {robot}: stop it, run '
+            f'`swarm recover swarm.yaml --robot {robot}` there, and start it. To give it up: stop '
+            'each robot that has it, move its storage directory away, and start it'
+        )
+
     def status(self) -> dict[str, Any]:
         """Return the finding."""
         if not self._reason:
             return {}
-        return {'findings': (LOGS_DIFFER.finding(self._reason, FIX, Severity.ERROR),)}
+        return {'findings': (LOGS_DIFFER.finding(self._reason, self._fix, Severity.ERROR),)}
 
 
 def _conflict_text(conflict: LogConflict) -> str:

@@ -122,7 +122,10 @@ def test_robots_with_different_logs_serve_nothing_but_stops():
         assert keys(swarm, robot) is keys(swarm, robot, linearizable=False) is Status.REFUSED
         local = swarm.read(robot, linearizable=False)
         assert swarm.wait_for(local, DecisionReadResponse).status is Status.REFUSED
-        assert 'swarm recover FILE --robot' in findings(swarm, robot)['logs-differ'].fix
+        assert (
+            f'`swarm recover swarm.yaml --robot {robot}`'
+            in findings(swarm, robot)['logs-differ'].fix
+        )
     swarm.request('r3', StopRequest, True, 0)
     swarm.run(0.5)
     assert all(swarm.latest(robot, StopNotification).stops for robot in swarm.robots)
