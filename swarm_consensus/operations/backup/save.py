@@ -43,7 +43,7 @@ END_TIMEOUT_S = 1.0
 PIECE_BYTES_MIN, PIECE_BYTES_MAX = 4 << 10, 512 << 10
 PIECE_S = 0.25
 
-_NOT_FOUND = 'it is not reachable, or its release has no backups'
+_NOT_FOUND = 'it is not reachable'
 
 Answer = PollingFuture[Backup.Response]
 

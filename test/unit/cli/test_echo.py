@@ -60,7 +60,8 @@ def test_echo_shows_messages_with_their_receivers() -> None:
     first, second = describe(header(TrafficClass.ELECTION), batch)
     assert first == f'robot_1 -> all  election  #42  {len(batch)} bytes'
     assert second.endswith(
-        "Heartbeat(term=3, leader='robot_1', commit=17, round=4)  (for robot_2, robot_3)"
+        "Heartbeat(term=3, leader='robot_1', commit=17, round=4, log_id=0, is_founded=False)"
+        '  (for robot_2, robot_3)'
     )
 
 

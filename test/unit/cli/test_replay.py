@@ -11,16 +11,14 @@ import pytest
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.cli.replay import describe
-from swarm_consensus.core.decisions.types import Decision, Level, Status
 from swarm_consensus.core.recording.comparer import Divergence
+from swarm_consensus.core.recording.content import RecordedDecision
 from swarm_consensus.core.recording.replay import ReplayResult
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.features.objects.map.pages import MapPage, TrackReport
 from swarm_consensus.features.objects.messages import ObjectPageNotification
 
-DECIDED = Decision(
-    'goal', 1, 'dock', b'', 1.0, Level.COMMITTED, Status.DECIDED, 7, 1, 'a', (), 0.0, ''
-)
+DECIDED = RecordedDecision('goal', 'dock', 'COMMITTED', 'DECIDED', 7)
 
 
 def test_replay_summary_shows_matching_diverging_and_corrupt_runs() -> None:

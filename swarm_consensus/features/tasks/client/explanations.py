@@ -30,7 +30,7 @@ class WorkExplanation(Answer):
     """
     A page of explanations from one robot's local state.
 
-    :param status: DECIDED if the robot has answered; not if its release lacks the service.
+    :param status: DECIDED if the robot has answered.
     :param index: log index of this state.
     :param tasks: the tasks that have not ended, sorted by name.
     :param workers: all known workers, sorted by robot.
