@@ -46,6 +46,15 @@ class _Stored:
     peers: tuple[PeerBoot, ...]
 
 
+@value
+class _Report:
+    """A robot's report that its log differs from that of `peer`, and the boot that sent it."""
+
+    peer: str
+    boot: int
+    expires_ns: int
+
+
 _RECORDS: Codec[_Stored] = Codec({1: _Stored})
 
 
@@ -66,7 +75,7 @@ class DifferingLogs(Feature):
 
     :ivar _peers: each such peer, with its last boot that had the other log. A few are enough to
         halt; any further ones are found again when these have given up their logs.
-    :ivar _reports: the newest report of each robot that knows such a peer, and when it expires.
+    :ivar _reports: the newest report of each robot that knows such a peer.
     :ivar _first_boot: the boot in which this robot's log was begun; 0 if unknown.
     """
 
@@ -79,7 +88,7 @@ class DifferingLogs(Feature):
         self._stored = stored_differing_peers(core.boot.records, self._generation)
         members = core.log_members.robots
         self._peers = {peer.robot: peer.boot for peer in self._stored if peer.robot in members}
-        self._reports: dict[str, tuple[LogsDiffer, int]] = {}
+        self._reports: dict[str, _Report] = {}
         first_boot = int(_data_of(core.boot.records, FIRST_BOOT_KEY) or 0)
         self._first_boot = first_boot if core.raft.last_index else core.boot.incarnation
         self._conflicts: dict[str, LogConflict] = {}
@@ -110,14 +119,15 @@ class DifferingLogs(Feature):
             self._on_report(receipt, message, now_ns)
         elif self._peers.get(receipt.sender) == message.boot:
             del self._peers[receipt.sender]
-            self._reports.pop(receipt.sender, None)
         self.step(False, now_ns, outputs)
 
     def _on_report(self, receipt: Receipt[object], report: LogsDiffer, now_ns: int) -> None:
         core = self._core
         self._reports.pop(receipt.sender, None)
         if report.peers:
-            self._reports[receipt.sender] = report, now_ns + VALID_PERIODS * self._period_ns
+            expires_ns = now_ns + VALID_PERIODS * self._period_ns
+            peer_name = report.peers[0].robot
+            self._reports[receipt.sender] = _Report(peer_name, receipt.incarnation, expires_ns)
         own_id = core.raft.founded_log_id
         differs = bool(own_id and report.log_id and own_id != report.log_id)
         for peer in report.peers:
@@ -142,10 +152,10 @@ class DifferingLogs(Feature):
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
         """Halt or resume the log, store the peers, and report them."""
         for robot, conflict in self._conflicts.items():
-            self._add_peer(robot, self._core.members.silence(robot, now_ns)[1])
+            self._add_peer(robot, self._boot_of(robot))
             outputs.append(Notice(_conflict_text(conflict), error=True))
         self._conflicts.clear()
-        self._reports = {robot: each for robot, each in self._reports.items() if now_ns < each[1]}
+        self._drop_old_reports(now_ns)
 
         reason = self._describe()
         if bool(reason) != bool(self._reason):
@@ -164,6 +174,15 @@ class DifferingLogs(Feature):
             report = LogsDiffer(raft.founded_log_id, raft.last_term, raft.last_index, peers)
             self._core.sender.offer(report)
         self.dormant = not reason and peers == self._stored
+
+    def _drop_old_reports(self, now_ns: int) -> None:
+        """Drop the reports that have expired, or that a later boot of their robot would repeat."""
+        for robot, report in list(self._reports.items()):
+            if now_ns >= report.expires_ns or self._boot_of(robot) > report.boot:
+                del self._reports[robot]
+
+    def _boot_of(self, robot: str) -> int:
+        return self._core.members.silence(robot, 0)[1]
 
     def _set_halted(self, reason: str) -> None:
         self._reason = reason
@@ -191,7 +210,7 @@ class DifferingLogs(Feature):
             )
         elif self._reports:
             robot = min(self._reports)
-            cause = f'the logs of {robot} and {self._reports[robot][0].peers[0].robot} differ'
+            cause = f'the logs of {robot} and {self._reports[robot].peer} differ'
         else:
             return ''
         return f'{cause}, so it serves no reads or writes'

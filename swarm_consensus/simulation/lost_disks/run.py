@@ -271,6 +271,9 @@ class DiskRun:
             self._empty_disk(robot)
             self._checker.on_log_chosen()
             self._run_shift(self._robots)
+            if self._halted_robots():
+                # If the end of a halt is lost on the radio, the last report must expire.
+                self._run_shift(self._robots)
 
     def _check_recovery(self) -> None:
         """Check that all robots serve, unless too few voters have kept their logs."""
