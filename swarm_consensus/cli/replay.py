@@ -94,7 +94,7 @@ def _origin_text(origin: RecordingOrigin) -> str:
 def _platform_lines(found: ReplayResult) -> Iterator[str]:
     from swarm_consensus.core.recording.rounded import this_platform
 
-    is_foreign = found.platform != this_platform()
+    is_foreign = found.platform not in ('', this_platform())
     if is_foreign:
         yield f'  recorded on {found.platform}, replayed on {this_platform()}'
     if is_foreign or found.rounding:
