@@ -81,28 +81,26 @@ class Recorded(NamedTuple):
 
 
 RECORDED = {
-    'commit_by_counting_an_old_term': Recorded(
-        25157, ('Stalls', 'SlowDisks'), budget=True, focus=12
-    ),
+    'commit_by_counting_an_old_term': Recorded(752, ('Stalls', 'SlowDisks'), budget=True, focus=12),
     'vote_not_durable': Recorded(6250, ('Rollbacks', 'Transfers', 'Crashes')),
-    'truncation_without_conflict': Recorded(245, ('Weather',)),
-    'no_log_check_on_vote': Recorded(73, ('Cuts',)),
+    'truncation_without_conflict': Recorded(457, ('Weather',)),
+    'no_log_check_on_vote': Recorded(49, ('Cuts',)),
     'read_without_a_round': Recorded(21, ('Transfers',)),
     'read_before_a_commit_of_the_term': Recorded(182, ('Transfers', 'Weather')),
-    'acknowledgement_before_sync': Recorded(31, ('Crashes',)),
+    'acknowledgement_before_sync': Recorded(9, ('Crashes',)),
     'no_match_check_on_append': Recorded(640, ('Cuts', 'Crashes')),
     'two_votes_in_a_term': Recorded(1, ('Cuts',)),
     'heartbeat_commits_what_may_not_match': Recorded(105, ('Cuts',), focus=6),
-    'two_members_at_once': Recorded(1066, ('Changes',)),
+    'two_members_at_once': Recorded(3506, ('Changes',)),
     'session_table_left_out_of_the_snapshot': Recorded(634, ('Rollbacks',)),
     'requests_applied_again': Recorded(105, ('Cuts',), focus=6),
-    'a_lost_robot_votes': Recorded(184, ('Rots', 'Cuts')),
+    'a_lost_robot_votes': Recorded(117, ('Rots', 'Cuts')),
     'agreed_words_not_durable': Recorded(371, ('Crashes',), agreed=True),
-    'agreed_proposal_put_in_again': Recorded(555, ('Cuts',), agreed=True),
+    'agreed_proposal_put_in_again': Recorded(1011, ('Cuts',), agreed=True),
     'agreed_before_what_was_caught_up': Recorded(28, agreed=True),
     'first_answer_of_any_attempt': Recorded(822, ('FullDisks', 'SlowDisks'), focus=6),
-    'attempt_lost_in_a_crash_has_no_effect': Recorded(49, ('Crashes',)),
-    'repeated_id_refused_after_unknown': Recorded(271, ('Crashes',)),
+    'attempt_lost_in_a_crash_has_no_effect': Recorded(257, ('Crashes',)),
+    'repeated_id_refused_after_unknown': Recorded(9, ('Crashes',)),
 }
 
 

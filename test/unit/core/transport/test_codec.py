@@ -340,7 +340,7 @@ def test_fixed_tuple_length_is_checked_when_encoding() -> None:
 def test_encoding_matches_golden_bytes() -> None:
     """Golden bytes: these change only with VERSION of the frame."""
     message = AppendEntries(5, 'r1', 7, 4, (Entry(8, 5, EntryKind.COMMAND, b'hi'),), 6)
-    plain = '920396' + '05' + 'a27231' + '07' + '04' + '91' + '94080501' + 'c4026869' + '06'
+    plain = '920398' + '05' + 'a27231' + '07' + '04' + '91' + '94080501' + 'c4026869' + '0600c2'
     assert CODEC.encode(message).hex() == plain
     assert CODEC.encode(message, ['r2']).hex() == '93' + plain[2:] + '91a27232'
     assert CODEC.join([CODEC.encode(message)]).hex() == '91' + plain
