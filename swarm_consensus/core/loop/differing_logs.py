@@ -213,7 +213,7 @@ class DifferingLogs(Feature):
             cause = f'the logs of {robot} and {self._reports[robot].peer} differ'
         else:
             return ''
-        return f'{cause}, so it serves no reads or writes'
+        return f'{cause}, so no reads or writes are served'
 
     @property
     def _fix(self) -> str:

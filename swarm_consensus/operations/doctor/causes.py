@@ -59,6 +59,7 @@ _SYMPTOMS_IN_SWARM = {
     SEVERAL_LEADERS.code: (LOGS_DIFFER.code,),
     LOGS_DIFFER.code: (NO_PROGRESS.code,),
 }
+_LOGS_SHOWN_MAX = 5
 # The text of `settings-differ` if `robots` is the only key.
 _ONLY_ROBOTS = re.compile(r'\(robots [^;]*\)$')
 
@@ -83,7 +84,7 @@ def causes(
         cause = next((each for each in found if set(each.robots) & set(absent)), found[0])
         found[found.index(cause)] = _with_result(cause, symptoms)
         findings = [each for each in findings if each.code not in codes]
-    findings = _with_results_of_separation(_with_one_of_members(findings), view)
+    findings = _with_results_of_separation(_with_one_of_logs(_with_one_of_members(findings)), view)
     return merge_findings(without_symptoms([*found, *findings], _SYMPTOMS_ON_ROBOT))
 
 
@@ -142,6 +143,17 @@ def _with_one_of_members(findings: Sequence[Finding]) -> Sequence[Finding]:
     robots = tuple(sorted({robot for each in parts for robot in each.robots}))
     joined = replace(members[0], text='; '.join(map(str, parts)), robots=robots)
     return [joined, *(each for each in findings if each not in parts)]
+
+
+def _with_one_of_logs(findings: Sequence[Finding]) -> Sequence[Finding]:
+    """Join the reports of different logs, in which each robot describes its own."""
+    parts = [each for each in findings if each.code == LOGS_DIFFER.code and each.robots]
+    if len(parts) < 2:
+        return findings
+    texts = [f'{", ".join(each.robots)}: {each.text}' for each in parts[:_LOGS_SHOWN_MAX]]
+    robots = tuple(sorted({robot for each in parts for robot in each.robots}))
+    joined = replace(parts[0], text='; '.join(texts), robots=robots)
+    return [joined, *(each for each in findings if each.code != LOGS_DIFFER.code)]
 
 
 def _with_results_of_separation(findings: Sequence[Finding], view: SwarmView) -> Sequence[Finding]:
