@@ -6,7 +6,6 @@ import asyncio
 from collections.abc import Callable
 import time
 
-import pytest
 from swarm_testing.mission_robots import PARAMETERS, begun, ended
 from swarm_testing.patience import WAIT_S
 from swarm_testing.polling import wait_until
@@ -31,7 +30,6 @@ def with_client(action):
     asyncio.run(run())
 
 
-@pytest.mark.every_third_run
 def test_follower_reads_all_pages_follows_events_and_survives_a_reboot(
     processes, tmp_path, monkeypatch
 ):

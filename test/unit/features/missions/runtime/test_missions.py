@@ -102,8 +102,9 @@ def test_mission_runs_to_completion(robots: int) -> None:
     assert missions.taken(key)
     assert result(missions.events('m')) == b'[0,1,2,3,4,5,6,7,8,9]'
     assert set(missions.runs.values()) == {1} and len(missions.runs) == 10
-    # The digests are from the status, which a robot reports once a second.
-    swarm.run(2)
+    # Committed time advances until the mission's lease has expired.
+    swarm.run_until(lambda: not len(swarm.runtime('r1').state.keyvalue.leases))
+    swarm.run(1.1)
     assert len(set(swarm.digests().values())) == 1
     again = missions.begin('r1', 'm', 'ten_steps')
     assert missions.taken(again), 'the same request has its first answer'
