@@ -166,7 +166,9 @@ def _membership(swarm: Swarm) -> Membership:
     )
     voters_max = first.consensus.get('voters_max', config.voters_max)
     assert isinstance(voters_max, int), 'the parameter is an integer'
-    return first_membership(replace(config, voters_max=voters_max))
+    membership = first_membership(replace(config, voters_max=voters_max))
+    # A robot on which the archive is not restored joins as a new one.
+    return replace(membership, unstarted=membership.robots)
 
 
 def _write(

@@ -99,7 +99,8 @@ def test_the_most_advanced_log_is_recovered_once_and_a_copy_is_kept(machine):
     assert 'no running robot was heard' in text
     after, state = machine.load('r2'), FleetState()
     restore_state(state, after.snapshot.data)
-    assert after.snapshot.mark.membership == Membership(('r2',), ('r1', 'r3', 'r4', 'r5'))
+    learners = ('r1', 'r3', 'r4', 'r5')
+    assert after.snapshot.mark.membership == Membership(('r2',), learners, unstarted=('r1',))
     assert state.keyvalue.get('key2') and not state.keyvalue.get('key3')
     assert (state.index, state.format) == (3 + INDEX_GAP, STORAGE_FORMAT)
     assert stored_generation(after.records).generation.survivors == ('r1',)

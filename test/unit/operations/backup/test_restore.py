@@ -251,6 +251,19 @@ def test_restore_generation_is_determined_by_the_label(archive, tmp_path):
     assert code == 2 and 'needs --label' in errors
 
 
+def test_robots_without_the_archive_join_the_restored_one(archive, tmp_path):
+    assert restore(archive, tmp_path)[0] == 0
+    new = VirtualSwarm(3)
+    boot_from(new, tmp_path)
+    for robot in ('r2', 'r3'):
+        new.world.crash(robot)
+        new.world.replace_disk(robot)
+        new.world.start(robot)
+    new.run(1.0)
+    assert new.elect() == 'r1'
+    new.run_until(lambda: len(set(new.digests().values())) == 1)
+
+
 def test_restored_membership_comes_from_the_new_swarm_file(archive, tmp_path):
     robots = ['r3', 'a', 'b', 'c']
     assert restore(archive, tmp_path, robots=robots, consensus={'voters_max': 1})[0] == 0
