@@ -60,7 +60,7 @@ def test_storms_actually_inject_faults() -> None:
     assert {min(report.robots, 8) for report in reports} == set(range(1, 9))
     assert {'SmallMtus', 'Congestion'} <= {name for each in reports for name in each.troubles}
     assert sum(report.crashes for report in reports) > 300
-    assert sum(report.term > 3 for report in reports) > 20
+    assert sum(report.term > 3 for report in reports) > SEEDS // 4
     assert sum(report.epochs for report in reports) > 400
     assert sum(report.shared for report in reports) > 400
     ends = (

@@ -42,7 +42,7 @@ site:
   robot_radius: 0.2
   right_of_way: true
   locations: {{a: [2.5, 2.0], b: [5.0, 6.0], dock: {{at: [0.6, 7.0], charger: true}}}}
-simulation: {{seed: 1, battery_start: 0.3, battery_charge_time: 1 h}}
+simulation: {{seed: 1, battery_start: 0.2, battery_charge_time: 1 h}}
 """
 
 

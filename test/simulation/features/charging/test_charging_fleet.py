@@ -126,10 +126,20 @@ def test_dead_robot_keeps_its_charger_until_a_person_frees_it():
     assert not {each.code for each in shift.fleet.findings()} & {'robot-stranded', 'charger-held'}
 
 
+class ShiftWithLateWork(ChargingShift):
+    """The robots have set out for the chargers when the first transports come."""
+
+    def _add(self):
+        if self.swarm.now_s < 8:
+            self.swarm.world.at(8 * SECOND, self._add)
+        else:
+            super()._add()
+
+
 @pytest.mark.slow
 @pytest.mark.every_third_run
 def test_charger_without_power_is_reported_avoided_and_cleared_after_its_repair():
-    shift = ChargingShift(second=True, start=0.3)
+    shift = ShiftWithLateWork(second=True, start=0.3)
     fleet = shift.fleet
     broken = fleet.chargers.pop()
     shift.run(200, lambda: len(shift.charges) == 3)
