@@ -188,7 +188,6 @@ def replace_robot(depot):
     member = {'robot_3': {'key': depot.key, 'role': 'robot'}}
     depot.edit(LAPTOP, lambda content: content['members'].update(member))
     depot.copy('swarm.yaml')
-    depot.edit('robot_3', lambda content: content['robots'][2].update(consensus={'rejoin': True}))
     assert 'north' in depot.follow()
     depot.copy('swarm.yaml')
 
