@@ -94,7 +94,7 @@ RECORDED = {
     'two_members_at_once': Recorded(3506, ('Changes',)),
     'session_table_left_out_of_the_snapshot': Recorded(634, ('Rollbacks',)),
     'requests_applied_again': Recorded(105, ('Cuts',), focus=6),
-    'a_lost_robot_votes': Recorded(117, ('Rots', 'Cuts')),
+    'a_lost_robot_votes': Recorded(541, ('Rots', 'Cuts')),
     'agreed_words_not_durable': Recorded(371, ('Crashes',), agreed=True),
     'agreed_proposal_put_in_again': Recorded(1011, ('Cuts',), agreed=True),
     'agreed_before_what_was_caught_up': Recorded(28, agreed=True),

@@ -168,7 +168,7 @@ class Elector:
         if pre:
             state.enter_role(state.term, Role.PRE_CANDIDATE)
         else:
-            ahead = 1 + self._random.randrange(TERMS_APART) if self._randomizes_term else 1
+            ahead = 1 + self._random.randrange(TERMS_APART) if self._may_fork else 1
             state.enter_role(state.term + ahead, Role.CANDIDATE)
             state.vote_for(state.robot)
             self._yield_for(self._config.heartbeat_ticks)
@@ -177,6 +177,14 @@ class Elector:
             self._on_campaign_won()
         else:
             self._request_votes(pre, transfer)
+
+    @property
+    def _may_fork(self) -> bool:
+        """Whether other robots may have continued from this log without this robot."""
+        state = self._state
+        # A voter that this log takes for new may have had a disk before (identity.py).
+        has_new_voter = not set(state.membership.unstarted).isdisjoint(state.membership.voters)
+        return self._randomizes_term or (has_new_voter and state.is_founded)
 
     def _request_votes(self, pre: bool, transfer: bool = False) -> None:
         state = self._state
