@@ -10,7 +10,7 @@ from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.events import Notice
+from swarm_consensus.core.runtime_types.events import Notice, StatusReport
 from swarm_consensus.features.keyvalue.messages import KeyValueResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.simulation.network import Faults
@@ -45,12 +45,18 @@ def link(swarm, robot, peer):
 @pytest.mark.slow
 def test_status_counts_sent_bytes_and_packets():
     swarm, leader, _ = led(5)
-    write(swarm, leader, 5, 5_000, 1)
     network = swarm.world.network
+    at_status = {}
+
+    def count(_, robot, output):
+        if isinstance(output, StatusReport):
+            at_status[robot] = network.bytes_by[robot], network.packets_by[robot]
+
+    swarm.listen(count)
+    write(swarm, leader, 5, 5_000, 1)
     for robot in swarm.robots:
-        # The newest status is up to a second old.
-        assert radio(swarm, robot).sent_bytes == pytest.approx(network.bytes_by[robot], rel=0.1)
-        assert radio(swarm, robot).sent_packets == pytest.approx(network.packets_by[robot], rel=0.1)
+        counted = radio(swarm, robot).sent_bytes, radio(swarm, robot).sent_packets
+        assert counted == pytest.approx(at_status[robot], rel=0.1)
 
 
 @pytest.mark.slow

@@ -157,6 +157,7 @@ def heal(cluster: Cluster, voters_max: int = 0) -> None:
     leader = cluster.leaders[0]
     last = cluster.propose(leader)
     cluster.run(10)
+    assert cluster.result(last) is not None, 'the healed cluster commits nothing'
     assert cluster.result(last).outcome is ProposalOutcome.COMMITTED
     members = cluster[leader].status().membership.robots
     logs = {tuple(cluster.robots[name].log) for name in members}
