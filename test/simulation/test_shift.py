@@ -31,7 +31,7 @@ def _own_cache(tmp_path, monkeypatch):
 @pytest.mark.every_third_run
 def test_demo_passes_with_its_ten_robots_and_three_faults(tmp_path, capsys, monkeypatch):
     """`make demo-shift` in five minutes: each fault follows as soon as the one before has ended."""
-    times_s = (20, 20 + FAULT_S + 5, 20 + 2 * FAULT_S + 6)
+    times_s = (20, 20 + FAULT_S + 5, 20 + 2 * FAULT_S + 12)
     faults = [
         (time_s / SHORT_SHIFT_S, fault)
         for time_s, (_, fault) in zip(times_s, comparison.FAULTS, strict=True)
