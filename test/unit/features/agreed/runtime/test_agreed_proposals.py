@@ -206,7 +206,8 @@ def test_sent_ballot_without_a_quorum_is_unknown_and_decided_when_robots_return(
 
 @pytest.mark.slow
 def test_epoch_started_without_quorum_completes_when_robots_return() -> None:
-    swarm = start_agreed(4)
+    # With some seeds, a reordered frame turns on the fast repair, whose frames would count too.
+    swarm = start_agreed(4, loss_repair=False)
     swarm.world.crash('r3')
     swarm.world.crash('r4')
     key = swarm.propose('r1', 'charger', 'goal', request_id='once', timeout=3)
