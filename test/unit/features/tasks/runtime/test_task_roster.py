@@ -130,7 +130,8 @@ def test_open_tasks_say_why_they_wait():
 
 @pytest.mark.slow
 def test_award_and_hand_back_are_explained():
-    site = ScriptedWorkers(3, dict.fromkeys(('r1', 'r2', 'r3')))
+    # The runner-up is the best bid that the winner has heard. With this seed, r2 sends its own.
+    site = ScriptedWorkers(3, dict.fromkeys(('r1', 'r2', 'r3')), seed=2)
     site.add('t', 2, x=3.0)
     (found,) = site.explain(robot='r3').tasks
     assert (found.robots, found.distance, found.runner_up) == (('r1',), 3.0, 'r2')
