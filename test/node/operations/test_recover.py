@@ -67,7 +67,6 @@ class Fleet:
         assert code == 0, text
 
 
-@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('count', 'link'), [(3, 'shared'), (5, 'shared'), (3, 'private'), (3, 'zenoh')]

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 
-import pytest
 from swarm_testing.browser import console_page, keep_screenshot
 from swarm_testing.dashboard import Served
 from swarm_testing.patience import WAIT_S
@@ -29,7 +28,6 @@ def see_page(url, texts):
         keep_screenshot(page, 'work-explained')
 
 
-@pytest.mark.every_third_run
 def test_verbs_tools_and_views_explain_tasks_and_a_python_worker(processes, capsys):
     RobotProcesses(processes, 1, LONG_DUTY).start_all()
     served, pauses = Served(processes, None), []
