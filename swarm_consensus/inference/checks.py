@@ -8,6 +8,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from swarm_consensus.core.decisions.policy import labels_max
+from swarm_consensus.core.decisions.rule_names import ANY
 from swarm_consensus.core.decisions.settings import serving
 from swarm_consensus.core.settings.draft import (
     EntryDraft,
@@ -28,7 +29,7 @@ from swarm_consensus.inference.labels import distinct, read_label_file
 from swarm_consensus.inference.manifest import INFERENCE_NODE
 from swarm_consensus.inference.model_files import read_graph_file
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
-from swarm_consensus.inference.subjects.questions import has_subject_labels
+from swarm_consensus.inference.subjects.questions import answered_subjects, has_subject_labels
 from swarm_consensus.inference.subjects.yaml_keys import (
     one_detector_a_subject,
     with_listed_groups,
@@ -284,6 +285,23 @@ def _model_entries(swarm: Swarm, robot: Robot) -> Values:
     return {'model_entries': list(files), 'model_entry_files': list(files.values())}
 
 
+def _observers(swarm: Swarm) -> Values:
+    """Return the parameter `observers`, without the subjects that all robots answer."""
+    robots: dict[str, set[str]] = {}
+    for robot in swarm.robots:
+        for node in robot.inference:
+            for subject in answered_subjects(node.parameters):
+                robots.setdefault(subject, set()).add(robot.name)
+    entries = [
+        f'{subject}={name}'
+        for subject, names in robots.items()
+        if swarm.subjects.get(serving(swarm.subjects, subject), {}).get('fusion') == ANY
+        and len(names) < len(swarm.robots)
+        for name in sorted(names)
+    ]
+    return {'observers': entries} if entries else {}
+
+
 def _weight_files(model: Path) -> tuple[str, ...]:
     try:
         return read_graph_file(model).weight_files
@@ -305,6 +323,10 @@ SCHEMA = YamlSchema(
     prepare=lambda tree, state: with_listed_groups(with_file_labels(tree, state), state),
     complete=lambda draft, state: with_model_labels(with_questions(draft, state), state),
     checks=(_classifiers_have_subjects, beliefs_have_subjects, one_detector_a_subject),
-    consensus=_model_entries,
-    owned=dict.fromkeys(('model_entries', 'model_entry_files'), 'inference.model'),
+    consensus=lambda swarm, robot: {**_model_entries(swarm, robot), **_observers(swarm)},
+    owned={
+        'model_entries': 'inference.model',
+        'model_entry_files': 'inference.model',
+        'observers': 'inference.subject',
+    },
 )

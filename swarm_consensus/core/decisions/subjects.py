@@ -16,7 +16,7 @@ robot reported last. An open subject is in one of two states:
 from __future__ import annotations
 
 from collections import OrderedDict
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
 from enum import Enum
 
@@ -77,6 +77,7 @@ class _OpenSubject:
     """
     An open subject.
 
+    :ivar observers: the robots whose models answer it, if `Subjects` was given any.
     :ivar swarm_fusion: the swarm's fused evidence, if robots do not hold each other's
         (`Policy.gossip`).
     :ivar swarm_fusion_ns: when it was set.
@@ -86,6 +87,7 @@ class _OpenSubject:
 
     policy: Policy
     table: BeliefTable
+    observers: Collection[str]
     swarm_fusion: Fused | None = None
     swarm_fusion_ns: int = 0
     settling: _Settling = field(default_factory=_Settling)
@@ -114,15 +116,22 @@ class Subjects:
 
     :param open_max: maximum number of open subjects. Evidence that would open another closes the
         one that was judged first, or is refused if all still wait for a verdict.
+    :param observers: the robots whose models answer each subject with `fusion: any`.
     :ivar is_guest: returns whether swarm.yaml does not name a robot.
     :ivar absences: the robots that verdicts do not wait for.
     :ivar policy_and_rule: returns the policy by which a table is judged, and a rule that replaces
         its fusion.
     """
 
-    def __init__(self, policies: Policies, open_max: int = 1024) -> None:
+    def __init__(
+        self,
+        policies: Policies,
+        open_max: int = 1024,
+        observers: Mapping[str, Collection[str]] | None = None,
+    ) -> None:
         self._policies = policies
         self._open_max = open_max
+        self._observers = observers or {}
         self.is_guest: Callable[[str], bool] = lambda robot: False
         self.absences = AbsentRobots()
         self.policy_and_rule: Callable[[Policy], tuple[Policy, AgreedRule | None]] = lambda own: (
@@ -281,7 +290,8 @@ class Subjects:
         configured = self._policies.find(subject)
         assert configured is not None
         policy, rule = self.policy_and_rule(configured)
-        self._open[subject] = _OpenSubject(policy, BeliefTable(rule))
+        observers = self._observers.get(subject, ())
+        self._open[subject] = _OpenSubject(policy, BeliefTable(rule), observers)
         return self._open[subject]
 
     # -- states ------------------------------------------------------------------------------------
@@ -444,8 +454,12 @@ class Subjects:
     def _has_quorum(self, opened: _OpenSubject, policy: Policy, now_ns: int) -> bool:
         robots = self._count_contributors(opened, policy, now_ns)
         if policy.fusion == ANY:
-            # A guest does not look at the place of a silent robot.
-            robots -= sum(map(self.is_guest, opened.table.unexpired_beliefs(policy, now_ns)))
+            # Neither a guest nor another publisher looks at the place of a silent detector.
+            beliefs = opened.table.unexpired_beliefs(policy, now_ns)
+            seeing = sum(robot in beliefs for robot in opened.observers)
+            if seeing < min(policy.quorum, len(opened.observers)):
+                return False
+            robots -= sum(map(self.is_guest, beliefs))
         return robots >= policy.quorum
 
     def _quorum_fusion(self, opened: _OpenSubject, policy: Policy, now_ns: int) -> Fused | None:

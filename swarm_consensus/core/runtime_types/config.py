@@ -52,6 +52,14 @@ class RuntimeConfig(ConsensusSettings):
     )
     profile: Annotated[Profile, DERIVED] = msgspec.field(default_factory=Profile)
 
+    def observers_by_subject(self) -> dict[str, set[str]]:
+        """Return the robots of `observers` by subject."""
+        robots: dict[str, set[str]] = {}
+        for entry in self.observers:
+            subject, _, robot = entry.rpartition('=')
+            robots.setdefault(subject, set()).add(robot)
+        return robots
+
     def __post_init__(self) -> None:
         if self.guest and not self.open_membership:
             raise ValueError(

@@ -39,6 +39,9 @@ class ConsensusSettings(SettingsGroup):
     """Names of this robot's models. Robots report it if a name has different content among them."""
     model_entry_files: tuple[str, ...] = ()
     """Paths of the files of `model_entries`, in the same order."""
+    observers: tuple[str, ...] = ()
+    """The robots whose models answer a subject with `fusion: any`, as `<subject>=<robot>`. Only
+    their evidence can show that nothing is there. A subject without an entry counts all robots."""
     autostart: bool = True
     """Configure and activate at start, without a lifecycle manager."""
     storage_folder: str = ''

@@ -112,7 +112,9 @@ class DecisionCoordinator:
         self._fused = FusedAnswers(config.robot)
         self._recent = RecentEvidence()
         self._agreed: AgreedHooks | None = None
-        self.subjects = Subjects(self.policies, config.subjects_open_max)
+        self.subjects = Subjects(
+            self.policies, config.subjects_open_max, config.observers_by_subject()
+        )
         self.subjects.is_guest = lambda robot: robot not in config.robots
         self.support = DecisionSupport(
             self.policies,
