@@ -9,4 +9,3 @@ subjects:
     detect: barrel               # the answer is `present` or `absent`
     same_place: true             # all look at one place, so their evidence is fused
     confidence: 0.9
-    expires_after: 5.0           # s without evidence

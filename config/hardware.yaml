@@ -41,8 +41,6 @@ consensus:
 subjects:
   sign:
     labels: [stop, yield, go]
-    confidence: 0.9
-    correlation: 0.9
     quorum: 2
     settle: 200 ms
     deadline: 3 s

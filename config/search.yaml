@@ -28,8 +28,6 @@ subjects:
     labels: [crate, barrel, ball, cone]
     level: committed
     quorum: 1
-    confidence: 0.9
-    correlation: 0.9
     settle: 3 s
     deadline: 40 s
     evidence_age_max: 0

@@ -893,11 +893,11 @@ inference:
   # Maximum inference rate. If frames arrive faster, the newest is used. 0: no limit. Between 0 and
   # 10000 Hz. Can be changed while the node runs.
   #rate_max: 30.0
-  # For images that are dark, covered, saturated or frozen. `report`: there is a finding, and they
-  # search no floor. `drop`: they also give no beliefs or detections. `ignore`: no check. Only with
-  # `ignore` can they give the belief `absent` on a subject with `detect`. One of report, drop,
-  # ignore.
-  #blind_camera: report
+  # For images that are dark, covered, saturated or frozen. `drop`: there is a finding, and they
+  # give no beliefs or detections. `report`: they give them, but search no floor and give no belief
+  # `absent` on a subject with `detect`. `ignore`: no check, as for a feed of one still image. One
+  # of report, drop, ignore.
+  #blind_camera: drop
   # Time without a frame, or spent on one frame, after which diagnostics warn. 0: never. Between 0
   # and 86400 s. Can be changed while the node runs.
   #input_timeout: 5.0
@@ -1316,11 +1316,11 @@ subjects:
     # robots that lie, `committed` goes into the replicated log. One of fused, agreed, committed.
     #level: committed
     # Probability that the best label must reach. Not for `numbers`. Between 0 and 1.
-    #confidence: 0.8
+    #confidence: 0.9
     # How much the robots share their mistakes: with `fusion: log_linear`, n beliefs count as n / (1
-    # + (n - 1) * correlation). Use 0.9 if they run the same model, or measure it with `swarm
-    # calibrate`. 0: their errors are independent. Between 0 and 1.
-    #correlation: 0.0
+    # + (n - 1) * correlation). The default suits robots with the same model, and `swarm calibrate`
+    # measures it. 0: their errors are independent. Between 0 and 1.
+    #correlation: 0.9
     # How many robots must have evidence: `majority`, `all` or a number. With `fusion: any`, a sure
     # sighting needs no quorum, and `majority` means `all`.
     #quorum: majority
@@ -1334,15 +1334,17 @@ subjects:
     # `confidence`, `give_up` decides nothing. One of decide, give_up.
     #on_deadline: decide
     # `on_change`: decide again when new evidence favours another label. `never`: a decision is
-    # final. One of never, on_change.
-    #revise: never
-    # Maximum age of evidence; older evidence is ignored. 0: no limit. Between 0 and 86400 s.
-    #evidence_age_max: 2.0
+    # final; this is the default without `labels` or `numbers`, and for the `objects_subject`. One
+    # of never, on_change.
+    #revise: on_change
+    # Maximum age of evidence; older evidence is ignored. In swarm.yaml, a judge's `period` or a
+    # model's low `rate_max` lengthens the default. 0: no limit. Between 0 and 86400 s.
+    #evidence_age_max: 3.0
     # A decision becomes UNDECIDED when the evidence that last supported it is this old, until
-    # evidence supports it again. It also limits `evidence_age_max`. Needs `revise: on_change` or
-    # level `fused`. 0: a decision stays in force, as proposed values always do. Between 0 and 86400
-    # s.
-    #expires_after: 0.0
+    # evidence supports it again. It also limits `evidence_age_max`. The default is 2 s above that,
+    # and 0 if that is 0 or decisions are final. 0: a decision stays in force, as proposed values
+    # always do. Between 0 and 86400 s.
+    #expires_after: 5.0
     # Time for which an instance, such as `sign/object_17`, is kept after its last decision or
     # evidence. It is then forgotten. 0: no time limit. Between 0 and 31536000 s.
     #keep: 0.0

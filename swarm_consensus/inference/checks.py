@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Mapping
 import contextlib
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 from swarm_consensus.core.decisions.policy import labels_max
 from swarm_consensus.core.decisions.rule_names import ANY
@@ -168,6 +169,12 @@ def subject_labels(swarm: Swarm, values: Values) -> Values:
     return {key: swarm.subjects[serving(swarm.subjects, str(values['subject']))][key]}
 
 
+def rate_limit_periods_s(given: Mapping[str, Any]) -> dict[str, float]:
+    """Return the time between two beliefs on each subject of a node, if it has a `rate_max`."""
+    rate_max_hz = given.get('rate_max')
+    return dict.fromkeys(answered_subjects(given), 1.0 / rate_max_hz) if rate_max_hz else {}
+
+
 INFERENCE = NodeList(
     'inference',
     'One inference_node for each entry.',
@@ -176,6 +183,7 @@ INFERENCE = NodeList(
     INFERENCE_NODE,
     derived=subject_labels,
     override='{rate_max: 5 Hz}',
+    belief_periods_s=rate_limit_periods_s,
     rank=10,
 )
 

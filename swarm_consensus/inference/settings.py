@@ -180,10 +180,10 @@ class InferenceSettings(SettingsGroup):
     """Test runs on zeros at start, so that the first frame is not slow."""
     rate_max: Annotated[float, Option(0.0, 10_000.0, 'Hz', tunable=True)] = 30.0
     """Maximum inference rate. If frames arrive faster, the newest is used. 0: no limit."""
-    blind_camera: Literal['report', 'drop', 'ignore'] = 'report'
-    """For images that are dark, covered, saturated or frozen. `report`: there is a finding, and
-    they search no floor. `drop`: they also give no beliefs or detections. `ignore`: no check.
-    Only with `ignore` can they give the belief `absent` on a subject with `detect`."""
+    blind_camera: Literal['report', 'drop', 'ignore'] = 'drop'
+    """For images that are dark, covered, saturated or frozen. `drop`: there is a finding, and they
+    give no beliefs or detections. `report`: they give them, but search no floor and give no belief
+    `absent` on a subject with `detect`. `ignore`: no check, as for a feed of one still image."""
     input_timeout: Annotated[float, Option(0.0, 86_400.0, 's', tunable=True)] = 5.0
     """Time without a frame, or spent on one frame, after which diagnostics warn. 0: never."""
 

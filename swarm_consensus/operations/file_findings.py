@@ -10,8 +10,6 @@ from collections.abc import Collection, Iterator, Mapping
 import os
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.independence import independence_warning
-from swarm_consensus.core.decisions.settings import SubjectSettings, serving
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.health.machine import KernelLimits, kernel_limits
 from swarm_consensus.core.patches.findings import patch_findings
@@ -46,34 +44,7 @@ HEARTBEATS_IN_BUDGET = 3
 def start_warnings(swarm: Swarm, nodes: int) -> list[str]:
     """Return the lines to print before so many nodes of a swarm start on this machine."""
     findings = start_findings(swarm, nodes, len(swarm.robots), kernel_limits())
-    lines = [warning_line(swarm, each) for each in findings]
-    # These are no findings, which would make the doctor fail for a valid file.
-    return lines + [file_warning(swarm, text) for text in _independence_warnings(swarm)]
-
-
-def _independence_warnings(swarm: Swarm) -> Iterator[str]:
-    fed = {serving(swarm.subjects, name) for name in _subjects_of_models(swarm)}
-    defaults = SubjectSettings()
-    for subject, given in swarm.subjects.items():
-        if subject not in fed or 'correlation' in given:
-            continue
-        if warning := independence_warning(
-            subject,
-            fusion=str(given.get('fusion', defaults.fusion)),
-            gossip=str(given.get('gossip', defaults.gossip)),
-            has_numbers=bool(given.get('numbers')),
-            robots=len(swarm.robots),
-        ):
-            yield warning
-
-
-def _subjects_of_models(swarm: Swarm) -> Iterator[str]:
-    """Yield the subject of each model, measured topic and map of objects; '' for none."""
-    for robot in swarm.robots:
-        for node in (*robot.inference, *robot.judges, *robot.measurements):
-            yield str(node.parameters.get('subject', ''))
-        if robot.consensus.get('objects') or robot.consensus.get('map_from_objects'):
-            yield str(robot.consensus.get('objects_subject', ''))
+    return [warning_line(swarm, each) for each in findings]
 
 
 def warning_line(swarm: Swarm, finding: Finding) -> str:

@@ -2,15 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Container
-from typing import Annotated, Literal
+from collections.abc import Container, Mapping
+from typing import Annotated, Any, Literal, Self
 
-from swarm_consensus.core.base.parameter import Option, Parameter, SettingsGroup
+from swarm_consensus.core.base.parameter import Option, Parameter, SettingsGroup, Value
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
+
+CONFIDENCE = 0.9
+# Robots with the same model, map or kind of sensor share most of their mistakes.
+CORRELATION = 0.9
+# Enough for a model that takes up to 1.3 s an image.
+EVIDENCE_AGE_MAX_S = 3.0
+# By default, a decision outlasts its evidence by this much.
+EXPIRY_MARGIN_S = 2.0
+TIME_LIMIT_S_MAX = 86_400.0
 
 
 class SubjectSettings(SettingsGroup):
-    """The policy of a subject, as users write it."""
+    """The policy of a subject, as users write it; `dependent_defaults` changes some defaults."""
 
     labels: tuple[str, ...] = ()
     """The possible answers, in the order of the models' outputs. Empty: the labels stored in the
@@ -26,12 +35,12 @@ class SubjectSettings(SettingsGroup):
     level: Literal['fused', 'agreed', 'committed'] = 'committed'
     """Consistency level: `fused` never waits for a majority, `agreed` needs no leader and tolerates
     robots that lie, `committed` goes into the replicated log."""
-    confidence: Annotated[float, Option(0.0, 1.0)] = 0.8
+    confidence: Annotated[float, Option(0.0, 1.0)] = CONFIDENCE
     """Probability that the best label must reach. Not for `numbers`."""
-    correlation: Annotated[float, Option(0.0, 1.0)] = 0.0
+    correlation: Annotated[float, Option(0.0, 1.0)] = CORRELATION
     """How much the robots share their mistakes: with `fusion: log_linear`, n beliefs count as
-    n / (1 + (n - 1) * correlation). Use 0.9 if they run the same model, or measure it with
-    `swarm calibrate`. 0: their errors are independent."""
+    n / (1 + (n - 1) * correlation). The default suits robots with the same model, and
+    `swarm calibrate` measures it. 0: their errors are independent."""
     quorum: str = 'majority'
     """How many robots must have evidence: `majority`, `all` or a number. With `fusion: any`, a
     sure sighting needs no quorum, and `majority` means `all`."""
@@ -42,15 +51,21 @@ class SubjectSettings(SettingsGroup):
     on_deadline: Literal['decide', 'give_up'] = 'decide'
     """Action at the deadline if there is a quorum: `decide` takes the best label even if it is
     below `confidence`, `give_up` decides nothing."""
-    revise: Literal['never', 'on_change'] = 'never'
+    revise: Literal['never', 'on_change'] = 'on_change'
     """`on_change`: decide again when new evidence favours another label. `never`: a decision is
-    final."""
-    evidence_age_max_ns: Annotated[int, Option(0.0, 86_400.0, 's')] = 2 * SECOND
-    """Maximum age of evidence; older evidence is ignored. 0: no limit."""
-    expires_after_ns: Annotated[int, Option(0.0, 86_400.0, 's')] = 0
+    final; this is the default without `labels` or `numbers`, and for the `objects_subject`."""
+    evidence_age_max_ns: Annotated[int, Option(0.0, TIME_LIMIT_S_MAX, 's')] = round(
+        EVIDENCE_AGE_MAX_S * SECOND
+    )
+    """Maximum age of evidence; older evidence is ignored. In swarm.yaml, a judge's `period` or a
+    model's low `rate_max` lengthens the default. 0: no limit."""
+    expires_after_ns: Annotated[int, Option(0.0, TIME_LIMIT_S_MAX, 's')] = round(
+        (EVIDENCE_AGE_MAX_S + EXPIRY_MARGIN_S) * SECOND
+    )
     """A decision becomes UNDECIDED when the evidence that last supported it is this old, until
-    evidence supports it again. It also limits `evidence_age_max`. Needs `revise: on_change` or
-    level `fused`. 0: a decision stays in force, as proposed values always do."""
+    evidence supports it again. It also limits `evidence_age_max`. The default is 2 s above that,
+    and 0 if that is 0 or decisions are final. 0: a decision stays in force, as proposed values
+    always do."""
     keep_ns: Annotated[int, Option(0.0, 31_536_000.0, 's')] = 0
     """Time for which an instance, such as `sign/object_17`, is kept after its last decision or
     evidence. It is then forgotten. 0: no time limit."""
@@ -71,6 +86,45 @@ class SubjectSettings(SettingsGroup):
     support: Annotated[int, Option(0, 256, 'robots')] = 0
     """Level `agreed`: how many robots must make the same proposal. 0: one more than the number of
     tolerated liars."""
+
+    @classmethod
+    def from_values(cls, values: Mapping[str, Any], prefix: str = '', /, **derived: Any) -> Self:
+        """Return the settings; a missing key has the default that suits the given ones."""
+        given = subject_keys(values, prefix)
+        return super().from_values(dependent_defaults(given) | given, **derived)
+
+
+def subject_keys(values: Mapping[str, Any], prefix: str) -> dict[str, Any]:
+    """Return the keys of one subject among parameter values whose names have a prefix."""
+    names = (each.name for each in SUBJECT_PARAMETERS)
+    return {name: values[prefix + name] for name in names if prefix + name in values}
+
+
+def dependent_defaults(given: Mapping[str, Any], *, is_final: bool = False) -> dict[str, Value]:
+    """
+    Return the defaults that follow from the given keys of a subject.
+
+    :param is_final: whether a feature uses the subject for things that do not change.
+    """
+    takes_evidence = bool(given.get('labels') or given.get('numbers'))
+    revise = default_revise(given, is_final=is_final or not takes_evidence)
+    follows_sensors = given.get('revise', revise) == 'on_change' or given.get('level') == 'fused'
+    expires_after_s = _expiry_s(given) if takes_evidence and follows_sensors else 0.0
+    return {'revise': revise, 'expires_after': expires_after_s}
+
+
+def default_revise(given: Mapping[str, Any], *, is_final: bool) -> str:
+    """Return the default of `revise`; a subject that is told to expire cannot be final."""
+    return 'never' if is_final and not given.get('expires_after') else 'on_change'
+
+
+def _expiry_s(given: Mapping[str, Any]) -> float:
+    age_max_s = float(given.get('evidence_age_max', EVIDENCE_AGE_MAX_S))
+    if not age_max_s:
+        return 0.0
+    # With sums, evidence may last only half as long as the decision (`evidence_age_limit_ns`).
+    least_s = 2 * age_max_s if given.get('gossip') == 'averaging' else 0.0
+    return min(max(age_max_s + EXPIRY_MARGIN_S, least_s), TIME_LIMIT_S_MAX)
 
 
 SUBJECT_PARAMETERS = SubjectSettings.parameters()

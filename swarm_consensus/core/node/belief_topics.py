@@ -45,7 +45,6 @@ class BeliefTopics(NodePart):
         super().__init__(context)
         self._robot = context.config.robot
         self._name_conflicts = context.name_conflicts
-        self._on_model = context.on_model
         # The runtime thread waits in this graph only on the shared link.
         self._frame_topics = None if context.link is None else context.link.topics
         self._refused = 0
@@ -107,6 +106,5 @@ class BeliefTopics(NodePart):
         driver.put(parse(data, self._node.get_clock().now().nanoseconds))
 
     def _on_inference_status(self, status: DiagnosticStatus) -> None:
-        self._on_model(status.name)
         if self._driver is not None:
             self._driver.put(update_from_message(status))

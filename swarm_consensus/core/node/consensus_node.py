@@ -34,7 +34,6 @@ from swarm_consensus.core.node.consensus_settings import (
     on_damage_from,
 )
 from swarm_consensus.core.node.consensus_validation import enabled_parts, validate_consensus
-from swarm_consensus.core.node.independence_log import IndependenceLog
 from swarm_consensus.core.node.local_channel import LocalChannel
 from swarm_consensus.core.node.membership_services import MembershipServices
 from swarm_consensus.core.node.name_conflicts import NameConflicts, is_own
@@ -134,7 +133,11 @@ class ConsensusNode(ManagedNode):
         values = self._settings.declare(
             parameter for parameter in CONSENSUS_PARAMETERS if parameter.name != 'autostart'
         )
-        self._settings.declare(named_parameters(values))
+        # The given keys of a subject determine the defaults of its others.
+        given = self._settings.declare(
+            each for each in named_parameters(values) if self._settings.is_given(each.name)
+        )
+        self._settings.declare(named_parameters(values | given))
         self._settings.warn_of_unknown()
         installation = {INSTALLED: installed(values)}
         try:
@@ -154,7 +157,6 @@ class ConsensusNode(ManagedNode):
         self._name_conflicts = NameConflicts(self, config.swarm, config.robot)
         self._simulation = SimulationLink(self, str(values['radio']), config.robot)
         self._link = NodeLink(self, config, values, self._simulation.reaches)
-        independence = IndependenceLog(config, self._settings.is_given, self.get_logger().warning)
         context = PartContext(
             node=self,
             config=config,
@@ -165,7 +167,6 @@ class ConsensusNode(ManagedNode):
             failed=self._on_fatal_error,
             taps=self._taps,
             correlations=self._correlation_by_policy,
-            on_model=independence.on_model,
             link=self._link,
             keyring=self._keyring,
         )

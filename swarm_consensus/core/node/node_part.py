@@ -62,7 +62,6 @@ class PartContext:
     :param pushed_models: the hashes of the pushed files that this robot runs; replaced likewise.
     :param activity_observers: called in the runtime thread with each `OwnActivity`.
     :param correlations: returns each subject's `correlation` in force; for the runtime thread.
-    :param on_model: takes the name of a subject that a model of this robot feeds.
     :param link: the carrier of the frames; None for a part that runs without a swarm.
     :param keyring: the valid keys and their roles; None if the swarm has no keys.
     :param findings: callbacks that return the findings of parts; called in the runtime thread.
@@ -92,7 +91,6 @@ class PartContext:
     pushed_models: list[str] = field(default_factory=list)
     activity_observers: list[Callable[[Any], None]] = field(default_factory=list)
     correlations: Callable[[], Mapping[str, float]] = dict
-    on_model: Callable[[str], None] = lambda _subject: None
     link: NodeLink | None = None
     keyring: Keyring | None = None
     findings: list[Callable[[], Iterable[Finding]]] = field(default_factory=list)

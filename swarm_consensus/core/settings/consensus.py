@@ -199,6 +199,11 @@ class FeatureSettings(SettingsGroup):
         """
         return cls.from_values(values)
 
+    @classmethod
+    def final_subjects(cls, values: Mapping[str, Any]) -> tuple[str, ...]:
+        """Return the subjects whose default is `revise: never`; `values` may lack any key."""
+        return ()
+
     def check(self, core: ConsensusSettings) -> None:
         """Raise ValueError if these settings contradict those of the core."""
 

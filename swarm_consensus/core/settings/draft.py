@@ -42,6 +42,11 @@ class EntryDraft:
     line: int
     path: str
 
+    def with_defaults(self, defaults: Mapping[str, Value]) -> EntryDraft:
+        """Return the entry with these values for the keys that it lacks."""
+        added = {key: Setting(x, self.line, f'{self.path}.{key}') for key, x in defaults.items()}
+        return replace(self, settings={**added, **self.settings})
+
 
 @value
 class RobotDraft:
@@ -126,6 +131,11 @@ def texts(setting: Setting | None) -> tuple[str, ...]:
         return ()
     assert isinstance(setting.value, list), setting
     return tuple(str(item) for item in setting.value)
+
+
+def plain_values(settings: Settings) -> dict[str, Value]:
+    """Return the values without their locations."""
+    return {name: setting.value for name, setting in settings.items()}
 
 
 def value_of(settings: Settings, declared: Iterable[Parameter], name: str) -> Any:

@@ -116,10 +116,13 @@ class NodeList(Section):
 
     :param derived: returns the parameters that a node takes from other parts of the file.
     :param override: example of an override, for the default file.
+    :param belief_periods_s: returns, by subject, the time between two beliefs that the given keys
+        of a node cause.
     """
 
     derived: Callable[[Swarm, Values], Values] = lambda swarm, values: {}
     override: str = ''
+    belief_periods_s: Callable[[Mapping[str, Any]], Mapping[str, float]] = lambda given: {}
 
 
 @dataclass(frozen=True)

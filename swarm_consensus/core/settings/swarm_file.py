@@ -14,7 +14,7 @@ from typing import Any
 
 from swarm_consensus.core.base.parameter import Value
 from swarm_consensus.core.graph.name_rules import NameKind, name_problem
-from swarm_consensus.core.settings.draft import RobotDraft, Settings, SwarmDraft, text
+from swarm_consensus.core.settings.draft import RobotDraft, SwarmDraft, plain_values, text
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.settings.problems import Problem, SwarmFileError, did_you_mean, listed
 from swarm_consensus.core.settings.schema import (
@@ -24,6 +24,7 @@ from swarm_consensus.core.settings.schema import (
     schemas,
     sections_of,
 )
+from swarm_consensus.core.settings.subject_defaults import with_subject_defaults
 from swarm_consensus.core.settings.swarm import ListedNode, Robot, Swarm
 from swarm_consensus.core.settings.swarm_checks import check_draft, check_files
 from swarm_consensus.core.settings.swarm_paths import resolve
@@ -78,6 +79,7 @@ def parse_swarm(
     draft = reader.draft(tree, shown)
     for schema in schemas():
         draft = schema.complete(draft, reader)
+    draft = with_subject_defaults(draft)
     problems += reader.problems
     problems += check_draft(draft)
     problems += check_files(draft, file.parent, robots)
@@ -125,21 +127,19 @@ def _guest_problems(draft: SwarmDraft, guests: Sequence[str]) -> list[Problem]:
     return found
 
 
-def _values(settings: Settings) -> dict[str, Value]:
-    return {name: setting.value for name, setting in settings.items()}
-
-
 def _build_robot(robot: RobotDraft, folder: Path) -> Robot:
     found: dict[str, Any] = {}
     for section in sections_of(RobotSection):
-        values = _values(robot.sections[section.key])
+        values = plain_values(robot.sections[section.key])
         key, on = section.switch or ('', None)
         default = next((each.default for each in section.parameters if each.name == key), None)
         runs = values.pop(key, default) == on
         found[section.attribute or section.key] = values if runs else None
     for nodes in sections_of(NodeList):
         found[nodes.key] = tuple(
-            ListedNode(text(node.name), _with_absolute_paths(_values(node.settings), nodes, folder))
+            ListedNode(
+                text(node.name), _with_absolute_paths(plain_values(node.settings), nodes, folder)
+            )
             for node in robot.nodes[nodes.key]
         )
     consensus = found.pop('consensus')
@@ -148,9 +148,11 @@ def _build_robot(robot: RobotDraft, folder: Path) -> Robot:
 
 def _build_swarm(draft: SwarmDraft, file: Path, guests: tuple[RobotDraft, ...]) -> Swarm:
     """Build the swarm from a valid draft."""
-    found: dict[str, Any] = {key: _values(settings) for key, settings in draft.sections.items()}
+    found: dict[str, Any] = {
+        key: plain_values(settings) for key, settings in draft.sections.items()
+    }
     for key, entries in draft.named.items():
-        found[key] = {text(entry.name): _values(entry.settings) for entry in entries}
+        found[key] = {text(entry.name): plain_values(entry.settings) for entry in entries}
     given = found.pop('network')
     paths = {key: _folder(given.get(key), file.parent) for key in ('certificates', 'zenoh_config')}
     network = NetworkSettings.from_values(given | paths)

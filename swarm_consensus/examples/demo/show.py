@@ -155,23 +155,17 @@ def swarm_yaml(options: DemoOptions, model: TrainedModel, domain_id: int) -> str
                 'quorum': 'majority',
                 'settle': 0.3,
                 'deadline': 0.5,
+                # Each sign is shown once.
+                'revise': 'never',
                 'evidence_age_max': 30.0,
                 'keep': 86_400.0,
             }
         },
     }
     if options.hold_s is not None:
-        camera = {'name': LIVE_NODE, 'subject': SUBJECT, 'topic': TOPIC, 'blind_camera': 'drop'}
+        camera = {'name': LIVE_NODE, 'subject': SUBJECT, 'topic': TOPIC}
         content['inference'].append(camera | classifier)
-        content['subjects'][SUBJECT] = {
-            'labels': list(LABELS),
-            'confidence': 0.9,
-            # These cameras are clear, so the robots see nearly the same image.
-            'correlation': 0.9,
-            'quorum': 'majority',
-            'revise': 'on_change',
-            'expires_after': EXPIRES_AFTER_S,
-        }
+        content['subjects'][SUBJECT] = {'labels': list(LABELS), 'expires_after': EXPIRES_AFTER_S}
     text = yaml.safe_dump(content, sort_keys=False, default_flow_style=None)
     return '# Written by `swarm demo`; try `swarm up` on it.\n' + text
 

@@ -11,7 +11,7 @@ from swarm_consensus.core.settings.schema import NodeList, ParameterTable, YamlS
 from swarm_consensus.core.settings.swarm import Swarm, Values
 from swarm_consensus.features.measurements.manifest import MEASUREMENT_NODE
 from swarm_consensus.features.measurements.settings import MEASUREMENT_PARAMETERS
-from swarm_consensus.inference.checks import INFERENCE, unknown_subject
+from swarm_consensus.inference.checks import INFERENCE, rate_limit_periods_s, unknown_subject
 
 
 def _subject_numbers(swarm: Swarm, values: Values) -> Values:
@@ -26,6 +26,7 @@ MEASUREMENTS = NodeList(
     {'robot': 'robots', 'numbers': 'subjects.<name>.numbers', 'angles': 'subjects.<name>.angles'},
     MEASUREMENT_NODE,
     derived=_subject_numbers,
+    belief_periods_s=rate_limit_periods_s,
     rank=21,
 )
 

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import Annotated
+from collections.abc import Mapping
+from typing import Annotated, Any
 
 from swarm_consensus.core.base.parameter import Option
 from swarm_consensus.core.settings.consensus import FeatureSettings
@@ -46,6 +47,12 @@ class ObjectSettings(FeatureSettings):
     tracks_existence_min: Annotated[float, Option(0.0, 0.999)] = 0.8
     """A track is published only if its detections recur with at least this probability, which
     filters out isolated false detections. The probability that its object exists can be lower."""
+
+    @classmethod
+    def final_subjects(cls, values: Mapping[str, Any]) -> tuple[str, ...]:
+        """Return the `objects_subject`, since an object keeps its label while nobody looks."""
+        subject = values.get('objects_subject')
+        return (subject,) if subject else ()
 
     @property
     def shares_objects(self) -> bool:

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.settings import serving
+from swarm_consensus.core.decisions.settings import dependent_defaults, serving
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.transport.hashes import labels_hash
@@ -70,7 +70,8 @@ def tunable_keys(swarm: Swarm, listing: PolicyListing, subject: str) -> dict[str
 
 
 def _keys(swarm: Swarm, subject: str) -> dict[str, Any]:
-    return {**DEFAULT_KEYS, **swarm.subjects[subject]}
+    given = swarm.subjects[subject]
+    return {**DEFAULT_KEYS, **dependent_defaults(given), **given}
 
 
 def _of_subject(

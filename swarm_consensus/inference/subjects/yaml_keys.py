@@ -18,7 +18,6 @@ from swarm_consensus.core.settings.draft import (
     EntryDraft,
     ReadingState,
     RobotDraft,
-    Setting,
     SwarmDraft,
     text,
     texts,
@@ -35,11 +34,8 @@ from swarm_consensus.inference.subjects.questions import (
 _KEYS = tuple(parameter.name for parameter in QUESTION_PARAMETERS)
 # The keys that each determine the answers of a subject.
 _ANSWER_KEYS = ('detect', 'select', 'labels', 'numbers')
-# Enough for a detector that takes up to 1.3 s an image.
-EVIDENCE_AGE_MAX_S = 3.0
-EXPIRES_AFTER_S = 5.0
-# Robots with the same detector share their mistakes.
-SAME_PLACE_CORRELATION = 0.9
+# A belief is a detector's score, which seldom reaches the confidence of a classifier.
+PRESENCE_CONFIDENCE = 0.8
 
 _Subjects = Mapping[str, EntryDraft]
 
@@ -102,11 +98,6 @@ def _word(entry: EntryDraft, key: str) -> str:
     return text(entry.settings[key]) if key in entry.settings else ''
 
 
-def _with_defaults(entry: EntryDraft, defaults: Mapping[str, Value], line: int) -> EntryDraft:
-    added = {key: Setting(value, line, f'{entry.path}.{key}') for key, value in defaults.items()}
-    return replace(entry, settings={**added, **entry.settings})
-
-
 def _robot_with_questions(robot: RobotDraft, subjects: _Subjects) -> RobotDraft:
     nodes = robot.nodes['inference']
     named = {serving(subjects, _word(node, 'subject')) for node in nodes}
@@ -125,7 +116,7 @@ def _robot_with_questions(robot: RobotDraft, subjects: _Subjects) -> RobotDraft:
             derived = {'task': 'detection', 'detect': detect}
         elif select:
             derived = {'select': list(select)}
-        completed.append(_with_defaults(node, derived, node.line))
+        completed.append(node.with_defaults(derived))
     return replace(robot, nodes={**robot.nodes, 'inference': tuple(completed)})
 
 
@@ -146,7 +137,7 @@ def _resolved(subject: EntryDraft, observers: int, robots: int, state: ReadingSt
     elif select := _asked(subject, 'select'):
         defaults = {'labels': list(selected_labels(select))}
     kept = {key: setting for key, setting in subject.settings.items() if key not in _KEYS}
-    return _with_defaults(replace(subject, settings=kept), defaults, subject.line)
+    return replace(subject, settings=kept).with_defaults(defaults)
 
 
 def _is_same_place(subject: EntryDraft) -> bool:
@@ -156,15 +147,8 @@ def _is_same_place(subject: EntryDraft) -> bool:
 
 
 def _presence_policy(subject: EntryDraft, observers: int, robots: int) -> dict[str, Value]:
-    policy: dict[str, Value] = {
-        'labels': list(PRESENCE_LABELS),
-        'revise': 'on_change',
-        'evidence_age_max': EVIDENCE_AGE_MAX_S,
-    }
-    if _word(subject, 'revise') != 'never' or _word(subject, 'level') == 'fused':
-        policy['expires_after'] = EXPIRES_AFTER_S
+    policy: dict[str, Value] = {'labels': list(PRESENCE_LABELS), 'confidence': PRESENCE_CONFIDENCE}
     if _is_same_place(subject):
-        policy['correlation'] = SAME_PLACE_CORRELATION
         if 0 < observers < robots:
             policy['quorum'] = str(observers // 2 + 1)
     elif _word(subject, 'level') != 'agreed':

@@ -163,15 +163,14 @@ def _model(new: NewSwarm) -> list[str]:
         return [
             '# To decide with a classifier:',
             '#inference:',
-            f'#  - {{subject: sign, model: sign.onnx, topic: {DEFAULT_TOPIC}, blind_camera: drop}}',
+            f'#  - {{subject: sign, model: sign.onnx, topic: {DEFAULT_TOPIC}}}',
             '#subjects:',
-            '#  sign: {labels: [stop, go], correlation: 0.9}',
+            '#  sign: {labels: [stop, go]}',
         ]
     inference = [
         'inference:',
         _line(f'  - model: {_scalar(new.model)}', 'relative to this file, or absolute'),
         _line(f'    topic: {_scalar(new.topic)}', 'images, in the namespace of each robot'),
-        _line('    blind_camera: drop', 'a covered, dark or frozen camera gives no evidence'),
     ]
     labels = _line(f'    labels: {_list(new.labels)}', "in the order of the model's outputs")
     if new.labels_file:
@@ -192,12 +191,6 @@ def _model(new: NewSwarm) -> list[str]:
         'subjects:',
         f'  {_scalar(new.subject)}:',
         *answers,
-        _line('    confidence: 0.9', 'required confidence of the fused result'),
-        _line('    correlation: 0.9', 'robots with the same model share their mistakes'),
-        _line('    quorum: majority', 'number of robots that must contribute evidence'),
-        _line('    revise: on_change', 'decide again when they see something else'),
-        _line('    evidence_age_max: 3.0', 's; enough for a model that takes up to 1.3 s'),
-        _line('    expires_after: 5.0', 's; UNDECIDED if no evidence supports it for so long'),
     ]
 
 

@@ -42,9 +42,7 @@ subjects:
     numbers: [x, y]
     tolerance: 0.3
     fusion: median
-    level: committed
-    quorum: majority
-    revise: on_change
+    correlation: 0    # each simulated sensor has its own noise
     evidence_age_max: 1 s
     expires_after: 2 s
 """

@@ -82,8 +82,7 @@ subjects:
     level: committed
     # One robot that is sure is enough; else others are to look, too.
     quorum: 1
-    confidence: 0.9
-    correlation: 0.9
+    revise: never
     settle: 3.0
     deadline: 40.0
     evidence_age_max: 0

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from functools import partial
 import math
+from typing import Any
 
-from swarm_consensus.core.decisions.settings import SUBJECT_PARAMETERS, serving
-from swarm_consensus.core.settings.draft import EntryDraft, SwarmDraft, text, value_of
+from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.decisions.settings import SubjectSettings, serving
+from swarm_consensus.core.settings.draft import EntryDraft, SwarmDraft, plain_values, text, value_of
 from swarm_consensus.core.settings.problems import Problem
 from swarm_consensus.core.settings.schema import NodeList
 from swarm_consensus.core.settings.value_check import format_number
@@ -16,9 +18,15 @@ from swarm_consensus.features.agents.judge.endpoint_settings import (
     request_fields,
     variable_problem,
 )
-from swarm_consensus.features.agents.judge.settings import JUDGE_PARAMETERS
+from swarm_consensus.features.agents.judge.settings import JUDGE_PARAMETERS, AgentNodeSettings
 from swarm_consensus.features.agents.manifest import AGENT_NODE
 from swarm_consensus.inference.checks import INFERENCE, beliefs_have_subjects, subject_labels
+
+
+def _periods_s(given: Mapping[str, Any]) -> dict[str, float]:
+    settings = AgentNodeSettings.from_values(given)
+    return {settings.subject: settings.period}
+
 
 JUDGE = NodeList(
     'judges',
@@ -27,6 +35,7 @@ JUDGE = NodeList(
     {'robot': 'robots', 'labels': 'subjects.<name>.labels'},
     AGENT_NODE,
     derived=subject_labels,
+    belief_periods_s=_periods_s,
     rank=20,
 )
 
@@ -80,9 +89,10 @@ def _answers_last(draft: SwarmDraft) -> Iterator[Problem]:
 
 def _age_limit(subject: EntryDraft) -> tuple[str, float]:
     """Return the setting that expires a subject's evidence, and its value in s (0 for never)."""
+    policy = SubjectSettings.from_values(plain_values(subject.settings))
     limits = [
-        (name, value_of(subject.settings, SUBJECT_PARAMETERS, name))
-        for name in ('evidence_age_max', 'expires_after')
+        ('evidence_age_max', policy.evidence_age_max_ns / SECOND),
+        ('expires_after', policy.expires_after_ns / SECOND),
     ]
     return min(limits, key=lambda limit: limit[1] or math.inf)
 

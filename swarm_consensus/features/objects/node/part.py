@@ -168,7 +168,6 @@ class ObjectPart(NodePart):
         policy = Policies(config.policies).find(values['objects_subject'])
         self._correlation = 0.0 if policy is None else policy.correlation
         if policy is not None:
-            context.on_model(policy.name)
             context.status_observers.append(lambda *_: self._read_correlation(context, policy.name))
         self._mapper = ObjectMapper(
             MapSettings(config.robot, config.robots, sight=Visibility(values['tracks_detected'])),
