@@ -7,9 +7,20 @@ from pathlib import Path
 
 from swarm_consensus.core.base.node_spec import NodeSpec
 from swarm_consensus.core.graph.name import CONSENSUS_NODE
+from swarm_consensus.core.node.consensus_settings import folder_from
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.storage.errors import StorageError
-from swarm_consensus.core.storage.folder import default_folder, holder_of, robot_folder
+from swarm_consensus.core.storage.folder import holder_of, simulation_folder
+
+
+def process_of(swarm: str, robot: str, storage_folder: str) -> int:
+    """Return the pid of a robot's consensus_node on this machine, real or simulated; 0 if none."""
+    try:
+        folder = folder_from({'swarm': swarm, 'robot': robot, 'storage_folder': storage_folder})
+    except StorageError:
+        # A user without a home directory runs no robot there; a node reports that itself.
+        return 0
+    return holder_of(folder) or holder_of(simulation_folder(folder))
 
 
 def already_running(swarm: Swarm, specs: Iterable[NodeSpec]) -> str:
@@ -18,16 +29,7 @@ def already_running(swarm: Swarm, specs: Iterable[NodeSpec]) -> str:
     for spec in specs:
         if spec.executable == CONSENSUS_NODE:
             base = str(spec.parameters.get('storage_folder', ''))
-            try:
-                folder = (
-                    robot_folder(Path(base).expanduser(), swarm.name, spec.robot)
-                    if base
-                    else default_folder(swarm.name, spec.robot)
-                )
-            except StorageError:
-                # The node itself will report the error and the setting at fault.
-                continue
-            if process := holder_of(folder):
+            if process := process_of(swarm.name, spec.robot, base):
                 running[spec.robot] = process
     if not running:
         return ''

@@ -6,13 +6,11 @@ import argparse
 import sys
 from typing import Any
 
+from swarm_consensus.cli._support.running import process_of
 from swarm_consensus.cli._support.swarm_file import run_with_file
 from swarm_consensus.core.cli.asking import ask
 from swarm_consensus.core.cli.printing import escaped
-from swarm_consensus.core.node.consensus_settings import folder_from
 from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.core.storage.errors import StorageError
-from swarm_consensus.core.storage.folder import holder_of
 from swarm_consensus.features.tuning.differences import policy_findings
 
 TIMEOUT_S = 5.0
@@ -21,12 +19,8 @@ TIMEOUT_S = 5.0
 def robot_running_here(swarm: Swarm) -> str | None:
     """Return a robot of the swarm that runs on this machine, without using the network."""
     for robot in swarm.robots:
-        values = {'swarm': swarm.name, 'robot': robot.name, 'storage_folder': swarm.storage_folder}
-        try:
-            if holder_of(folder_from(values)):
-                return robot.name
-        except StorageError:
-            return None  # a user without a home directory runs no robot there
+        if process_of(swarm.name, robot.name, swarm.storage_folder):
+            return robot.name
     return None
 
 

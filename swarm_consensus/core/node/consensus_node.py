@@ -41,7 +41,7 @@ from swarm_consensus.core.node.node_link import NodeLink
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.node.recording import record_folder_from, recorded, settings_of
 from swarm_consensus.core.node.runtime_requests import RuntimeRequests
-from swarm_consensus.core.node.simulation_link import SimulationLink
+from swarm_consensus.core.node.simulation_link import SimulationLink, uses_sim_time
 from swarm_consensus.core.node.status_topics import StatusTopics
 from swarm_consensus.core.node.subject_services import SubjectServices
 from swarm_consensus.core.node.topic_taps import TopicTaps
@@ -225,7 +225,7 @@ class ConsensusNode(ManagedNode):
         assert config is not None and self._link is not None
         assert simulation is not None and self._name_conflicts is not None
         try:
-            folder = folder_from(self._settings.values)
+            folder = folder_from(self._settings.values, is_simulated=uses_sim_time(self))
             on_damage = on_damage_from(self._settings.values)
         except (ValueError, StorageError) as error:
             raise StartError(str(error), lasting=True) from None

@@ -27,7 +27,7 @@ from swarm_consensus.core.runtime_types.events import Tuned
 from swarm_consensus.core.runtime_types.profile import Profile
 from swarm_consensus.core.settings.consensus import ConsensusSettings, feature_groups
 from swarm_consensus.core.settings.swarm_paths import expanded
-from swarm_consensus.core.storage.folder import default_folder, robot_folder
+from swarm_consensus.core.storage.folder import default_folder, robot_folder, simulation_folder
 from swarm_consensus.core.storage.recovery import OnDamage
 from swarm_consensus.core.transport.hashes import labels_hash, numbers_hash
 from swarm_consensus.core.transport.member_parameters import MemberSettings, RoleSettings
@@ -166,17 +166,18 @@ def _check_rule(place: str, rule: str, level: Level) -> None:
             raise ValueError(f'{place} {error}') from None
 
 
-def folder_from(values: Mapping[str, Any]) -> Path:
+def folder_from(values: Mapping[str, Any], *, is_simulated: bool = False) -> Path:
     """
     Return the directory of the robot's log.
 
+    :param is_simulated: whether the node has `use_sim_time`. Simulated tasks, stops and decisions
+        must not reach the real robot.
     :raises ValueError: the robot or swarm name is not a valid directory name.
     :raises StorageError: the user has no home directory.
     """
     swarm, robot, base = (str(values[key]) for key in ('swarm', 'robot', 'storage_folder'))
-    if not base:
-        return default_folder(swarm, robot)
-    return robot_folder(expanded(base), swarm, robot)
+    folder = robot_folder(expanded(base), swarm, robot) if base else default_folder(swarm, robot)
+    return simulation_folder(folder) if is_simulated else folder
 
 
 def keys_from(values: Mapping[str, Any]) -> Keys | None:

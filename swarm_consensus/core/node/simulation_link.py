@@ -21,6 +21,11 @@ if TYPE_CHECKING:
 PATIENCE_S = 5.0
 
 
+def uses_sim_time(node: LifecycleNode) -> bool:
+    """Return whether a node takes its time from /clock."""
+    return bool(node.get_parameter('use_sim_time').value)
+
+
 class SimulationLink:
     """
     Provides the runtime's clock, simulated or real; executor thread only.
@@ -50,7 +55,7 @@ class SimulationLink:
         clock: Clock = MonotonicClock()
         inbox = frames
         ros_clock = self._node.get_clock()
-        if self._node.get_parameter('use_sim_time').value:
+        if uses_sim_time(self._node):
             from swarm_consensus.core.ros.simulated_time import SimulatedClock, SimulatedInbox
 
             clock = SimulatedClock(ros_clock)

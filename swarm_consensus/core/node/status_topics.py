@@ -24,6 +24,7 @@ from swarm_consensus.core.node.consensus_diagnostics import (
 )
 from swarm_consensus.core.node.consensus_settings import folder_from
 from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.node.simulation_link import uses_sim_time
 from swarm_consensus.core.patches.findings import patch_findings
 from swarm_consensus.core.processes.middleware import link_names_interface, names_interface
 from swarm_consensus.core.ros import convert
@@ -80,8 +81,9 @@ class StatusTopics(NodePart):
     def begin(self, driver: Driver) -> None:
         """Watch the disk and the addresses of this host."""
         super().begin(driver)
+        folder = folder_from(self._values, is_simulated=uses_sim_time(self._node))
         self._machine: MachineMonitor = MachineMonitor(
-            folder_from(self._values), self._writes, PowerSavingWatch().current
+            folder, self._writes, PowerSavingWatch().current
         )
         if self._watches_addresses:
             self._address_watch = self._node.watch_addresses(

@@ -20,6 +20,8 @@ from swarm_consensus.core.storage.errors import StorageError, StorageFull, Stora
 
 _NAME = re.compile(r'[A-Za-z0-9][A-Za-z0-9_.-]{0,99}')
 LOCK_FILE = 'lock'
+# No swarm can have this name.
+_SIMULATIONS = '_simulation'
 
 
 def is_valid_name(name: str) -> bool:
@@ -69,6 +71,11 @@ def robot_folder(base: Path, swarm: str, robot: str) -> Path:
     :raises ValueError: a name is not valid as a directory name.
     """
     return base / validate_name('swarm', swarm) / validate_name('robot', robot)
+
+
+def simulation_folder(folder: Path) -> Path:
+    """Return the directory that a robot uses in simulated time, given its real one."""
+    return folder.parents[1] / _SIMULATIONS / folder.parent.name / folder.name
 
 
 def make_folder(folder: Path) -> None:

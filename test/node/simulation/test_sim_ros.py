@@ -80,6 +80,7 @@ def test_simulated_robots_decide_and_shut_down_cleanly(
     # The interrupt stops seven processes.
     assert process.interrupt() == 0
     assert 'all ended' in process.output
+    assert [each.name for each in (swarm_file.parent / 'state').iterdir()] == ['_simulation']
 
 
 @pytest.mark.parametrize(

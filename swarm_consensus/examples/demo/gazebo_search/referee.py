@@ -25,7 +25,7 @@ from sensor_msgs.msg import Image
 from swarm_consensus.client import AsyncioSwarmClient, MapObject, SwarmClient
 from swarm_consensus.core.ros.context import make_executor
 from swarm_consensus.core.ros.executor import spin
-from swarm_consensus.core.storage.folder import holder_of, robot_folder
+from swarm_consensus.core.storage.folder import holder_of, robot_folder, simulation_folder
 from swarm_consensus.examples.demo.gazebo_search import scoring
 from swarm_consensus.examples.demo.gazebo_search.animation import Animation
 from swarm_consensus.examples.demo.gazebo_search.plan import RESULT_FILE, STORAGE
@@ -106,9 +106,11 @@ class Referee:
 
     async def _kill_leader(self, swarm: AsyncioSwarmClient) -> None:
         leader = (await swarm.status()).leader
+        if not leader:
+            return
         # The lock file in this run's own storage contains the process ID.
-        storage = self._directory / STORAGE
-        if leader and (process := holder_of(robot_folder(storage, self._swarm, leader))):
+        folder = robot_folder(self._directory / STORAGE, self._swarm, leader)
+        if process := holder_of(simulation_folder(folder)):
             print(f'half-way: killing the consensus_node of the leader, {leader}')
             os.kill(process, signal.SIGKILL)
             self._killed = leader
