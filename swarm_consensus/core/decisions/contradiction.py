@@ -12,7 +12,7 @@ guess that is never DECIDED. All operations here give the same bits on every pro
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 import math
 
 import numpy as np
@@ -91,7 +91,9 @@ def unless_rejected(
         sums += weight * row
     guess = int(sums.argmax())
     mean = float(sums[guess]) / math.fsum(weights)
-    return BestLabel(guess, mean, _describe_disagreement(probabilities, robots, labels))
+    favourites = [labels[index] for index in probabilities.argmax(axis=1)]
+    statements = describe_favourites(dict(zip(robots, favourites, strict=True)))
+    return BestLabel(guess, mean, f'{DISAGREE}: {statements}')
 
 
 def unless_rejected_by_sums(
@@ -112,17 +114,16 @@ def unless_rejected_by_sums(
     return BestLabel(ranked[0], float(means[ranked[0]]), f'{DISAGREE}: on average, {shares}')
 
 
-def _describe_disagreement(
-    probabilities: Floats, robots: Sequence[str], labels: Sequence[str]
-) -> str:
+def describe_favourites(favourites: Mapping[str, str]) -> str:
+    """Describe who says what, given the best label of each robot."""
     by_label: dict[str, list[str]] = {}
-    for robot, favourite in zip(robots, probabilities.argmax(axis=1), strict=True):
-        by_label.setdefault(labels[favourite], []).append(robot)
+    for robot, label in favourites.items():
+        by_label.setdefault(label, []).append(robot)
     ranked = sorted(by_label, key=lambda label: -len(by_label[label]))
     parts = [_statement(by_label[label], label) for label in ranked[:NAMED_MAX]]
     if unnamed := sum(len(by_label[label]) for label in ranked[NAMED_MAX:]):
         parts.append(f'{unnamed} more with other labels')
-    return f'{DISAGREE}: {"; ".join(parts)}'
+    return '; '.join(parts)
 
 
 def _statement(robots: list[str], label: str) -> str:

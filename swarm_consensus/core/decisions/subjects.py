@@ -438,6 +438,16 @@ class Subjects:
         rows = [belief.evidence.log_likelihood for belief in self.beliefs(subject, now_ns).values()]
         return any(row[index] == max(row) for row in rows)
 
+    def favourite_labels(self, subject: str, now_ns: int) -> dict[str, str]:
+        """Return the best label of each robot that prefers one; {} for a subject of numbers."""
+        favourites = {}
+        for robot, belief in self.beliefs(subject, now_ns).items():
+            row = belief.evidence.log_likelihood
+            labels = self._open[subject].policy.labels
+            if labels and max(row) > min(row):
+                favourites[robot] = labels[row.index(max(row))]
+        return favourites
+
     def evidence_overview(self, subject: str, now_ns: int) -> RoundView:
         """Return the contributors, best label and confidence; they are empty without evidence."""
         opened = self._open.get(subject)

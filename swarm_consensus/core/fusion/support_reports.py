@@ -1,8 +1,8 @@
 """
 The leader's reports to the learners of a large swarm, which hold no tables (evidence_receivers.py).
 
-A learner needs the support of each committed decision, to tell its age and let it expire. It also
-needs the reduced pool, to tell whether its own beliefs matter.
+A learner needs the support of each committed decision, to tell its age and let it expire, and the
+objection to it, to withdraw it. It also needs the reduced pool, to tell whether its beliefs matter.
 """
 
 from __future__ import annotations
@@ -19,8 +19,14 @@ from swarm_consensus.core.fusion.own_beliefs import RENEWAL_NS_MIN, RENEWALS_PER
 from swarm_consensus.core.fusion.pace import EvidencePace
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.subjects.objections import Objection
 from swarm_consensus.core.subjects.support import Support
-from swarm_consensus.core.subjects.support_report import ReportedSupport, SupportReport
+from swarm_consensus.core.subjects.support_report import (
+    REASON_CHARACTERS_MAX,
+    ReportedObjection,
+    ReportedSupport,
+    SupportReport,
+)
 
 # Factor on the time between reports in a crowded swarm (overlay.py).
 CROWDED_STRETCH = 2
@@ -33,6 +39,7 @@ class _Reported:
     sent_ns: int
     firm_label: str
     contest: Contest | None
+    objection_due_ns: int | None
 
 
 class SupportReports:
@@ -42,6 +49,7 @@ class SupportReports:
         self._core = core
         self._pace = pace
         self._coordinator = core.coordinator
+        self._objections = core.coordinator.support.objections
         self._reported: dict[str, _Reported] = {}
         self._timers = SubjectTimers()
         # The leader's contest of each subject that is open here.
@@ -65,6 +73,8 @@ class SupportReports:
             born_ns = now_ns - told.age_us * 1000
             support = Support(told.label, told.is_firm, told.confidence, born_ns)
             coordinator.support.record(report.subject, support)
+        objection = _as_objection(report.objection, now_ns)
+        coordinator.support.objections.adopt(report.subject, objection, now_ns)
         if report.contest is not None and report.subject in coordinator.subjects.open:
             self._contests[report.subject] = report.contest
             self._core.touched.add(report.subject)
@@ -123,7 +133,8 @@ class SupportReports:
                 continue
             contest = self._coordinator.subjects.leading_labels_fusion(subject, now_ns)
             told = tuple(_as_reported(support, now_ns) for support in supports)
-            report = SupportReport(subject, policy.labels_hash, told, contest)
+            objection = _as_reported_objection(self._objections.get(subject), now_ns)
+            report = SupportReport(subject, policy.labels_hash, told, contest, objection)
             size_bytes = len(MESSAGES.encode(report))
             if is_crowded and sent_bytes and sent_bytes + size_bytes > PAYLOAD_BYTES:
                 for waiting in subjects[place:]:
@@ -149,7 +160,10 @@ class SupportReports:
         if _is_new_answer(self._newest_confident_label(subject), reported, policy):
             return now_ns
         contest = self._coordinator.subjects.leading_labels_fusion(subject, now_ns)
-        if reported is not None and _has_moved(contest, reported.contest, policy):
+        if reported is not None and (
+            _has_moved(contest, reported.contest, policy)
+            or reported.objection_due_ns != self._objection_due_ns(subject)
+        ):
             return min(routine_ns, reported.sent_ns + stretch * self._core.config.belief_resend_ns)
         return routine_ns
 
@@ -160,7 +174,9 @@ class SupportReports:
         core = self._core
         before = self._reported.get(subject)
         firm_label = self._newest_confident_label(subject)
-        self._reported[subject] = _Reported(now_ns, firm_label, contest)
+        self._reported[subject] = _Reported(
+            now_ns, firm_label, contest, self._objection_due_ns(subject)
+        )
         life_ns = newest.born_ns + policy.expires_after_ns - now_ns
         if policy.expires_after_ns and life_ns > 0:
             # A lost report would make the decision expire on that learner, so it is repeated.
@@ -168,6 +184,10 @@ class SupportReports:
             if before is None or _is_new_answer(firm_label, before, policy):
                 delay_ns = min(delay_ns, core.config.belief_resend_ns)
             self._timers.set(subject, now_ns + delay_ns)
+
+    def _objection_due_ns(self, subject: str) -> int | None:
+        objection = self._objections.get(subject)
+        return None if objection is None else objection.due_ns
 
     def _newest_confident_label(self, subject: str) -> str:
         supports = reversed(self._coordinator.support.recent_supports(subject))
@@ -181,6 +201,19 @@ class SupportReports:
 def _as_reported(support: Support, now_ns: int) -> ReportedSupport:
     age_us = max(0, -(-(now_ns - support.born_ns) // 1000))
     return ReportedSupport(support.label, support.is_firm, min(support.confidence, 1.0), age_us)
+
+
+def _as_reported_objection(objection: Objection | None, now_ns: int) -> ReportedObjection | None:
+    if objection is None:
+        return None
+    delay_us = max(0, objection.due_ns - now_ns) // 1000
+    return ReportedObjection(objection.choice, delay_us, objection.reason[:REASON_CHARACTERS_MAX])
+
+
+def _as_objection(told: ReportedObjection | None, now_ns: int) -> Objection | None:
+    if told is None:
+        return None
+    return Objection(told.choice, now_ns + told.delay_us * 1000, told.reason)
 
 
 def _is_new_answer(firm_label: str, reported: _Reported | None, policy: Policy) -> bool:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.subjects import Subjects
-from swarm_consensus.core.decisions.types import Decision, Status, Verdict
+from swarm_consensus.core.decisions.types import Decision, Gossip, Status, Verdict
 from swarm_consensus.core.subjects.approval import replaces_decision
 from swarm_consensus.core.subjects.support import Support
 
@@ -25,13 +25,25 @@ def is_challenged(
 def may_be_transient(
     subjects: Subjects, current: Decision, verdict: Verdict | None, policy: Policy, now_ns: int
 ) -> bool:
+    """Return whether a change must wait for the deadline, because no robot favours its label."""
+    if verdict is None or subjects.is_past_deadline(current.subject, policy, now_ns):
+        return False
+    return is_unfavoured_change(subjects, current, verdict, policy, now_ns)
+
+
+def is_unfavoured_change(
+    subjects: Subjects, current: Decision, verdict: Verdict, policy: Policy, now_ns: int
+) -> bool:
     """
-    Return whether a change must wait for the deadline, because no robot favours its label.
+    Return whether a verdict has a new label that is no robot's best.
 
     While a scene changes, beliefs of the old and the new one can fuse to a third label.
     """
-    subject = current.subject
-    if verdict is None or policy.numbers or subjects.is_past_deadline(subject, policy, now_ns):
+    # Sums do not tell what single robots believe.
+    if (
+        policy.numbers
+        or policy.gossip is Gossip.AVERAGING
+        or verdict.choice in ('', current.choice)
+    ):
         return False
-    is_change = verdict.choice not in ('', current.choice)
-    return is_change and not subjects.is_best_label_of_any_robot(subject, verdict.choice, now_ns)
+    return not subjects.is_best_label_of_any_robot(current.subject, verdict.choice, now_ns)

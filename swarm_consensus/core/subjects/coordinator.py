@@ -4,7 +4,8 @@ Turns evidence into answers. The entry points, in the order in which a belief me
 1. `add_evidence` puts a belief of any robot into the table of its subject (called by core/fusion/).
 2. `evaluate` judges tables (called by core/loop/subject_requests.py), which gives a *verdict*.
    Except at FUSED, a table that agrees with the decision in force only renews its support
-   (challenges.py, support.py). The level decides what becomes of a verdict:
+   (challenges.py, support.py). One that misses the policy for it withdraws the answer
+   (objections.py). The level decides what becomes of a verdict:
 
    - FUSED: it is the answer, if it also meets the policies of a majority of voters (approval.py).
    - COMMITTED: after the same check it becomes a command (attempts.py), which the caller proposes.
@@ -47,8 +48,13 @@ from swarm_consensus.core.subjects.agreed_hooks import AgreedHooks
 from swarm_consensus.core.subjects.approval import approved_verdict
 from swarm_consensus.core.subjects.attempts import CommitAttempts
 from swarm_consensus.core.subjects.belief_health import BeliefHealth
-from swarm_consensus.core.subjects.challenges import is_challenged, may_be_transient
+from swarm_consensus.core.subjects.challenges import (
+    is_challenged,
+    is_unfavoured_change,
+    may_be_transient,
+)
 from swarm_consensus.core.subjects.fused_answers import FusedAnswers
+from swarm_consensus.core.subjects.objections import assess
 from swarm_consensus.core.subjects.reasons import (
     describe_table,
     low_confidence_reason,
@@ -199,6 +205,7 @@ class DecisionCoordinator:
         now_ns = evaluation.now_ns
         policy = self.policies.find(subject)
         assert policy is not None
+        self._update_objection(subject, policy, now_ns)
         # A fused answer follows each verdict, so it need not be challenged first.
         current = None if policy.level is Level.FUSED else self.decision_in_force(subject)
         is_settled = self.subjects.has_settled_quorum(subject, now_ns, evaluation.alive)
@@ -239,6 +246,19 @@ class DecisionCoordinator:
 
     def _lacks_evidence(self, level: Level) -> bool:
         return self.has_partial_evidence and level is Level.COMMITTED
+
+    def _update_objection(self, subject: str, policy: Policy, now_ns: int) -> None:
+        """Hold the table against the DECIDED answer of a subject that follows its sensors."""
+        current = self.decision_in_force(subject)
+        if current is None or not policy.is_revisable or self._lacks_evidence(policy.level):
+            return
+        objections = self.support.objections
+        # A fused answer that has fallen to LOW_CONFIDENCE keeps its objection, to delay its return.
+        is_claimed = current.status is Status.DECIDED or objections.against(subject, current.choice)
+        if not is_claimed or is_proposed(current):
+            objections.remove(subject)
+        elif table := assess(self.subjects, subject, current.choice, policy, now_ns):
+            objections.update(subject, current.choice, table, policy.deadline_ns, now_ns)
 
     def _record_support(self, subject: str, policy: Policy, now_ns: int) -> Support | None:
         """Record and return what the evidence of a quorum says; None without a quorum."""
@@ -321,6 +341,8 @@ class DecisionCoordinator:
         self, subject: str, verdict: Verdict, policy: Policy, now_ns: int
     ) -> Decision | None:
         self.subjects.mark_evictable(subject)
+        if self._is_fused_change_early(subject, verdict, policy, now_ns):
+            return None
         if self._fused.is_unchanged(subject, verdict, policy):
             return None
         has_same_basis = self._fused.has_same_basis(subject, verdict)
@@ -336,6 +358,29 @@ class DecisionCoordinator:
             votes = self._evidence_of(subject, verdict.voters or (self._config.robot,), now_ns)
             self._report_evidence(decision, votes, exact=True)
         return self.support.prepare_publication(decision, now_ns)
+
+    def _is_fused_change_early(
+        self, subject: str, verdict: Verdict, policy: Policy, now_ns: int
+    ) -> bool:
+        """Return whether a verdict must wait: it may be a mix of two scenes, or only noise."""
+        current = self._fused.get(subject)
+        if current is None or policy.numbers:
+            return False
+        is_mix = is_unfavoured_change(self.subjects, current, verdict, policy, now_ns)
+        if self._fused.waits_for_deadline(subject, is_mix, policy.deadline_ns, now_ns):
+            return True
+        objections = self.support.objections
+        objection = objections.against(subject, verdict.choice)
+        if objection is None:
+            return False
+        if verdict.status is Status.DECIDED:
+            return True
+        is_held = not self.support.with_age_or_expired(current, now_ns).expired
+        is_firm = is_held and current.status is Status.DECIDED
+        if is_firm and verdict.status is Status.LOW_CONFIDENCE and objections.is_marginal(subject):
+            return True
+        objections.make_due(subject, now_ns)
+        return False
 
     def _propose_if_due(self, subject: str, verdict: Verdict, evaluation: _Evaluation) -> None:
         now_ns = evaluation.now_ns
@@ -377,6 +422,7 @@ class DecisionCoordinator:
         policy = self.policies.find(subject)
         if policy is None or not policy.takes_evidence:
             return decision
+        self.support.objections.remove(subject)
         if is_proposed(decision):
             # Only what the sensors see after a proposal may overrule it.
             self.subjects.close(subject, barred_ns=now_ns)

@@ -20,6 +20,8 @@ class FusedAnswers:
         self._robot = robot
         # Ordered from least to most recently judged.
         self._answers: OrderedDict[str, Decision] = OrderedDict()
+        # Since when the verdicts on a subject have had a label that no robot favours.
+        self._unfavoured_ns: dict[str, int] = {}
 
     def get(self, subject: str) -> Decision | None:
         """Return the answer on a subject."""
@@ -28,6 +30,16 @@ class FusedAnswers:
     def forget(self, subject: str) -> None:
         """Drop the answer on a subject."""
         self._answers.pop(subject, None)
+        self._unfavoured_ns.pop(subject, None)
+
+    def waits_for_deadline(
+        self, subject: str, is_unfavoured: bool, deadline_ns: int, now_ns: int
+    ) -> bool:
+        """Return whether the verdicts have had an unfavoured label for less than a deadline."""
+        if not is_unfavoured:
+            self._unfavoured_ns.pop(subject, None)
+            return False
+        return now_ns - self._unfavoured_ns.setdefault(subject, now_ns) < deadline_ns
 
     def has_same_basis(self, subject: str, verdict: Verdict) -> bool:
         """Return whether a verdict has the label, status and robots of the answer."""
@@ -54,7 +66,7 @@ class FusedAnswers:
         """Make a verdict the next revision of the answer."""
         before = self._answers.pop(subject, None)
         if len(self._answers) >= ANSWERS_MAX:
-            self._answers.popitem(last=False)
+            self.forget(next(iter(self._answers)))
         self._answers[subject] = Decision(
             subject=subject,
             revision=1 if before is None else before.revision + 1,

@@ -2,9 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+
 from swarm_consensus.core.base.confidence import format_confidence
+from swarm_consensus.core.decisions.contradiction import DISAGREE, describe_favourites
 from swarm_consensus.core.decisions.estimates import parse_estimates
+from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.subjects import Subjects
+from swarm_consensus.core.decisions.table import Fused
 from swarm_consensus.core.decisions.types import Decision, Status, Verdict
 from swarm_consensus.core.subjects.belief_health import BeliefHealth, describe_evidence_count
 
@@ -38,6 +43,27 @@ def describe_table(subjects: Subjects, health: BeliefHealth, subject: str, now_n
     text = evidence + _describe_lead(view.leading, view.confidence) + missing
     fused = subjects.quorum_fusion(subject, now_ns)
     return f'{text}; {fused.disagreement}' if fused and fused.disagreement else text
+
+
+def objection_reason(
+    choice: str, fused: Fused | None, favourites: Mapping[str, str], policy: Policy
+) -> str:
+    """
+    Describe a table that no longer meets the policy for an answer.
+
+    :param favourites: the best label of each robot.
+    """
+    parts = []
+    if fused is not None and fused.disagreement:
+        parts.append(fused.disagreement)
+    elif len(set(favourites.values())) > 1:
+        parts.append(f'{DISAGREE}: {describe_favourites(favourites)}')
+    elif favourites and choice not in favourites.values():
+        parts.append(describe_favourites(favourites))
+    if fused is not None:
+        lead = _describe_lead(fused.choice(policy), fused.confidence)
+        parts.append(f'with {describe_evidence_count(fused.robots)}{lead}')
+    return '; '.join(parts)
 
 
 def _describe_lead(label: str, confidence: float) -> str:

@@ -1,5 +1,5 @@
 """
-When evidence last supported each decision, and the expiry of decisions without support.
+When evidence last supported each decision, and the end of answers that have lost their support.
 
 `DecisionCoordinator` calls `record` when it has judged a table, `prepare_publication` for a new
 decision, and `with_age_or_expired` for a read. The loop publishes the results of `take_changes`.
@@ -8,6 +8,9 @@ Evidence supports a decision if it has a quorum and the same best label. For the
 must also be *firm*: it reaches the policy's confidence, the robots do not reject the label, and any
 requested robustness holds. Support is as old as the oldest belief in that evidence. Numbers have
 support within their tolerance, and a read widens their intervals to include it.
+
+An answer *expires* if its evidence is missing, and is *withdrawn* if fresh evidence is against it
+(objections.py). Both give subscribers the same kind of message.
 
 All this is local to a robot and its boot. So a robot that is cut off lets a decision expire without
 the log, and after a restart a decision that can expire has expired until evidence supports it.
@@ -26,6 +29,7 @@ from swarm_consensus.core.decisions.policy import Policies
 from swarm_consensus.core.decisions.timers import SubjectTimers
 from swarm_consensus.core.decisions.types import Decision, Status, is_proposed, no_answer
 from swarm_consensus.core.subjects.belief_health import seconds
+from swarm_consensus.core.subjects.objections import Objection, Objections
 
 # Number of subjects whose support is remembered. The age of the others' is unknown.
 SUBJECTS_MAX = 20_000
@@ -70,6 +74,7 @@ class DecisionSupport:
     :param grace_ns: how long a new decision waits for its evidence, which the log may overtake.
     :param decision: returns the decision in force on a subject, whether or not it has expired.
     :param describe: describes the present evidence on a subject, given the time.
+    :ivar objections: the evidence against the decisions.
     """
 
     def __init__(
@@ -90,6 +95,9 @@ class DecisionSupport:
         self._timers = SubjectTimers()
         self._renewed: dict[str, None] = {}
         self._forgotten: list[Decision] = []
+        self.objections = Objections()
+        # The subjects without `expires_after` whose last message was a withdrawal.
+        self._withdrawn: set[str] = set()
 
     def record(self, subject: str, support: Support) -> None:
         """Record the result of the evidence on a subject."""
@@ -126,15 +134,18 @@ class DecisionSupport:
             return decision
         support = self._support_of(decision)
         age_s = -1.0 if support is None else max(0, now_ns - support.born_ns) * 1e-9
+        objection = self._objection_to(decision)
+        if objection is not None and objection.due_ns <= now_ns:
+            reason = f"'{decision.choice}' is withdrawn: {objection.reason}"
+            return _withdrawn(decision, reason, age_s)
         lifetime_ns = self._lifetime_ns(decision)
         if lifetime_ns and (support is None or now_ns - support.born_ns > lifetime_ns):
             return _withdrawn(decision, self._expiry_reason(decision, support, now_ns), age_s)
         policy = self._policies.find(decision.subject)
         if support is None or policy is None:
             return replace(decision, oldest_age_s=age_s)
-        if support.disagreement and decision.status is Status.LOW_CONFIDENCE:
-            # The log stores no reason.
-            decision = replace(decision, reason=support.disagreement)
+        if decision.status is Status.LOW_CONFIDENCE:
+            decision = replace(decision, reason=self._guess_reason(decision, support))
         if policy.numbers:
             choice = widened(policy.numbers, decision.choice, support.label)
             return replace(decision, choice=choice, oldest_age_s=age_s)
@@ -156,6 +167,23 @@ class DecisionSupport:
             if is_same and (support.is_firm or not needs_firm):
                 return support
         return None
+
+    def _guess_reason(self, guess: Decision, support: Support) -> str:
+        # The log stores no reason.
+        if support.disagreement:
+            return support.disagreement
+        objection = self.objections.against(guess.subject, guess.choice)
+        if objection is None:
+            return guess.reason
+        return '; '.join(filter(None, (objection.reason, guess.reason)))
+
+    def _objection_to(self, decision: Decision) -> Objection | None:
+        objection = self.objections.against(decision.subject, decision.choice)
+        if objection is None or decision.status is not Status.DECIDED:
+            return None
+        # A tuning may have made the decision final.
+        policy = self._policies.find(decision.subject)
+        return objection if policy is not None and policy.is_revisable else None
 
     def _lifetime_ns(self, decision: Decision) -> int:
         """Return the age of its support at which a decision expires; 0 if it never does."""
@@ -181,6 +209,7 @@ class DecisionSupport:
                 until_ns = min(until_ns, before.until_ns)
             self._watch_expiry(_Watched(decision, until_ns, is_published=False))
             return None
+        self._withdrawn.discard(decision.subject)
         if self._lifetime_ns(decision):
             self._watch_published(decision)
         else:
@@ -197,7 +226,8 @@ class DecisionSupport:
 
     def take_changes(self, now_ns: int) -> list[Decision]:
         """Return the answers to publish, because a decision has expired or has support again."""
-        if not (self._watched or self._renewed or self._forgotten):
+        self._renewed.update(self.objections.take_changed())
+        if not (self._renewed or self._forgotten or self._timers.due_ns is not None):
             return []
         subjects = dict.fromkeys([*self._renewed, *self._timers.take_due(now_ns)])
         self._renewed.clear()
@@ -216,14 +246,18 @@ class DecisionSupport:
             reason = f"'{watched.decision.choice}' was forgotten (keep)"
             self._forgotten.append(_withdrawn(watched.decision, reason, age_s))
         self._supports.pop(subject, None)
+        self.objections.remove(subject)
+        self._withdrawn.discard(subject)
         self._unwatch_expiry(subject)
 
     def _check_expiry(self, subject: str, now_ns: int) -> Decision | None:
         watched = self._watched.get(subject)
         decision = self._decision(subject) if watched is None else watched.decision
-        if decision is None or not self._lifetime_ns(decision):
+        if decision is None:
             return None
         answer = self.with_age_or_expired(decision, now_ns)
+        if not self._lifetime_ns(decision):
+            return self._check_withdrawal(decision, answer)
         if answer.expired:
             if watched is None or (not watched.is_published and now_ns < watched.until_ns):
                 return None
@@ -234,10 +268,24 @@ class DecisionSupport:
         self._watch_published(decision)
         return replace(answer, latency_s=0.0) if watched is None else None
 
+    def _check_withdrawal(self, decision: Decision, answer: Decision) -> Decision | None:
+        """Return the answer of a decision without expiry, if it is withdrawn or has returned."""
+        subject = decision.subject
+        was_withdrawn = subject in self._withdrawn
+        if answer.expired:
+            self._withdrawn.add(subject)
+            return None if was_withdrawn else answer
+        self._withdrawn.discard(subject)
+        if (objection := self._objection_to(decision)) is not None:
+            self._timers.set(subject, objection.due_ns)
+        return replace(answer, latency_s=0.0) if was_withdrawn else None
+
     def _watch_published(self, decision: Decision) -> None:
         support = self._support_of(decision)
         assert support is not None
         until_ns = support.born_ns + self._lifetime_ns(decision) + 1
+        if (objection := self._objection_to(decision)) is not None:
+            until_ns = min(until_ns, objection.due_ns)
         self._watch_expiry(_Watched(decision, until_ns, is_published=True))
 
     def _watch_expiry(self, watched: _Watched) -> None:

@@ -9,6 +9,9 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.contest import Contest
 from swarm_consensus.core.subjects.support import SUPPORTS_MAX
 
+# A report should fit into one packet.
+REASON_CHARACTERS_MAX = 512
+
 
 @value
 class ReportedSupport:
@@ -21,15 +24,26 @@ class ReportedSupport:
 
 
 @value
+class ReportedObjection:
+    """An `Objection`, with the time until it is due; 0 if the answer is withdrawn."""
+
+    choice: str
+    delay_us: int
+    reason: Annotated[str, Bounds(length_max=REASON_CHARACTERS_MAX)]
+
+
+@value
 class SupportReport:
     """
     The leader's evidence on one committed subject.
 
     :param supports: the support for the recent labels, the newest last.
     :param contest: the reduced pool; None if the subject is closed, or its rule is no pool.
+    :param objection: None unless the evidence is against the decision.
     """
 
     subject: str
     labels_hash: int
     supports: Annotated[tuple[ReportedSupport, ...], Bounds(length_max=SUPPORTS_MAX)]
     contest: Contest | None
+    objection: ReportedObjection | None = None
