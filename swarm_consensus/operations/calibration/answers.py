@@ -127,7 +127,7 @@ def _by_ballots(policy: Policy, court: FaultModel, team: _Team) -> BestLabel | N
         faults=court.faults,
         lies=court.lies,
         ballots={
-            robot: Ballot(policy.labels_hash, belief).with_contradiction_check()
+            robot: Ballot(policy.labels_hash, belief).with_current_rules()
             for robot, belief in team.items()
         },
         before=None,

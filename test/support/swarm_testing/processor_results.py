@@ -101,7 +101,7 @@ def _outcome(rule: str, rows: Rows, weights: Weights, correlation: float) -> Epo
     settings = SubjectSettings(labels=labels, level='agreed', fusion=rule, correlation=correlation)
     policy = policy_from('sign', settings, len(rows))
     ballots = {
-        f'r{number}': Ballot(policy.labels_hash, row, late=True).with_contradiction_check()
+        f'r{number}': Ballot(policy.labels_hash, row, late=True).with_current_rules()
         for number, row in enumerate(rows)
     }
     return judge(

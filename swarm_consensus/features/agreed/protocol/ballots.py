@@ -16,7 +16,7 @@ from swarm_consensus.core.decisions.types import ANY_REVISION, Decision, Level, 
 
 REASON_CHARACTERS_MAX = 1024
 _REASON = Bounds(length_max=REASON_CHARACTERS_MAX)
-# Stored ballots without a proposal may have this `expected_revision` in place of `is_checked`.
+# In stored ballots without a proposal, this `expected_revision` enables the contradiction check.
 _STORED_CHECK_MARK = -2
 
 
@@ -33,8 +33,9 @@ class Ballot:
     :param expected_revision: revision that the subject must have for the proposal to count, or
         ANY_REVISION.
     :param request_id: ID of the request that made the proposal, or ''.
-    :param is_checked: whether the epoch is to be checked for contradictions. Every ballot is cast
-        with it. Stored ballots may lack it, and their epoch must keep the outcome that it had.
+    :param has_current_rules: whether the epoch is checked for contradictions, and the evidence may
+        replace a guess with `revise: never`. Every ballot is cast with it. Stored ballots may lack
+        it, and their epoch must keep the outcome that it had.
     """
 
     labels_hash: int = 0
@@ -44,7 +45,7 @@ class Ballot:
     value: bytes = b''
     expected_revision: Annotated[int, SIGNED] = ANY_REVISION
     request_id: str = ''
-    is_checked: Annotated[bool, Bounds(omit_zero=True)] = False
+    has_current_rules: Annotated[bool, Bounds(omit_zero=True)] = False
 
     @property
     def has_proposal(self) -> bool:
@@ -53,13 +54,13 @@ class Ballot:
 
     @property
     def enables_contradiction_check(self) -> bool:
-        """Return whether the ballot has `is_checked`, or the stored mark that means the same."""
+        """Return whether the ballot has the current rules, or the stored mark of the check."""
         has_stored_mark = self.expected_revision == _STORED_CHECK_MARK and not self.has_proposal
-        return self.is_checked or has_stored_mark
+        return self.has_current_rules or has_stored_mark
 
-    def with_contradiction_check(self) -> Ballot:
-        """Return the ballot with `is_checked`."""
-        return replace(self, is_checked=True)
+    def with_current_rules(self) -> Ballot:
+        """Return the ballot with `has_current_rules`."""
+        return replace(self, has_current_rules=True)
 
     @property
     def has_content(self) -> bool:

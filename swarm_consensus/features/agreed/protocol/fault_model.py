@@ -17,7 +17,7 @@ class FaultModel:
     :param weights: weight of each robot, taken from swarm.yaml and never from its ballot.
     :param faults: number of robots that may fail.
     :param lies: whether faulty robots may lie; otherwise they only crash.
-    :param checks_contradictions: False only for an epoch of stored ballots without `is_checked`.
+    :param checks_contradictions: False only for an epoch of stored ballots that lack its mark.
         Another robot may have stored its outcome, which must be reproduced byte by byte.
     """
 

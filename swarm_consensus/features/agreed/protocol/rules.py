@@ -128,6 +128,10 @@ def judge(
         )
     ]
     late = sum(ballot.late for ballot in cast.values()) >= fault_model.one_honest
+    has_evidence_votes = any(not vote.has_proposal for vote in votes)
+    if before.revision and has_evidence_votes and not policy.revise:
+        # Only a firm result of evidence replaces a guess.
+        late = False
     tally = _tally_votes(policy, fault_model, votes, late=late, before=before, epoch=epoch)
     if not tally.voters and (refused := sum(map(bool, objections.values()))):
         plus = f'{tally.reason}; the proposals of {refused} more do not count'
@@ -191,7 +195,8 @@ def _valid_vote(
 
 
 def _evidence_counts(policy: Policy, ballot: Ballot, before: EpochOutcome) -> bool:
-    may_become_firm = bool(policy.numbers) and before.decided_status is Status.LOW_CONFIDENCE
+    is_guess = before.decided_status is Status.LOW_CONFIDENCE
+    may_become_firm = is_guess and (bool(policy.numbers) or ballot.has_current_rules)
     is_open = policy.revise or not before.revision or may_become_firm
     return is_open and has_evidence(policy, ballot)
 
@@ -227,20 +232,20 @@ def _tally_votes(
         votes = _of_commonest_length(votes)
     need = fault_model.quorum(policy)
     if len(votes) < need:
-        return _Tally(_too_few_reason(policy, before, len(votes), need))
+        return _Tally(_too_few_reason(policy, before, votes, need))
     if is_entry_point(policy.fusion):
         return _apply_user_rule(policy, fault_model, votes, late=late, before=before, epoch=epoch)
     if policy.numbers:
-        # Without `revise`, only a firm answer replaces a guess.
-        may_guess = late and (policy.revise or not before.revision)
-        return _fuse_measurements(policy, fault_model, votes, may_guess)
+        return _fuse_measurements(policy, fault_model, votes, late)
     if policy.labels:
         return _pool_votes(policy, fault_model, votes, late)
     return _middle_of_numbers(policy, fault_model, votes)
 
 
-def _too_few_reason(policy: Policy, before: EpochOutcome, count: int, need: int) -> str:
-    if policy.labels and before.revision and not policy.revise:
+def _too_few_reason(policy: Policy, before: EpochOutcome, votes: list[_Vote], need: int) -> str:
+    count = len(votes)
+    has_only_proposals = all(vote.has_proposal for vote in votes)
+    if policy.labels and before.revision and not policy.revise and has_only_proposals:
         # Explain that evidence was ignored, or users would suspect the network.
         return (
             f'it is decided and `revise: never`: only proposals count, '

@@ -41,9 +41,6 @@ class OwnBelief:
 
     :ivar tried: number of the latest evidence that an epoch received but did not follow.
     :ivar retry_ns: earliest time to start another epoch for the subject.
-    :ivar met: label whose evidence met the policy in the last epoch, if the rule counts only
-        proposals; '' if there is none.
-    :ivar met_until_ns: time until which `met` is proposed; after that it may be stale.
     :ivar is_challenged: whether the subject's table would replace the decision in force.
     :ivar was_undecided: whether a round has passed its deadline without a first decision.
     """
@@ -51,8 +48,6 @@ class OwnBelief:
     evidence: OwnEvidence
     tried: int = 0
     retry_ns: int = 0
-    met: str = ''
-    met_until_ns: int = 0
     is_challenged: bool = False
     was_undecided: bool = False
 

@@ -155,7 +155,7 @@ class BallotJudge:
         ballots: dict[str, Ballot | None] = {
             belief.robot: Ballot(
                 belief.labels_hash, belief.log_likelihood, late=is_built_in
-            ).with_contradiction_check()
+            ).with_current_rules()
             for belief in beliefs
         }
         easy = replace(policy, confidence=0.0, decide_at_deadline=True)
@@ -173,22 +173,3 @@ class BallotJudge:
             for robot, weight in zip(self._robots, self._weights, strict=True)
             if (ballot := ballots[robot]) is not None and has_evidence(policy, ballot)
         ]
-
-    def label_meeting_policy(
-        self,
-        policy: Policy,
-        ballots: dict[str, Ballot | None],
-        before: EpochOutcome,
-        outcome: EpochOutcome,
-    ) -> str:
-        """
-        Return the label whose uncounted evidence met the policy, or '' if there is none.
-
-        With `revise: never`, the rule counts only proposals once there is an answer, and the rule
-        must stay identical on all robots forever. To replace a LOW_CONFIDENCE answer, the robots
-        therefore propose in the next epoch the label that their evidence supported in this one.
-        """
-        if policy.revise or policy.numbers or outcome.decided_status is not Status.LOW_CONFIDENCE:
-            return ''
-        revised = self.epoch_outcome(replace(policy, revise=True), ballots, before, outcome.epoch)
-        return revised.choice if revised.decided_status is Status.DECIDED else ''

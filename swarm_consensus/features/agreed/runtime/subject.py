@@ -156,12 +156,8 @@ class AgreedSubject:
             outcome
         ):
             return False
-        new = (
-            evidence.number > self.belief.tried
-            or self.is_past_deadline(now_ns)
-            or self._label_meeting_policy(now_ns)
-        )
-        return bool(new) and now_ns >= self.belief.retry_ns
+        is_new = evidence.number > self.belief.tried or self.is_past_deadline(now_ns)
+        return is_new and now_ns >= self.belief.retry_ns
 
     def may_begin_epoch(self, room: int, now_ns: int) -> bool:
         """Return whether the byte budget allows an epoch to start, or the wait has timed out."""
@@ -170,11 +166,6 @@ class AgreedSubject:
             return room >= BEGIN_BYTES
         enough = room >= BEGIN_BYTES + len(proposal.ballot.value)
         return enough or now_ns - max(proposal.due_ns, self.put_ns) >= BEGIN_PATIENCE_NS
-
-    def _label_meeting_policy(self, now_ns: int) -> str:
-        """Return the label for which the swarm's evidence met the policy, or ''."""
-        belief = self.belief
-        return belief.met if belief is not None and now_ns < belief.met_until_ns else ''
 
     def confirms_decision(self, outcome: EpochOutcome) -> bool:
         """Return whether the evidence only confirms the current, already firm decision."""
@@ -193,9 +184,6 @@ class AgreedSubject:
         late = self.is_past_deadline(now_ns)
         said = Ballot() if proposal is None else proposal.ballot
         if evidence is not None:
-            met = self._label_meeting_policy(now_ns)
-            if met and proposal is None:
-                said = Ballot(choice=met, expected_revision=outcome.revision)
             said = replace(
                 said,
                 labels_hash=evidence.labels_hash,

@@ -281,15 +281,6 @@ class AgreedSubjects:
             decision = in_force(ended.subject, outcome)
             if decision and (votes := self._judge.votes(policy, ballots)):
                 report(decision, tuned(policy), votes, True)
-        belief = self._beliefs.get(ended.subject)
-        if belief is not None and cast.is_trusted:
-            met = partial(
-                self._judge.label_meeting_policy, ballots=ballots, before=before, outcome=outcome
-            )
-            belief.met = (
-                majority_result(ended.subject, policy, voters, lambda p: met(tuned(p)), '') or ''
-            )
-            belief.met_until_ns = now_ns + 2 * self._config.belief_resend_ns
 
     def _note_evidence(
         self, subject: str, policy: Policy, ballots: dict[str, Ballot | None], now_ns: int

@@ -80,7 +80,7 @@ class BallotCaster:
         self, subject: str, agreed: AgreedSubject, epoch: int, outcome: EpochOutcome, now_ns: int
     ) -> None:
         ballot, own_ballot = agreed.next_ballot(now_ns, outcome)
-        ballot = ballot.with_contradiction_check()
+        ballot = ballot.with_current_rules()
         tuning = self._policies.tunings.get(agreed.policy.name)
         cast = ballot if tuning is None else TunedBallot(ballot, tuning)
         self._agreement.propose(subject, epoch, BALLOTS.encode(cast))

@@ -30,7 +30,7 @@ STORED_OUTCOMES = {
 def test_no_rule_decides_between_three_sure_robots(rule):
     ballots = [sees(0.98, 0.01, 0.01), sees(0.01, 0.98, 0.01), sees(0.01, 0.01, 0.98)]
     policy = replace(SIGNS, fusion=rule, confidence=0.3)
-    outcome = settle(policy, [ballot.with_contradiction_check() for ballot in ballots])
+    outcome = settle(policy, [ballot.with_current_rules() for ballot in ballots])
     assert outcome.status is Status.UNDECIDED
     assert outcome.reason == "the robots disagree: r1 says 'cat'; r2 says 'dog'; r3 says 'fox'"
 
@@ -41,7 +41,7 @@ def test_correlation_switches_the_check_on():
 
 @pytest.mark.parametrize(('lies', 'status'), [(False, Status.DECIDED), (True, Status.UNDECIDED)])
 def test_one_proposal_overrules_the_evidence_only_if_no_robot_lies(lies, status):
-    ballots = [Ballot(choice='fox'), *[sees(0.98, 0.01, 0.01).with_contradiction_check()] * 3]
+    ballots = [Ballot(choice='fox'), *[sees(0.98, 0.01, 0.01).with_current_rules()] * 3]
     assert settle(SIGNS, ballots, lies=lies).status is status
 
 
@@ -55,6 +55,6 @@ def test_stored_ballots_keep_their_bytes_and_their_outcome(revision):
 
 def test_liar_cannot_switch_the_check_off_beside_a_proposal():
     honest = [Ballot(choice='cat'), sees(1e-9, 0.99, 0.01)]
-    cast = [ballot.with_contradiction_check() for ballot in honest]
+    cast = [ballot.with_current_rules() for ballot in honest]
     outcome = settle(SIGNS, [*cast, sees(1e-12, 1e-12, 1.0), None])
     assert outcome.status is Status.UNDECIDED and 'disagree' in outcome.reason

@@ -138,15 +138,16 @@ def test_confident_evidence_replaces_low_confidence_decision(
     assert all(is_quiet(swarm, robot) for robot in swarm.robots)
 
 
-@pytest.mark.slow
-def test_expired_evidence_is_not_proposed() -> None:
-    """Evidence that expired before its epoch is not proposed unless newer evidence confirms it."""
-    swarm = start_agreed(4, subject={'confidence': 0.95, 'evidence_age_max_ns': 150 * MILLISECOND})
-    for beliefs, wait in [(UNSURE, 0.1)] * 14 + [(SURE_OF_DOG, 1.0), (UNSURE, 1.0)]:
+def test_guess_that_becomes_firm_has_the_confidence_of_its_evidence() -> None:
+    swarm = start_agreed(4, subject={'confidence': 0.9, 'revise': False, 'fusion': 'linear'})
+    for beliefs in (UNSURE,) * 5 + ((0.92, 0.04, 0.04),) * 2:
         for robot in swarm.robots:
             swarm.believe(robot, *beliefs)
-        swarm.run(wait)
-    assert {in_force(swarm, robot, 'animal') for robot in swarm.robots} == {(1, 'cat')}
+        swarm.run(0.3)
+    guess, firm = published(swarm, 'r1', 'animal')
+    assert (guess.status, firm.status) == (Status.LOW_CONFIDENCE, Status.DECIDED)
+    assert firm.confidence == pytest.approx(0.92)
+    assert not firm.proposer
 
 
 @pytest.mark.slow
