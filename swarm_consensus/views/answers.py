@@ -12,12 +12,9 @@ from dataclasses import dataclass
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.client.decision_watch.changes import (
-    fixed_choice,
-    has_support_age,
-    may_be_forgotten,
-)
+from swarm_consensus.core.client.decision_watch.changes import has_support_age, may_be_forgotten
 from swarm_consensus.core.decisions.estimates import parse_estimates
+from swarm_consensus.core.decisions.revisions import fixed_choice
 from swarm_consensus.core.decisions.types import Decision, Level, is_proposed
 from swarm_consensus.views.values import RobotDecision
 

@@ -6,7 +6,8 @@ from collections import OrderedDict
 from dataclasses import dataclass, field
 import re
 
-from swarm_consensus.core.client.decision_watch.changes import fixed_choice, is_fresh_first
+from swarm_consensus.core.client.decision_watch.changes import is_fresh_first
+from swarm_consensus.core.decisions.revisions import fixed_choice
 from swarm_consensus.core.decisions.types import Decision, Level
 from swarm_consensus.views.values import DecisionLine
 

@@ -32,13 +32,13 @@ from swarm_consensus.core.client.decision_watch.changes import (
     has_support_age,
     is_fresh_first,
     may_be_forgotten,
-    position,
 )
 from swarm_consensus.core.client.decision_watch.forwarded_answer import ForwardedAnswer
 from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.core.client.robot_topics import guarded
 from swarm_consensus.core.client.values import Decision, Reading
 from swarm_consensus.core.client.watches import BACKLOG_MAX, Watch
+from swarm_consensus.core.decisions.revisions import position
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.core.runtime_types.events import RobotStatus
 from swarm_consensus.msg import Decision as DecisionMessage

@@ -6,7 +6,7 @@ from enum import Enum, IntEnum
 from typing import Annotated
 
 from swarm_consensus.core.base.bounds import SIGNED
-from swarm_consensus.core.base.values import value
+from swarm_consensus.core.base.values import replace, value
 
 ANY_REVISION = -1
 
@@ -179,6 +179,18 @@ def no_answer(subject: str, level: Level, status: Status, reason: str) -> Decisi
         voters=(),
         latency_s=0.0,
         reason=reason,
+    )
+
+
+def withdrawn(decision: Decision, reason: str, age_s: float) -> Decision:
+    """Return the answer without a choice that takes the place of an expired decision."""
+    return replace(
+        no_answer(decision.subject, decision.level, Status.UNDECIDED, reason),
+        revision=decision.revision,
+        index=decision.index,
+        term=decision.term,
+        proposer=decision.proposer,
+        oldest_age_s=age_s,
     )
 
 

@@ -14,6 +14,7 @@ from swarm_consensus.core.fusion.evidence_exchange import EvidenceExchange
 from swarm_consensus.core.leadership.failure_detector import LeaderFailureDetector
 from swarm_consensus.core.leadership.placement import LeaderPlacement
 from swarm_consensus.core.loop.announcer import Announcer
+from swarm_consensus.core.loop.answer_repeater import AnswerRepeater
 from swarm_consensus.core.loop.core_builder import BootOptions, CoreBuilder
 from swarm_consensus.core.loop.departures import Departures
 from swarm_consensus.core.loop.differing_logs import DifferingLogs
@@ -84,6 +85,7 @@ class LoopParts:
     # Decisions
     evidence: EvidenceExchange
     subjects: SubjectRequests
+    answers: AnswerRepeater
     # The log and its leader
     raft_driver: RaftDriver
     reach: LeaderReachability
@@ -105,7 +107,8 @@ def build_robot(config: RuntimeConfig, options: BootOptions) -> tuple[Core, Loop
     agreed = features.loaded(AgreedLevel)
     flow = BeliefFlow(core.boot.time_ns)
     subjects = SubjectRequests(core, agreed, evidence, admission, flow)
-    features.add(SUBJECTS_ORDER, subjects, evidence)
+    answers = AnswerRepeater(core, agreed)
+    features.add(SUBJECTS_ORDER, subjects, evidence, answers)
 
     profiles = ProfileExchange(core, swim)
     releases = OtherReleases(config.swarm, base.guard.signed_by_member)
@@ -169,6 +172,7 @@ def build_robot(config: RuntimeConfig, options: BootOptions) -> tuple[Core, Loop
         announcer=Announcer(core, agreed),
         evidence=evidence,
         subjects=subjects,
+        answers=answers,
         raft_driver=raft_driver,
         reach=reach,
         transfers=transfers,
@@ -252,7 +256,7 @@ def _input_handlers(
 def input_types() -> list[type[Any]]:
     """Import and return all input types of the runtime."""
     types: list[type[Any]] = [FrameArrived, FrameUnreadable, FramesOutOfReach, Tuned]
-    for own in (SubjectRequests, VoterChanges, LeadershipTransfers, Departures):
+    for own in (SubjectRequests, AnswerRepeater, VoterChanges, LeadershipTransfers, Departures):
         types += own.requests + own.requests_at_boot
     for manifest in manifests():
         for part in manifest.runtime:

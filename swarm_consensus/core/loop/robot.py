@@ -23,6 +23,7 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.core.loop.builder import build_robot
 from swarm_consensus.core.loop.core_builder import BootOptions
+from swarm_consensus.core.loop.late_outputs import WITH_AGE, add_lateness
 from swarm_consensus.core.runtime.features import Feature
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import (
@@ -105,6 +106,13 @@ class RobotRuntime:
                 if not feature.dormant:
                     feature.expire(now_ns, outputs)
         parts.reporter.report(ticked, now_ns, outputs)
+
+        # 6. Tell the answers as of now: the step may have waited for the disk.
+        if outputs and any(isinstance(output, WITH_AGE) for output in outputs):
+            begun_ns = now_ns
+            now_ns = parts.clock.now_ns()
+            add_lateness(outputs, core.coordinator.policies, now_ns - begun_ns)
+        parts.answers.tell(now_ns, outputs)
         return outputs
 
     def _receive(self, inputs: Sequence[Input], now_ns: int, outputs: list[Output]) -> bool:

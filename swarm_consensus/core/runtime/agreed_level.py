@@ -13,6 +13,10 @@ from swarm_consensus.core.subjects.messages import BeliefSeen, DecisionReadReque
 class AgreedRequestHandler(Protocol):
     """Takes the validated beliefs and requests about subjects at this level."""
 
+    @property
+    def decided(self) -> list[str]:
+        """Return the subjects that have a decision in force."""
+
     def on_belief(self, belief: BeliefSeen, now_ns: int) -> bool:
         """Process a belief of this robot and return whether it was accepted."""
 

@@ -460,6 +460,11 @@ class DecisionCoordinator:
         current = self.decision_in_force(subject)
         return None if current is None else self.support.with_age_or_expired(current, now_ns)
 
+    @property
+    def fused_subjects(self) -> Collection[str]:
+        """Return the subjects that have an answer at the level FUSED."""
+        return self._fused.subjects
+
     def is_final(self, subject: str) -> bool:
         """Return whether evidence can no longer change a subject's decision."""
         policy = self.policies.find(subject)

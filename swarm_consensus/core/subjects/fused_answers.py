@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import OrderedDict
+from collections.abc import Collection
 
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.types import Decision, Level, Verdict
@@ -22,6 +23,11 @@ class FusedAnswers:
         self._answers: OrderedDict[str, Decision] = OrderedDict()
         # Since when the verdicts on a subject have had a label that no robot favours.
         self._unfavoured_ns: dict[str, int] = {}
+
+    @property
+    def subjects(self) -> Collection[str]:
+        """Return the subjects that have an answer."""
+        return self._answers.keys()
 
     def get(self, subject: str) -> Decision | None:
         """Return the answer on a subject."""

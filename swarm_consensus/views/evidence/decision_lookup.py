@@ -15,7 +15,7 @@ import msgspec
 
 from swarm_consensus.core.base.units import MS_PER_S, SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.client.decision_watch.changes import fixed_choice
+from swarm_consensus.core.decisions.revisions import fixed_choice
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.features.event_log.protocol.evidence import EvidenceRecord
 from swarm_consensus.views.evidence.ids import DecisionId, decision_id

@@ -12,7 +12,6 @@ from enum import Enum, auto
 import math
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.estimates import parse_estimates
 from swarm_consensus.core.decisions.types import Decision, Level
 
 # A subscriber remembers this many subjects; the one that was published longest ago is evicted.
@@ -26,16 +25,6 @@ class DecisionChange(Enum):
     EXPIRED = auto()
     RETURNED = auto()
     REPEATED = auto()
-
-
-def position(decision: Decision) -> int:
-    """Return a number that increases with each decision, until the subject is forgotten."""
-    return decision.index if decision.level is Level.COMMITTED else decision.revision
-
-
-def fixed_choice(choice: str) -> str | tuple[float, ...]:
-    """Return the part of a choice that belongs to its revision; a read may widen intervals."""
-    return tuple(estimate.value for estimate in parse_estimates(choice)) or choice
 
 
 def has_support_age(decision: Decision) -> bool:

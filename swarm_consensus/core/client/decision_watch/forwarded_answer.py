@@ -4,11 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from swarm_consensus.core.client.decision_watch.changes import (
-    fixed_choice,
-    has_support_age,
-    position,
-)
+from swarm_consensus.core.client.decision_watch.changes import has_support_age
+from swarm_consensus.core.decisions.revisions import fixed_choice, position
 from swarm_consensus.core.decisions.types import Decision, Level
 
 
