@@ -67,10 +67,16 @@ def add_arguments(parser: Parser) -> None:
         help='time for the transfer and the trials (default: 1800; above 64 MiB, 3600 plus twice '
         'the transfer)',
     )
-    push.add_argument(
+    disagreement = push.add_mutually_exclusive_group()
+    disagreement.add_argument(
+        '--accept-disagreement',
+        action='store_true',
+        help='adopt a file with the same labels even if it disagrees on most live images',
+    )
+    disagreement.add_argument(
         '--refuse-disagreement',
         action='store_true',
-        help='refuse a file with the same labels that disagrees on most live images',
+        help='refuse such a file without asking at the terminal',
     )
     rollback = add_action('rollback', 'Return to the previous file of a model.')
     cancel = add_action('cancel', 'Cancel a push that is in progress.')
@@ -201,6 +207,12 @@ async def _confirm(warning: str) -> bool:
     return sys.stdin.readline().strip().lower() in ('y', 'yes')
 
 
+async def _decline(warning: str) -> bool:
+    """Answer for a script, which cannot be asked."""
+    print(f'{_ADVICE} If the new file is right, pass --accept-disagreement.', file=sys.stderr)
+    return False
+
+
 async def _push(rollout: Any, arguments: argparse.Namespace) -> int:
     is_terminal = sys.stdin is not None and sys.stdin.isatty() and sys.stdout.isatty()
     progress = _Progress(arguments.name)
@@ -214,8 +226,8 @@ async def _push(rollout: Any, arguments: argparse.Namespace) -> int:
             deadline=arguments.deadline,
             timeout=arguments.timeout,
             on_progress=progress.on_push,
-            refuse_disagreement=arguments.refuse_disagreement,
-            confirm=_confirm if is_terminal else None,
+            accept_disagreement=arguments.accept_disagreement,
+            confirm=_confirm if is_terminal and not arguments.refuse_disagreement else _decline,
         )
     except (OSError, ValueError) as error:
         print(escaped(f'REFUSED: {error}'), file=sys.stderr)

@@ -85,6 +85,7 @@ class RolloutMethods(ClientMethods):
         deadline: float | None = None,
         timeout: float = 30.0,
         on_progress: Callable[[PushProgress], object] | None = None,
+        accept_disagreement: bool = False,
         refuse_disagreement: bool = False,
         confirm: Callable[[str], Awaitable[bool]] | None = None,
     ) -> PollingFuture[RolloutOutcome]:
@@ -99,8 +100,9 @@ class RolloutMethods(ClientMethods):
         :param deadline: seconds in which the robots must have tried it; by default 1800, and
             above 64 MiB an hour plus twice the time of the transfer.
         :param timeout: of each request, in s.
-        :param refuse_disagreement: refuse a file with the same labels that disagrees with the
-            running one on most live images.
+        :param accept_disagreement: adopt a file with the same labels that disagrees with the
+            running one on most live images. By default it is refused.
+        :param refuse_disagreement: refuse such a file, whatever the other arguments say.
         :param confirm: awaited with the warning about such a file; returns whether to adopt it.
         :raises ValueError: when awaited, if the file or a setting is invalid.
         """
@@ -113,8 +115,8 @@ class RolloutMethods(ClientMethods):
             deadline_s=None if deadline is None else float(deadline),
             timeout_s=timeout,
             on_progress=on_progress or (lambda progress: None),
-            refuses_disagreement=refuse_disagreement,
-            confirm=confirm,
+            holds=refuse_disagreement or not accept_disagreement,
+            confirm=None if refuse_disagreement else confirm,
         )
         return self._run_coroutine(push.run)
 
@@ -193,7 +195,7 @@ class _Push:
     deadline_s: float | None
     timeout_s: float
     on_progress: Callable[[PushProgress], object]
-    refuses_disagreement: bool
+    holds: bool
     confirm: Callable[[str], Awaitable[bool]] | None
 
     async def run(self, calls: Any, loop: Loop) -> RolloutOutcome:
@@ -216,14 +218,13 @@ class _Push:
             blobs.append(blob)
             await loop.sleep(0.0)
         file = bundle.describe(blobs)
-        holds = self.refuses_disagreement or self.confirm is not None
-        begun = await self._begin(calls, bundle, file, holds=holds)
+        begun = await self._begin(calls, bundle, file, holds=self.holds)
         if not begun.done:
             return begun
         if begun.revision == found.choice(self.model).revision:
             # The file was in force already, so its verdicts are old.
             return begun
-        outcome = await self._decision(calls, loop, file, begun.revision, holds=holds)
+        outcome = await self._decision(calls, loop, file, begun.revision, holds=self.holds)
         if outcome.status is Status.UNKNOWN and outcome.warning:
             return await self._resolve(calls, loop, bundle, file, outcome)
         return outcome
@@ -313,8 +314,7 @@ class _Push:
         self, calls: Any, loop: Loop, bundle: ModelBundle, file: PushedFile, held: RolloutOutcome
     ) -> RolloutOutcome:
         """Confirm or cancel a held trial."""
-        confirm = None if self.refuses_disagreement else self.confirm
-        is_confirmed = confirm is not None and await confirm(held.warning)
+        is_confirmed = self.confirm is not None and await self.confirm(held.warning)
         # The trial may have ended while the question was open.
         if outcome := self._outcome(await calls._list(self.timeout_s), held.revision):
             return outcome

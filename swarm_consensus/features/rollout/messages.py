@@ -41,7 +41,7 @@ class PushDescription:
     """
 
     file: PushedFile
-    holds: bool = False
+    holds: bool = True
     has_default_deadline: bool = False
 
 

@@ -152,9 +152,15 @@ def test_split_model_keeps_the_preprocessing_and_disagreement_needs_consent(
         async with SwarmClient.connect('robot_2') as client:
             settings = {'scale': -1.0, 'mean': [2.0]}
             push = partial(client.rollout.push, 'signs', first, settings=settings, timeout=WAIT_S)
-            return [await push(confirm=confirm), await push(confirm=confirm)]
+            return [await push(), await push(confirm=confirm), await push(confirm=confirm)]
 
-    declined, confirmed = asyncio.run(decline_and_confirm())
+    from_script = f'push signs {first} --set scale=-1 --set mean=[2]'
+    assert 'pass --accept-disagreement' in models(from_script, 1)
+    assert models(f'{from_script} --accept-disagreement').count('runs first.onnx') == 3
+    models('rollback signs --original')
+    wait_for_choice('stop')
+    unasked, declined, confirmed = asyncio.run(decline_and_confirm())
+    assert not unasked.done and 'disagrees' in unasked.reason
     assert not declined.done and declined.reason == questions[0] and 'disagrees' in questions[0]
     assert confirmed.done and confirmed.warning == questions[1]
 
