@@ -34,8 +34,8 @@ RULE = (
     'one object, which stays on the map until robots look at its place and do not find it.'
 )
 LIKELIEST = (
-    'The likeliest one; it counts as decided from 80 %. The best report counts in full, the next '
-    'half, the next a quarter, unless `objects_subject` has a correlation.'
+    'The likeliest one; it counts as decided from 80 %. Robots share their mistakes, so further '
+    'reports add little; `correlation` of the `objects_subject` sets how much.'
 )
 EVENTS = {'appeared': 'appeared', 'changed': 'last changed', 'moved': 'last moved by 0.5 m'}
 

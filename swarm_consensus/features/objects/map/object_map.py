@@ -15,6 +15,7 @@ import numpy as np
 
 from swarm_consensus.core.base.problems import PerceptionError, Problems
 from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.decisions.settings import CORRELATION
 from swarm_consensus.core.geometry.rigid import Floats
 from swarm_consensus.features.objects.map.absences import Absences, Visibility
 from swarm_consensus.features.objects.map.alignment import Alignment
@@ -133,7 +134,7 @@ class ObjectMap:
         self._problems = Problems() if problems is None else problems
         self._settings = settings
         self._boot = boot
-        self.correlation = 0.0
+        self.correlation = CORRELATION
         self._team = TeamTracks()
         self._mates = TeamMates(settings.robot_radius)
         self._absences = Absences(settings.sight)

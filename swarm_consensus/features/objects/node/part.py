@@ -28,6 +28,7 @@ from vision_msgs.msg import Detection3DArray
 
 from swarm_consensus.core.base.problems import PerceptionError, Problems
 from swarm_consensus.core.decisions.policy import Policies
+from swarm_consensus.core.decisions.settings import CORRELATION
 from swarm_consensus.core.loop.driver import Driver
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.matched_subscription import MatchedSubscription
@@ -166,7 +167,7 @@ class ObjectPart(NodePart):
     def _configure_map(self, context: PartContext) -> None:
         config, values = context.config, context.values
         policy = Policies(config.policies).find(values['objects_subject'])
-        self._correlation = 0.0 if policy is None else policy.correlation
+        self._correlation = CORRELATION if policy is None else policy.correlation
         if policy is not None:
             context.status_observers.append(lambda *_: self._read_correlation(context, policy.name))
         self._mapper = ObjectMapper(

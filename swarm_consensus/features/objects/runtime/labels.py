@@ -30,7 +30,7 @@ SHARE_MIN = 0.5
 
 # Labels with a lower probability are omitted.
 LABEL_MIN = 0.01
-# Default confidence that a subject requires of its best label.
+# Without a subject, a label is DECIDED from this probability.
 CONFIDENCE = 0.8
 # Returns the swarm's decision for an object, or None.
 Decided = Callable[[Identity], Decision | None]
@@ -100,6 +100,11 @@ class ObjectLabels:
         self._restored = set(restored)
         self._in_use: set[int] | None = None
         self.answers: Mapping[int, str] = {}
+
+    @property
+    def has_subject(self) -> bool:
+        """Return whether a subject decides the labels."""
+        return self._policy is not None
 
     def subject(self, number: int) -> str:
         """Return the subject on which an object's label is decided."""

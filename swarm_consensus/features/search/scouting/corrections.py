@@ -67,7 +67,8 @@ class MapCorrections:
         """Store the current questions and all robots' scores, and bind new answers to tracks."""
         earlier = self._questions
         self._questions = {question.number: question for question in questions}
-        correlation = self._sharing.map.correlation
+        # Without a subject the map only assumes a correlation, and pooling can estimate it.
+        correlation = self._sharing.map.correlation if self._sharing.labels.has_subject else 0.0
         if self._questions == earlier and pages == self._pages and correlation == self._correlation:
             return
         self._correlation = correlation
