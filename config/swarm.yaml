@@ -1361,7 +1361,8 @@ subjects:
     # How evidence is combined: `log_linear` (product of likelihoods), `linear` (mean, more
     # cautious), `median`, or `any` (one robot that is sure of the second of two labels is enough).
     # Level `agreed` lacks `any`, and for labels also has `plurality`, `weighted_plurality`,
-    # `trimmed_mean` and your own rules as `package.module:function`.
+    # `trimmed_mean` and your own rules as `package.module:function`. For `numbers`, its default is
+    # `median`.
     #fusion: log_linear
     # Level `agreed`: how many robots must make the same proposal. 0: one more than the number of
     # tolerated liars. Between 0 and 256 robots.

@@ -17,7 +17,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.policy import evidence_age_limit_ns
 from swarm_consensus.core.decisions.settings import SubjectSettings, serving
 from swarm_consensus.core.decisions.types import Gossip
-from swarm_consensus.core.settings.swarm import Swarm
+from swarm_consensus.core.settings.swarm import Swarm, Values
 from swarm_consensus.core.subjects.belief_timing import MARGIN
 from swarm_consensus.inference.accelerators.providers import CPU
 from swarm_consensus.inference.labels import abridged
@@ -159,14 +159,14 @@ def slow_model_warnings(
             subject = serving(swarm.subjects, answered)
             if not subject:
                 continue
-            policy = SubjectSettings.from_values(swarm.subjects[subject])
-            if text := _too_slow(subject, policy, run_times_s[node.label]):
+            if text := _too_slow(subject, swarm.subjects[subject], run_times_s[node.label]):
                 warnings.setdefault(text, []).append(node.label)
     return _listed(warnings)
 
 
-def _too_slow(subject: str, policy: SubjectSettings, run_time_s: float) -> str:
+def _too_slow(subject: str, given: Values, run_time_s: float) -> str:
     """Return why the beliefs of a model would expire too early, or ''."""
+    policy = SubjectSettings.from_values(given)
     limit_ns = evidence_age_limit_ns(
         policy.evidence_age_max_ns, policy.expires_after_ns, Gossip(policy.gossip)
     )
@@ -178,7 +178,7 @@ def _too_slow(subject: str, policy: SubjectSettings, run_time_s: float) -> str:
         return ''
     counts = 'never count' if run_time_s > limit_s else 'count only part of the time'
     keys = f'`subjects.{subject}.evidence_age_max`'
-    if policy.expires_after_ns:
+    if given.get('expires_after'):
         keys += ' (and `expires_after` above it)'
     return (
         f'the model takes {run_time_s:.2g} s on this computer, but beliefs about {subject!r} '

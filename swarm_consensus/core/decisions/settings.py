@@ -82,7 +82,8 @@ class SubjectSettings(SettingsGroup):
     """How evidence is combined: `log_linear` (product of likelihoods), `linear` (mean, more
     cautious), `median`, or `any` (one robot that is sure of the second of two labels is enough).
     Level `agreed` lacks `any`, and for labels also has `plurality`, `weighted_plurality`,
-    `trimmed_mean` and your own rules as `package.module:function`."""
+    `trimmed_mean` and your own rules as `package.module:function`. For `numbers`, its default is
+    `median`."""
     support: Annotated[int, Option(0, 256, 'robots')] = 0
     """Level `agreed`: how many robots must make the same proposal. 0: one more than the number of
     tolerated liars."""
@@ -110,7 +111,11 @@ def dependent_defaults(given: Mapping[str, Any], *, is_final: bool = False) -> d
     revise = default_revise(given, is_final=is_final or not takes_evidence)
     follows_sensors = given.get('revise', revise) == 'on_change' or given.get('level') == 'fused'
     expires_after_s = _expiry_s(given) if takes_evidence and follows_sensors else 0.0
-    return {'revise': revise, 'expires_after': expires_after_s}
+    defaults: dict[str, Value] = {'revise': revise, 'expires_after': expires_after_s}
+    if given.get('numbers') and given.get('level') == 'agreed':
+        # One robot that lies could move a mean anywhere.
+        defaults['fusion'] = 'median'
+    return defaults
 
 
 def default_revise(given: Mapping[str, Any], *, is_final: bool) -> str:

@@ -113,7 +113,7 @@ def _numbers_that_a_liar_controls(swarm: Swarm) -> Iterator[str]:
     if assumption != 'byzantine' and not (assumption == 'auto' and swarm.keys_folder):
         return
     for name, values in swarm.subjects.items():
-        is_mean = bool(values.get('numbers')) and values.get('fusion') != 'median'
+        is_mean = bool(values.get('numbers')) and values.get('fusion', 'median') != 'median'
         if is_mean and values.get('level') == 'agreed':
             yield (
                 f'subjects.{name}.fusion: one robot that lies can move a mean of `numbers` '
