@@ -54,6 +54,7 @@ def decisions(robots: int) -> tuple[float, float]:
         'subjects': '[sign]',
         'subject.sign.labels': '[' + ','.join(LABELS) + ']',
         'subject.sign.quorum': 'all',
+        'subject.sign.revise': 'never',
     }
     rclpy.init()
     try:

@@ -43,7 +43,9 @@ def measure(model: Path) -> list[dict[str, Any]]:
     session = onnxruntime.InferenceSession(str(model), options, providers=['CPUExecutionProvider'])
     arguments = ['--ros-args', '-r', '__ns:=/bench', '--log-level', 'warn']
     labels = ','.join(f'label_{n}' for n in range(DETECTOR_LABELS))
-    for parameter in ('task:=detection', f'model:={model}', f'labels:=[{labels}]'):
+    # The same image is processed again and again, and must not be dropped as frozen.
+    repeats = 'blind_camera:=report'
+    for parameter in ('task:=detection', f'model:={model}', f'labels:=[{labels}]', repeats):
         arguments += ['-p', parameter]
     rclpy.init()
     node = InferenceNode(cli_args=arguments)

@@ -92,6 +92,7 @@ def _arguments(robot: str, entries: int) -> list[str]:
         'subjects': '[sign]',
         'subject.sign.labels': f'[{",".join(LABELS)}]',
         'subject.sign.quorum': 'all',
+        'subject.sign.revise': 'never',
         # The state grows with the entries, so an early snapshot costs about as much per entry.
         'snapshot_entries': str(max(100, entries)),
         **SETTINGS[robot],

@@ -68,8 +68,7 @@ def without_subjects(link: Link, robots: int, write: bool) -> tuple[Traffic, Put
 
 def with_subject(link: Link, robots: int) -> tuple[Traffic, Traffic]:
     """Measure a swarm with one committed subject: idle, and while every robot has beliefs."""
-    # With `revise: never` the evidence would be obsolete after the first decision.
-    sign = {'labels': ['stop', 'yield', 'go'], 'level': 'committed', 'revise': 'on_change'}
+    sign = {'labels': ['stop', 'yield', 'go'], 'correlation': 0, 'confidence': 0.8}
     with _fleet(link, robots, subjects={'sign': sign}) as (hosts, leader):
         idle = _traffic(hosts)
         with client_on(hosts, 0, leader) as call:

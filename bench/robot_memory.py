@@ -47,7 +47,7 @@ robots:
 - peer_2
 storage: {{folder: state}}
 subjects:
-  thing: {{labels: [crate, barrel, ball, cone], quorum: 1, confidence: 0.0}}
+  thing: {{labels: [crate, barrel, ball, cone], quorum: 1, confidence: 0.0, revise: never}}
 """
 SEPARATE, SHARED = 'separate processes', 'one process'
 # Bits of an entry of /proc/<pid>/pagemap: the page is resident, and belongs to a file.

@@ -10,8 +10,8 @@ DATA is a file, or a directory of such files, with these arrays:
     calibration  true for the things that are reserved for fitting; the known ones are left out
     labels       the names
 
-Each robot gets one view of a thing. The robots' own table fuses all their beliefs, under the policy
-that `swarm init` writes. The peer is the same policy without `correlation`. Nothing is fitted.
+Each robot gets one view of a thing. The robots' own table fuses all their beliefs, under the
+default policy. The peer is the same policy with `correlation: 0`. Nothing is fitted.
 """
 
 from __future__ import annotations

@@ -55,7 +55,7 @@ class _Robot:
     def __init__(self, disk: _Disk, keep_s: int) -> None:
         text = (
             f'swarm: bench\nrobots: 1\nconsensus: {{snapshot_entries: {SNAPSHOT_ENTRIES}}}\n'
-            f'subjects:\n  sign: {{labels: [go, stop], keep: {keep_s}}}\n'
+            f'subjects:\n  sign: {{labels: [go, stop], revise: never, keep: {keep_s}}}\n'
         )
         config = settings_of(parse_swarm(text, 'swarm.yaml'))[0].config
         self._now_ns = 0

@@ -60,7 +60,9 @@ def _level_rows(level: str, rounds: int) -> Iterator[dict[str, Any]]:
 
 def policies(levels: Mapping[str, str]) -> dict[str, Any]:
     """Return the section `subjects` for these levels, given by the name of their subject."""
-    return {name: {'labels': ['stop', 'yield', 'go'], 'level': x} for name, x in levels.items()}
+    # Each instance is seen once, and its first answer is timed.
+    once = {'labels': ['stop', 'yield', 'go'], 'revise': 'never', 'expires_after': 0}
+    return {name: once | {'level': level} for name, level in levels.items()}
 
 
 @tamed_garbage_collector()

@@ -24,7 +24,7 @@ YAML = f"""
 swarm: raw_dds_test
 robots: 3
 subjects:
-  sign: {{labels: {LABELS}, deadline: 5.0}}
+  sign: {{labels: {LABELS}, deadline: 5.0, expires_after: 0}}
 """
 # Runs the example, and fails if it imported any ROS module.
 RUN = """

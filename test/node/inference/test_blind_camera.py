@@ -14,13 +14,14 @@ from swarm_consensus.core.health.finding import findings_from_text
 
 
 @pytest.mark.rotate(1)
-@pytest.mark.parametrize('mode', ['report', 'drop'])
+@pytest.mark.parametrize('mode', ['report', 'default'])
 @produces('camera-blind')
-def test_dark_camera_is_a_finding_and_gives_evidence_only_without_the_setting(
+def test_dark_camera_is_a_finding_and_gives_evidence_only_on_request(
     processes, repository, tmp_path, mode
 ):
     model = repository / 'models' / 'object_detector.onnx'
-    entry = f'{{task: detection, model: {model}, blind_camera: {mode}}}'
+    setting = '' if mode == 'default' else f'blind_camera: {mode}'
+    entry = f'{{task: detection, model: {model}, {setting}}}'
     content = f'swarm: s\nrobots: 1\ninference: [{entry}]'
     RobotProcesses.from_text(processes, tmp_path, content).start('robot_1/inference_node')
     noise = np.random.default_rng(1)

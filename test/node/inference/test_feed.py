@@ -102,7 +102,7 @@ def test_documented_feed_commands_detect_objects_in_a_video(
 @pytest.mark.every_third_run
 def test_slow_detectors_get_every_frame_and_appear_in_top(processes, tmp_path, monkeypatch):
     """Raw and compressed detectors at a tenth of the video's rate still get every frame."""
-    slow = 'rate_max: 10.0, input_timeout: 1 s'
+    slow = 'rate_max: 10.0, input_timeout: 1 s, blind_camera: ignore'
     start_swarm(processes, tmp_path, slow, f'{slow}, input: compressed_image')
     assert 'no frame on /r1/image for' in detector_row('r1', 'not working')
     levels = range(40, 200, 20)
@@ -171,7 +171,9 @@ def drive() -> Iterator[tuple[str, int, Any]]:
 @pytest.mark.every_third_run
 def test_a_recording_gives_tracks_by_depth_scan_and_cloud(processes, tmp_path):
     ways = ('depth', 'scan', 'cloud')
-    start_swarm(processes, tmp_path, *(f'places: {way}' for way in ways), tracks=True)
+    # The recorded images are black.
+    settings = (f'places: {way}, blind_camera: ignore' for way in ways)
+    start_swarm(processes, tmp_path, *settings, tracks=True)
     bag = write_bag(tmp_path / 'bag', drive())
     with NodeProbe('/') as probe:
         located = [probe.collect(Detection3DArray, f'/r{n}/tracks') for n in (1, 2, 3)]
@@ -209,7 +211,7 @@ def test_feed_reports_a_missing_robot_or_an_invalid_model(ros_environment, tmp_p
 
 def test_images_that_a_detector_drops_as_blind_are_reported_and_written(processes, tmp_path):
     """A video may fade to black, also for long enough that the robot reports a blind camera."""
-    start_swarm(processes, tmp_path, 'blind_camera: drop')
+    start_swarm(processes, tmp_path, '')
     bright = np.random.default_rng(1).integers(100, 200, (2, SIZE, SIZE, 3), np.uint8)
     black = np.zeros((SIZE, SIZE, 3), np.uint8)
     frames = [bright[0], *[black] * 30, bright[1], black]

@@ -708,7 +708,7 @@ def test_missing_parameter_file_is_reported_without_a_traceback(processes):
 
 
 def test_repeated_image_with_a_new_stamp_renews_no_belief(processes, probe, model):
-    start(processes, model=str(model), blind_camera='drop').wait_for_output(READY)
+    start(processes, model=str(model)).wait_for_output(READY)
     sensor = Sensor(probe, Image)
     sensor.ready(image(solid(255, 0, 0)))
     first, second = np.random.default_rng(1).integers(0, 256, (2, 48, 48, 3))

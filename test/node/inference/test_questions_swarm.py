@@ -22,8 +22,8 @@ inference:
 subjects:
   intruder: {detect: person}
   vehicle: {detect: car, same_place: true}
-  colour: {select: red, revise: on_change, correlation: 0.9}
-  light: {numbers: [r, g, b], tolerance: [0.5, 5, 0.5], revise: on_change}
+  colour: {select: red}
+  light: {numbers: [r, g, b], tolerance: [0.5, 5, 0.5]}
 """
 
 
@@ -81,4 +81,5 @@ def test_one_sighting_is_enough_and_a_blind_robot_is_no_evidence_of_absence(proc
     frames = [each.header.frame_id for each in beliefs if each.subject == 'intruder']
     assert 'covered' not in frames
     assert frames.count('frozen') == 1
-    assert {'covered', 'car'} <= {each.header.frame_id for each in detections}
+    detected = {each.header.frame_id for each in detections}
+    assert 'car' in detected and 'covered' not in detected

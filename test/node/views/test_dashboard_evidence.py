@@ -21,10 +21,13 @@ PARAMETERS = {
     'subject.sound.labels': LABELS,
     'subject.sound.level': 'agreed',
     'subject.sound.quorum': 'all',
+    'subject.sound.correlation': 0.0,
+    'subject.sound.revise': 'never',
     'subject.sound.deadline': 600.0,
     'subject.sound.evidence_age_max': 3600.0,
     'subject.track.labels': LABELS,
     'subject.track.level': 'fused',
+    'subject.track.correlation': 0.0,
     'subject.track.deadline': 600.0,
     'subject.track.evidence_age_max': 3600.0,
 }

@@ -34,7 +34,7 @@ from swarm_consensus.features.agents.assistant.tools import SwarmTools
 LEVELS = ('agreed', 'committed', 'fused')
 ROBOTS = ['r1', 'r2']
 EXPIRY_S = 3.0
-POLICY = f'labels: [cat, dog, fox], revise: on_change, deadline: 60.0, expires_after: {EXPIRY_S}'
+POLICY = f'labels: [cat, dog, fox], confidence: 0.8, deadline: 60.0, expires_after: {EXPIRY_S}'
 FILE = """
 swarm: live
 robots: [{{name: r1, consensus: {{metrics_port: {port}}}}}, r2]

@@ -22,10 +22,12 @@ consensus:
 subjects:
   sign: {labels: [stop, go, yield], quorum: all, deadline: 1 h, evidence_age_max: 0}
   hasty_sign: {labels: [stop, go, yield], quorum: all, deadline: 0.5 s, evidence_age_max: 0}
-  weather: {labels: [dry, wet], level: fused, quorum: all, deadline: 1 h, evidence_age_max: 0}
+  weather: {labels: [dry, wet], level: fused, quorum: all, deadline: 1 h, evidence_age_max: 0,
+            correlation: 0, confidence: 0.8}
   animal: {labels: [cat, dog, fox], level: agreed, deadline: 1 h, evidence_age_max: 0}
   goal: {level: agreed, support: 1}
-  tank: {numbers: [height], tolerance: 0.05, quorum: all, deadline: 1 h, evidence_age_max: 0}
+  tank: {numbers: [height], tolerance: 0.05, quorum: all, deadline: 1 h, evidence_age_max: 0,
+         correlation: 0}
 
 streams:
   orders: {}

@@ -26,7 +26,14 @@ from swarm_testing.processes import Process, ProcessGroup
 SWARM = 'test_swarm'
 LABELS = ('cat', 'dog', 'fox')
 # Default subjects of the tests; other parameters may change or extend them.
-SUBJECTS: Mapping[str, Any] = {'subjects': ['animal'], 'subject.animal.labels': list(LABELS)}
+SUBJECTS: Mapping[str, Any] = {
+    'subjects': ['animal'],
+    'subject.animal.labels': list(LABELS),
+    # Tests publish one independent belief for each robot, and read the decision much later.
+    'subject.animal.revise': 'never',
+    'subject.animal.correlation': 0.0,
+    'subject.animal.confidence': 0.8,
+}
 # Keeps the leader stable on busy cores, so that a test can rely on who the leader is.
 STEADY: Mapping[str, Any] = {
     'election_ticks': 100,

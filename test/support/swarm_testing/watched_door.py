@@ -19,7 +19,7 @@ class Site:
     def __init__(self, policy, robots=3, labels='open, closed', consensus=''):
         text = (
             f'swarm: team\nrobots: {robots}\nconsensus: {{name_probe: 0, {consensus}}}\n'
-            f'subjects:\n  door: {{labels: [{labels}], confidence: 0.9, {policy}}}\n'
+            f'subjects:\n  door: {{labels: [{labels}], {policy}}}\n'
         )
         settings = settings_of(parse_swarm(text, 'swarm.yaml'))
         self.swarm = VirtualSwarm.of_settings(settings, slot_ns=MILLISECOND)

@@ -20,6 +20,7 @@ PARAMETERS = {
     'subject.weather.labels': ['dry', 'wet'],
     'subject.weather.level': 'fused',
     'subject.weather.quorum': '1',
+    'subject.weather.confidence': 0.8,
 }
 
 

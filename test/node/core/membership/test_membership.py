@@ -27,6 +27,7 @@ FUSED = {
     'subject.weather.labels': ['dry', 'wet'],
     'subject.weather.level': 'fused',
     'subject.weather.quorum': '1',
+    'subject.weather.confidence': 0.8,
     'subject.weather.evidence_age_max': 0.0,
     'subject.weather.deadline': 600.0,
 }

@@ -108,6 +108,7 @@ def detector(folder: Path, name: str, **more: Any) -> dict[str, Any]:
         {'names': "{0: 'barrel'}", 'end2end': 'True'},
     )
     given = {'task': 'detection', 'model': str(model), 'topic': 'camera/image_raw'}
+    given['blind_camera'] = 'report'  # extreme images must reach the model
     return {'name': name} | given | more
 
 

@@ -16,6 +16,7 @@ from swarm_consensus.client import SwarmClient
 
 LEVELS = {'animal': 'committed', 'track': 'fused', 'sound': 'agreed'}
 POLICY = {'labels': LABELS, 'quorum': 'all', 'deadline': WAIT_S, 'evidence_age_max': 3600.0}
+POLICY |= {'correlation': 0.0, 'confidence': 0.8}
 BELIEFS = [
     'robot_1 believed cat 0.90, dog 0.05, fox 0.05',
     'robot_2 believed cat 0.80, dog 0.10, fox 0.10',

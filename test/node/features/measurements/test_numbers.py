@@ -34,7 +34,8 @@ from swarm_consensus.msg import Decision, Estimate, FlowControl, Measurement
 
 ROBOTS = names(3)
 LEVELS = ('agreed', 'committed', 'fused')
-POLICY = 'numbers: [x, y], tolerance: 0.5, quorum: all, deadline: 1 h, revise: on_change'
+POLICY = 'numbers: [x, y], tolerance: 0.5, quorum: all, deadline: 1 h, correlation: 0'
+POLICY += ', fusion: log_linear, expires_after: 0'
 FILE = """
 swarm: tanks
 processes: {shared: true}
@@ -62,9 +63,9 @@ subjects:
     fusion: median
     quorum: all
     deadline: 1 h
-    revise: on_change
     expires_after: 4 s
-  heading: {numbers: [yaw], angles: [yaw], tolerance: 0.3, level: fused, quorum: 1}
+  heading: {numbers: [yaw], angles: [yaw], tolerance: 0.3, level: fused, quorum: 1,
+            expires_after: 0}
   typo: {numbers: [value], tolerance: 1}
   words: {numbers: [value], tolerance: 1}
   absent: {numbers: [value], tolerance: 1}

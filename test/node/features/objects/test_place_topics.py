@@ -181,6 +181,7 @@ def detector(probe: NodeProbe, tmp_path: Path) -> InferenceNode:
         {'names': "{0: 'barrel'}", 'end2end': 'True'},
     )
     values = {'task': 'detection', 'model': str(model), 'topic': 'camera/image', 'places': 'depth'}
+    values['blind_camera'] = 'ignore'  # the tests send black images
     node = InferenceNode(
         namespace='/robot_1',
         context=probe.context,

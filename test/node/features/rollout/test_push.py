@@ -27,7 +27,7 @@ consensus: {election_ticks: 100, heartbeat_ticks: 20}
 inference:
   - {subject: sign, model: signs.onnx, input: tensor, held_out: batch.npz}
 subjects:
-  sign: {labels: [stop, go], revise: on_change}
+  sign: {labels: [stop, go]}
 """
 
 

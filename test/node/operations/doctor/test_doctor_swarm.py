@@ -22,7 +22,8 @@ from swarm_testing.robot_processes import LABELS, names
 from swarm_testing.swarm_probe import SwarmProbe
 
 NO_ELECTION = 'consensus: {election_ticks: 10000, replace_after: 3600 s}\n'
-AGREED = f'subjects: {{animal: {{labels: [{", ".join(LABELS)}], level: agreed}}}}\n'
+POLICY = f'labels: [{", ".join(LABELS)}], level: agreed, revise: never, confidence: 0.8'
+AGREED = f'subjects: {{animal: {{{POLICY}}}}}\n'
 LIAR = "import runpy; runpy.run_module('swarm_testing.byzantine_robot', run_name='__main__')"
 
 

@@ -70,8 +70,11 @@ class Workload:
 
     def configs(self) -> list[RuntimeConfig]:
         """Return the configuration of each robot, as swarm.yaml would give it."""
-        scene = {'labels': LABELS, 'level': self.scene_level or self.level, 'revise': 'on_change'}
-        subjects = {TIMED: {'labels': LABELS, 'level': self.level}}
+        # The robots' noise is independent, and only new decisions are timed.
+        common = {'labels': LABELS, 'correlation': 0, 'confidence': 0.8, 'expires_after': 0}
+        common['evidence_age_max'] = 2
+        scene = common | {'level': self.scene_level or self.level}
+        subjects = {TIMED: common | {'level': self.level, 'revise': 'never'}}
         swarm = {
             'swarm': SWARM,
             'robots': self.robots,
