@@ -116,13 +116,12 @@ def test_settings_mismatch_finding_names_key_and_robot(tmp_path, old, new, named
 
 
 def test_robot_without_an_optional_key_is_reported(tmp_path) -> None:
-    unset = FILE.replace('0.9', '0.9, revise: on_change')
-    given = unset.replace('0.9', '0.9, expires_after: 5')
-    files = {'r1': unset, 'r2': given, 'r3': given}
+    given = FILE.replace('0.9', '0.9, expires_after: 8')
+    files = {'r1': FILE, 'r2': given, 'r3': given}
     swarm = started([config_of(tmp_path, robot, text) for robot, text in files.items()])
     for robot in swarm.robots:
         (found,) = swarm.status(robot).status.findings
-        assert 'r1 differ from those of r2 (subjects.path.expires_after is 0.0, not 5' in found.text
+        assert 'r1 differ from those of r2 (subjects.path.expires_after is 5.0, not 8' in found.text
 
 
 PRINT_PROFILES = """

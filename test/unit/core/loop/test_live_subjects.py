@@ -15,8 +15,10 @@ from swarm_consensus.core.settings.swarm_file import SwarmFileError
 from swarm_consensus.core.subjects.messages import InferenceUpdate
 
 LEVELS = pytest.mark.parametrize('level', ['fused', 'agreed', 'committed'])
-FOLLOWS = 'revise: on_change'
-EXPIRES = f'{FOLLOWS}, expires_after: 3'
+# The expected confidences are those of robots with independent errors.
+INDEPENDENT = 'correlation: 0, evidence_age_max: 2'
+FOLLOWS = f'{INDEPENDENT}, expires_after: 0'
+EXPIRES = f'{INDEPENDENT}, expires_after: 3'
 
 
 @LEVELS
@@ -78,7 +80,7 @@ def test_mix_of_the_old_and_the_new_scene_decides_no_third_label(level):
 
 @LEVELS
 def test_decision_does_not_expire_with_the_belief_of_one_blind_robot(level):
-    site = Site(f'{FOLLOWS}, level: {level}, expires_after: 2').cameras()
+    site = Site(f'{INDEPENDENT}, level: {level}, expires_after: 2').cameras()
     site.show(1, door(0.99))
     site.show(3, door(0.99), door(0.99), None)
     assert not any(answer.expired for answer in site.published())
@@ -96,7 +98,7 @@ def test_two_labels_that_lead_in_turn_do_not_fill_the_log():
 
 
 @LEVELS
-def test_without_expires_after_a_decision_stays_and_tells_its_age(level):
+def test_without_expiry_a_decision_stays_and_tells_its_age(level):
     site = Site(f'{FOLLOWS}, level: {level}').cameras()
     site.show(1, door(0.99))
     site.show(2, None)
@@ -139,7 +141,7 @@ def test_weaker_evidence_lowers_the_confidence_and_then_lets_the_decision_expire
 
 
 def test_reason_of_an_expiry_names_the_covered_cameras():
-    site = Site(f'{FOLLOWS}, expires_after: 5').cameras()
+    site = Site(f'{INDEPENDENT}, expires_after: 5').cameras()
     site.show(1, door(0.99))
     site.show(2, None)
     for robot in site.robots:
@@ -295,7 +297,7 @@ def test_fused_instance_is_forgotten_after_keep_and_its_subscribers_are_told():
 
 @LEVELS
 def test_beliefs_without_an_age_limit_do_not_block_new_instances(level):
-    site = Site(f'{FOLLOWS}, level: {level}, evidence_age_max: 0', consensus='subjects_open_max: 4')
+    site = Site(f'level: {level}, evidence_age_max: 0', consensus='subjects_open_max: 4')
     for number in range(8):
         for robot in site.robots:
             site.believe(robot, door(0.99), f'door/{number}')
@@ -317,4 +319,4 @@ def test_decide_on_a_new_subject_at_the_limit_is_refused_with_the_cause(monkeypa
 
 def test_expires_after_is_rejected_for_final_decisions():
     with pytest.raises(SwarmFileError, match='expires_after needs `revise: on_change`'):
-        Site('expires_after: 3')
+        Site('revise: never, expires_after: 3')
