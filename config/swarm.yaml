@@ -1175,7 +1175,8 @@ route_driver:
 
 # The gate that holds each robot while a stop is active.
 velocity_gate:
-  # Run `velocity_gate` between the controller and the base of each robot.
+  # Run `velocity_gate` between the controller and the base. It is true by default for a robot with
+  # `worker: nav2`, right of way, or an activity that drives with Nav2.
   #enabled: false
   # Configure and activate at start, without a lifecycle manager.
   #autostart: true
@@ -1228,8 +1229,8 @@ simulation:
   # Frame of the world on `/tf`, e.g. `map`, in which the robots are localized. Empty: none, so that
   # you can run your own localization.
   #map_frame: ""
-  # Velocity topic of the robots, e.g. `cmd_vel`, with which `sim_node` offers `navigate_to_pose`
-  # and `follow_path` for each robot instead of Nav2. Empty: disabled. `worker: nav2` sets it.
+  # Velocity topic of the robots, `cmd_vel_in` or `cmd_vel`, with which `sim_node` offers
+  # `navigate_to_pose` and `follow_path` instead of Nav2. Empty: disabled. `worker: nav2` sets it.
   #navigator: ""
   # The controller with which the model of Nav2 serves `follow_path`, and in the fast world also
   # `navigate_to_pose`. One of pure_pursuit, mppi.

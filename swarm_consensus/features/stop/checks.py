@@ -3,13 +3,25 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+import re
 
-from swarm_consensus.core.settings.draft import RobotDraft, SwarmDraft
+from swarm_consensus.core.base.parameter import Value
+from swarm_consensus.core.base.values import replace
+from swarm_consensus.core.settings.draft import (
+    ReadingState,
+    RobotDraft,
+    Setting,
+    Settings,
+    SwarmDraft,
+)
 from swarm_consensus.core.settings.problems import Problem
 from swarm_consensus.core.settings.schema import ParameterTable, RobotSection, YamlSchema
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.features.stop.manifest import VELOCITY_GATE
 from swarm_consensus.features.stop.settings import GATE_ENABLED, VELOCITY_GATE_PARAMETERS
+
+# The type of a mission's action with which Nav2 moves the robot.
+_NAV2_ACTION = re.compile(r':nav2_msgs/action/(?!Compute|Smooth|Wait)')
 
 GATE = RobotSection(
     'velocity_gate',
@@ -22,6 +34,32 @@ GATE = RobotSection(
     owned={'right_of_way': 'site.right_of_way'},
     derived=lambda swarm: {'right_of_way': True} if swarm.site.get('right_of_way') else {},
 )
+
+
+def _with_default_gates(draft: SwarmDraft, state: ReadingState) -> SwarmDraft:
+    """Enable the gate of each robot that the package drives, unless the file disables it."""
+
+    def completed(robot: RobotDraft) -> RobotDraft:
+        if not _is_driven(draft, robot):
+            return robot
+        enabled = Setting(True, robot.name.line, f'{GATE.key}.{GATE_ENABLED.name}')
+        gate = {GATE_ENABLED.name: enabled, **robot.sections[GATE.key]}
+        return replace(robot, sections={**robot.sections, GATE.key: gate})
+
+    robots = tuple(map(completed, draft.robots))
+    return replace(draft, robots=robots, common=completed(draft.common))
+
+
+def _is_driven(draft: SwarmDraft, robot: RobotDraft) -> bool:
+    if _value(robot.consensus, 'stationary'):
+        return False
+    has_worker = _value(robot.sections['worker'], 'type') == 'nav2'
+    calls_nav2 = _NAV2_ACTION.search(str(_value(robot.consensus, 'activities')))
+    return bool(has_worker or calls_nav2 or _value(draft.sections['site'], 'right_of_way'))
+
+
+def _value(settings: Settings, key: str) -> Value | None:
+    return settings[key].value if key in settings else None
 
 
 def _a_gate_is_enabled(draft: SwarmDraft) -> Iterator[Problem]:
@@ -68,7 +106,7 @@ def _summary(swarm: Swarm) -> Iterator[str]:
     if ungated and swarm.site.get('right_of_way'):
         yield (
             f'warning: without a gate, nothing stops {ungated} from leaving the held floor; '
-            'set `velocity_gate: {enabled: true}`'
+            'remove `velocity_gate: {enabled: false}`'
         )
 
 
@@ -81,6 +119,7 @@ _TABLE = ParameterTable(
 SCHEMA = YamlSchema(
     sections=(GATE,),
     tables=(_TABLE,),
+    complete=_with_default_gates,
     checks=(_a_gate_is_enabled, _stationary_members_cannot_drive),
     summary=_summary,
 )

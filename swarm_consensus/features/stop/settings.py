@@ -13,7 +13,10 @@ SILENCE_S_MIN = 0.3
 
 # Exists only in swarm.yaml; it is not a node parameter.
 GATE_ENABLED = Parameter(
-    'enabled', False, 'Run `velocity_gate` between the controller and the base of each robot.'
+    'enabled',
+    False,
+    'Run `velocity_gate` between the controller and the base. It is true by default for a robot '
+    'with `worker: nav2`, right of way, or an activity that drives with Nav2.',
 )
 
 

@@ -220,15 +220,13 @@ def _model_line(setting: ModelSetting) -> str:
 
 def _nav2(robot: RobotValues | None) -> list[str]:
     worker = 'drive to tasks with navigate_to_pose'
-    gate = 'blocks cmd_vel in a stop; see docs/stop.md'
     if robot is None:
-        return [_line('worker: nav2', worker), _line('#velocity_gate: {enabled: true}', gate)]
+        return [_line('worker: nav2', worker), '# Start Nav2 through the gate; see docs/nav2.md.']
     topics = [_line('topics:', "the robot's own names"), *_settings(robot.topics)]
     return [
         _line('worker:', worker),
         *_settings({'type': 'nav2', **robot.worker}),
-        _line('velocity_gate:', gate),
-        '  enabled: true',
+        _line('velocity_gate:', 'blocks cmd_vel in a stop; see docs/stop.md'),
         _line(f'  message: {robot.velocity_message}', 'the type that the base subscribes to'),
         _line('  #deceleration: 1.0', 'm/s^2; measure it on a loaded robot'),
         _line('  #latency: 0.2', 's; delay of the localization and the base, plus 0.05'),

@@ -50,8 +50,11 @@ class SimulationSettings(SettingsGroup):
     """Frame of the world on `/tf`, e.g. `map`, in which the robots are localized. Empty: none,
     so that you can run your own localization."""
     navigator: str = ''
-    """Velocity topic of the robots, e.g. `cmd_vel`, with which `sim_node` offers `navigate_to_pose`
-    and `follow_path` for each robot instead of Nav2. Empty: disabled. `worker: nav2` sets it."""
+    """Velocity topic of the robots, `cmd_vel_in` or `cmd_vel`, with which `sim_node` offers
+    `navigate_to_pose` and `follow_path` instead of Nav2. Empty: disabled. `worker: nav2` sets
+    it."""
+    ungated: tuple[str, ...] = ()
+    """Robots without a gate, whose navigator publishes on `cmd_vel` instead of `cmd_vel_in`."""
     controller: Literal['pure_pursuit', 'mppi'] = 'pure_pursuit'
     """The controller with which the model of Nav2 serves `follow_path`, and in the fast world
     also `navigate_to_pose`."""

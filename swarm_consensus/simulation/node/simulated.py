@@ -37,14 +37,15 @@ SIMULATION = Section(
     'simulation',
     'The simulated world, in MuJoCo (`swarm sim FILE --ros`) and in Gazebo (`--gazebo`).',
     SIMULATION_PARAMETERS,
-    {'robots': 'robots', 'namespaces': 'robots'},
+    {'robots': 'robots', 'namespaces': 'robots', 'ungated': 'velocity_gate'},
     SIM_NODE,
     rank=50,
 )
 _TABLE = ParameterTable(
     '`sim_node` (section `simulation`)',
     SIMULATION.parameters,
-    'It needs the extra `sim`. The launch files and `swarm sim` set `robots` and `namespaces`.',
+    'It needs the extra `sim`. The launch files and `swarm sim` set `robots`, `namespaces` and '
+    '`ungated`.',
     rank=90,
 )
 SCHEMA = YamlSchema(sections=(SIMULATION,), tables=(_TABLE,))
@@ -72,6 +73,8 @@ def simulated(
         # The navigator must not bypass a velocity gate.
         gated = any(robot.gate is not None for robot in all_robots)
         driven = {'map_frame': frames[0], 'navigator': 'cmd_vel_in' if gated else 'cmd_vel'}
+        if gated and (ungated := [robot.name for robot in all_robots if robot.gate is None]):
+            driven['ungated'] = ungated
     site = site_parameters(swarm)
     parameters = {
         'robots': [robot.name for robot in all_robots],
@@ -99,6 +102,7 @@ def with_tasks_at_objects(swarm: Swarm) -> Swarm:
         return replace(robot, consensus={**robot.consensus, 'objects': True}).with_sections(
             inference=robot.inference if detects else (*robot.inference, detector),
             worker={} if robot.worker is None else robot.worker,
+            gate={} if robot.worker is None and robot.gate is None else robot.gate,
         )
 
     robots, guests = (tuple(map(complete, each)) for each in (swarm.robots, swarm.guests))

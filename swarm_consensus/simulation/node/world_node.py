@@ -88,7 +88,7 @@ class WorldNode(ManagedNode):
                     frame=self._map_frame,
                     robot=robot,
                     namespace=namespace,
-                    topic=topic,
+                    topic='cmd_vel' if robot in settings.ungated else topic,
                     controller=settings.controller_class(),
                     publisher=self._publisher,
                 )

@@ -22,6 +22,7 @@ def submit(page):
 def test_operator_changes_the_floor_and_observer_only_sees_it(processes, tmp_path, repository):
     fleet, floor = Fleet(processes, tmp_path), repository / 'worlds' / 'two_rooms' / 'map.yaml'
     site = f'site: {{map: {floor}, right_of_way: true}}\nroute_driver: {{enabled: false}}\n'
+    site += 'velocity_gate: {enabled: false}\n'
     network = f'link: private, domain_id: {os.environ["ROS_DOMAIN_ID"]}'
     fleet.write(1, site + write_keys_section(tmp_path, 'ward', ['robot_1']), network)
     fleet.start(1)

@@ -20,6 +20,7 @@ site:
 
 # The tests drive the robots, in place of Nav2.
 route_driver: {enabled: false}
+velocity_gate: {enabled: false}
 
 inference:
   - {subject: sign, model: signs.onnx, input: tensor, exchange: signs}

@@ -117,7 +117,7 @@ def test_turtlebot4_keeps_its_names_and_docks_with_the_create3() -> None:
     assert file['robots'] == ['tb4'] and 'topics' not in file
     assert (file['network']['domain_id'], file['network']['middleware']) == (0, 'rmw_fastrtps_cpp')
     assert file['network']['graph_interface'] == 'usb0'
-    assert file['velocity_gate'] == {'enabled': True, 'message': 'twist_stamped'}
+    assert file['velocity_gate'] == {'message': 'twist_stamped'}
     assert file['worker']['docking'] == 'works'
     assert file['worker']['works'][1] == 'undock=action:undock:irobot_create_msgs/action/Undock'
     assert 'speed 0.26 m/s max_velocity[0] of velocity_smoother' in report

@@ -230,8 +230,6 @@ def test_the_file_of_swarm_init_launches(launch, file, arguments, robots, others
 
 def test_a_networked_robot_of_swarm_init_gets_the_settings_of_swarm_up(launch):
     assert main(['init', '--name', 'team', '--robots', 'a,b', '--network', '--nav2']) == 0
-    file = Path('swarm.yaml')
-    file.write_text(file.read_text().replace('#velocity_gate', 'velocity_gate'))
     started = launch.include('robot', swarm_file='swarm.yaml', robot='a')
     assert started.keys() == {NODE_A, '/a/nav_worker', '/a/velocity_gate'}
     specs = {spec.full_name: spec for spec in compose(load_swarm('swarm.yaml'))}

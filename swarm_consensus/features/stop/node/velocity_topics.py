@@ -20,6 +20,8 @@ from rclpy.qos_overriding_options import QoSOverridingOptions
 
 _NAMES = {Twist: 'geometry_msgs/msg/Twist', TwistStamped: 'geometry_msgs/msg/TwistStamped'}
 _INPUTS = ('cmd_vel_in', 'cmd_vel_in_aux')
+# The nodes of a stock Nav2 that publish to the base.
+_NAV2_NODES = ('collision_monitor', 'docking_server', 'following_server')
 
 
 class VelocityTopics:
@@ -79,6 +81,8 @@ class VelocityTopics:
             f'{first} also publishes on {self._out_topic}, behind the gate: '
             f'remap it with -r {peer.node_name}:{self._out_topic}:={self._input_for(peer)}'
         )
+        if peer.node_name in _NAV2_NODES:
+            text += ', or start Nav2 with nav2_robot.launch.py'
         return f'{text} (also remap {", ".join(rest)})' if rest else text
 
     def _input_for(self, publisher: Any) -> str:

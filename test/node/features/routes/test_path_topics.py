@@ -23,6 +23,7 @@ ODD = math.nan, math.inf, -1e300, 1e6, -1.0, 0.0
 def fleet_of(robots, processes, tmp_path, repository):
     fleet, floor = Fleet(processes, tmp_path), repository / 'worlds' / 'two_rooms' / 'map.yaml'
     site = f'site: {{map: {floor}, right_of_way: true}}\nroute_driver: {{enabled: false}}\n'
+    site += 'velocity_gate: {enabled: false}\n'
     fleet.write(robots, site, 'link: shared')
     return fleet
 

@@ -39,7 +39,7 @@ async def close_twice_when_lost():
 def test_operator_closes_reopens_and_clears(processes, tmp_path, repository, monkeypatch):
     fleet, floor = Fleet(processes, tmp_path), repository / 'worlds' / 'two_rooms' / 'map.yaml'
     site = f'site: {{map: {floor}, right_of_way: true, locations: {{west: [2.5, 2]}}}}\n'
-    site += 'route_driver: {enabled: false}\n'
+    site += 'route_driver: {enabled: false}\nvelocity_gate: {enabled: false}\n'
     network = f'link: private, domain_id: {os.environ["ROS_DOMAIN_ID"]}'
     fleet.write(1, site + write_keys_section(tmp_path, 'ward', ['robot_1']), network)
     fleet.start(1)

@@ -47,6 +47,7 @@ storage: {{folder: data}}
 site: {{map: {map}, robot_radius: 0.2, margin: 0.7, right_of_way: true}}
 worker: {{type: nav2, stuck_timeout: 3600, failure_pause: 0}}
 consensus: {{tasks_duty: 600, tasks_silence: 600}}
+velocity_gate: {{enabled: false}}  # the base of the test has no topics
 """
 
 

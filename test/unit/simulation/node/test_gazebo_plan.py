@@ -92,7 +92,7 @@ def test_custom_world_limits_radio_range_only_if_configured(plan):
 
 @pytest.mark.slow
 def test_built_in_navigator_can_be_disabled_for_nav2(plan):
-    assert plan('worker: nav2').nodes[0].parameters['navigator'] == 'cmd_vel'
+    assert plan('worker: nav2').nodes[0].parameters['navigator'] == 'cmd_vel_in'
     assert plan("worker: nav2\nsimulation: {navigator: ''}").nodes[0].parameters['navigator'] == ''
 
 

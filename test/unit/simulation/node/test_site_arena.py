@@ -136,4 +136,4 @@ def test_follow_path_ends_before_what_the_lidar_sees(y_m, code):
 def test_route_driver_gets_a_navigator_and_a_map_frame_without_a_worker():
     text = 'swarm: team\nrobots: 1\nsite: {map: map.yaml, right_of_way: true}\n'
     parameters = simulated(parse_swarm(text, str(ROOMS / 'swarm.yaml')))[0].parameters
-    assert (parameters['map_frame'], parameters['navigator']) == ('map', 'cmd_vel')
+    assert (parameters['map_frame'], parameters['navigator']) == ('map', 'cmd_vel_in')

@@ -26,6 +26,28 @@ def test_gate_is_launched_only_where_configured() -> None:
     assert some == {'/a/velocity_gate': {'silence': 0.0}, '/b/velocity_gate': {'silence': 2.0}}
 
 
+@pytest.mark.parametrize(
+    'driven',
+    [
+        'worker: nav2',
+        'site: {map: map.yaml, right_of_way: true}',
+        "consensus: {activities: ['go=action:navigate_to_pose:nav2_msgs/action/NavigateToPose']}",
+    ],
+)
+def test_gate_is_on_wherever_the_package_drives(driven: str) -> None:
+    robots = 'robots: [a, {name: b, velocity_gate: {enabled: false}}]'
+    found = gates(f'{driven}\n{robots}\nvelocity_gate: {{silence: 2 s}}\n')
+    assert found.keys() == {'/a/velocity_gate'} and found['/a/velocity_gate']['silence'] == 2.0
+    assert gates(f'{driven}\nrobots: 2\nvelocity_gate: {{enabled: false}}\n') == {}
+
+
+def test_gate_follows_the_worker_of_each_robot_and_guest() -> None:
+    text = 'worker: nav2\nconsensus: {membership: open}\nrobots: [a, {name: b, worker: none}]\n'
+    assert gates(text).keys() == {'/a/velocity_gate'}
+    swarm = parse_swarm(f'swarm: team\n{text}', '/somewhere/swarm.yaml', guests=['c'])
+    assert swarm.guests[0].gate == {}
+
+
 def test_gate_settings_without_enabled_are_rejected() -> None:
     with pytest.raises(SwarmFileError, match='velocity_gate has no effect without `enabled: true`'):
         gates('robots: 2\nvelocity_gate: {silence: 2 s}\n')
@@ -40,7 +62,10 @@ def test_gate_uses_twist_messages_in_simulation() -> None:
 
 def test_right_of_way_reaches_each_gate_and_warns_of_robots_without_one() -> None:
     site = 'site: {map: map.yaml, right_of_way: true}\n'
-    text = 'robots: [a, {name: b, velocity_gate: {enabled: true, deceleration: 0.5}}]\n'
+    text = (
+        'robots:\n  - {name: a, velocity_gate: {enabled: false}}\n'
+        '  - {name: b, velocity_gate: {enabled: true, deceleration: 0.5}}\n'
+    )
     assert gates(site + text) == {'/b/velocity_gate': {'deceleration': 0.5, 'right_of_way': True}}
     for given, warnings in (
         (site + text, 1),

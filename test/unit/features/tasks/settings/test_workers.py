@@ -38,12 +38,14 @@ def test_nav_worker_is_launched_per_configured_robot() -> None:
 def test_simulated_worker_gets_map_frame_and_navigator_settings() -> None:
     swarm = parse_swarm('swarm: team\nrobots: 1\nworker: nav2\n', '/somewhere/swarm.yaml')
     parameters = simulated(swarm)[0].parameters
-    assert (parameters['map_frame'], parameters['navigator']) == ('map', 'cmd_vel')
-    gated = parse_swarm(
-        'swarm: team\nrobots: 1\nworker: nav2\nvelocity_gate: {enabled: true}\n',
+    assert (parameters['map_frame'], parameters['navigator']) == ('map', 'cmd_vel_in')
+    mixed = parse_swarm('swarm: team\nrobots: [a, {name: b, worker: nav2}]\n', '/x/swarm.yaml')
+    assert simulated(mixed)[0].parameters['ungated'] == ['a']
+    ungated = parse_swarm(
+        'swarm: team\nrobots: 1\nworker: nav2\nvelocity_gate: {enabled: false}\n',
         '/somewhere/swarm.yaml',
     )
-    assert simulated(gated)[0].parameters['navigator'] == 'cmd_vel_in'
+    assert simulated(ungated)[0].parameters['navigator'] == 'cmd_vel'
     renamed = parse_swarm(
         'swarm: team\nrobots: 1\nworker: nav2\ntopics: {navigate_to_pose: go}\n'
         "simulation: {navigator: ''}\n",
