@@ -24,6 +24,7 @@ from swarm_consensus.features.missions.protocol.state import with_missions
 from swarm_consensus.features.shared_state.protocol.operations import SharedItem
 from swarm_consensus.features.shared_state.protocol.state import items_at
 from swarm_consensus.features.shared_state.runtime.feature import SharedFeature
+from swarm_consensus.features.stop.protocol.messages import Order, Series
 from swarm_consensus.features.stop.protocol.releases import StopReleases
 from swarm_consensus.features.tuning.protocol import TuningTable
 
@@ -82,8 +83,8 @@ class Probe:
         return self._state.index, frozenset(item.key for item in page.items)
 
     @property
-    def released_stops(self) -> Mapping[str, tuple[int, int]]:
-        """Return each robot's last stop released by the applied log."""
+    def released_stops(self) -> Mapping[Series, Order]:
+        """Return the last stop of each series that the applied log has released."""
         return self._state.of(StopReleases).ended
 
     @property

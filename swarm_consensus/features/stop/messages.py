@@ -6,7 +6,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.features.stop.protocol.gate import GateOrder
-from swarm_consensus.features.stop.protocol.messages import Motion, RobotMotion, Stop
+from swarm_consensus.features.stop.protocol.messages import PERSON, Motion, RobotMotion, Stop
 from swarm_consensus.features.stop.protocol.releases import ReleaseOutcome
 
 
@@ -18,12 +18,14 @@ class StopRequest(FeatureInput):
     :param stop: whether to stop the robots.
     :param timeout_ns: how long to wait for all robots to be at rest; 0 responds immediately.
     :param request_id: idempotency key, so that a retry does not stop again; '' disables it.
+    :param owner: the caller.
     """
 
     key: int
     stop: bool
     timeout_ns: int
     request_id: str = ''
+    owner: str = PERSON
 
 
 @value
@@ -32,11 +34,18 @@ class StopResponse(FeatureOutput):
     Response to every StopRequest: the motion states reported within the last second.
 
     :param stops: active stops known to this robot.
+    :param own: those of them that are the caller's.
     """
 
     key: int
     stops: tuple[Stop, ...]
     robots: tuple[RobotMotion, ...]
+    own: tuple[Stop, ...] = ()
+
+    @property
+    def others(self) -> tuple[Stop, ...]:
+        """Return the active stops of other callers."""
+        return tuple(stop for stop in self.stops if stop not in self.own)
 
     @property
     def all_at_rest(self) -> bool:
@@ -49,8 +58,9 @@ class ReleaseRequest(FeatureInput):
     """
     Local request to release stops.
 
-    :param operation: stops to release; () releases all that this robot knows.
+    :param operation: stops to release; () releases those of `owner` that this robot knows.
     :param alone: whether to release only this robot, while it cannot reach a majority.
+    :param owner: the caller, whose stops alone may be released; None for the stops of all.
     """
 
     key: int
@@ -58,6 +68,7 @@ class ReleaseRequest(FeatureInput):
     request_id: str
     timeout_ns: int
     alone: bool = False
+    owner: str | None = None
 
 
 @value

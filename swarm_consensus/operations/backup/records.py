@@ -32,7 +32,7 @@ from swarm_consensus.features.shared_state.protocol.messages import tabled
 from swarm_consensus.features.shared_state.protocol.state import ReplicaState
 from swarm_consensus.features.shared_state.runtime.records import SETTLEMENTS, records_of, restored
 from swarm_consensus.features.shared_state.runtime.standby import SETTLED_KEY
-from swarm_consensus.features.stop.protocol.messages import STOPS_MAX, Stop
+from swarm_consensus.features.stop.protocol.messages import STOPS_MAX, Series, Stop
 from swarm_consensus.features.stop.runtime.records import kept_stops, stops_record
 
 # Prefixes of the completed requests of the shared state, which stay with their robot.
@@ -46,13 +46,13 @@ class MergedRecords:
     The union of the records of all robots.
 
     :ivar key_changes: the longest history of keys.
-    :ivar stops: the newest stop that each robot has requested.
+    :ivar stops: the newest stop of each series.
     :raises MalformedError: a record is invalid.
     """
 
     def __init__(self, robots: Iterable[Sequence[Record]]) -> None:
         self.key_changes: list[Record] = []
-        self.stops: dict[str, Stop] = {}
+        self.stops: dict[Series, Stop] = {}
         self._subjects: dict[str, SubjectKept] = {}
         self._accusations: dict[str, Record] = {}
         self._shared = ReplicaState()
@@ -67,8 +67,8 @@ class MergedRecords:
             CHANGES.decode(record.data or b'')
         self.key_changes = max(self.key_changes, changes, key=len)
         for stop in kept_stops(records):
-            if stop.order >= self.stops.get(stop.robot, stop).order:
-                self.stops[stop.robot] = stop
+            if stop.order >= self.stops.get(stop.series, stop).order:
+                self.stops[stop.series] = stop
         for record in AGREED.own_records(records):
             kept = _AGREED.decode(record.data or b'')
             if isinstance(kept, Accusation):

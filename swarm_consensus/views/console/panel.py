@@ -216,7 +216,7 @@ class PanelContext:
             return unanswered
         raise refusal(web.HTTPServiceUnavailable, reason)
 
-    async def stop_robots(self) -> FleetMotion:
+    async def stop_robots(self, owner: str) -> FleetMotion:
         """Send a stop to the first robot that answers; errors become HTTP errors."""
         try:
             view = await self.look()
@@ -228,7 +228,7 @@ class PanelContext:
         return await self.ask_in_turn(
             self.stop_clients,
             view,
-            lambda client: client.fleet.stop(timeout=STOP_S),
+            lambda client: client.fleet.stop(timeout=STOP_S, owner=owner),
             # A result without robots means that there was no response.
             lambda motion: bool(motion.robots),
         )

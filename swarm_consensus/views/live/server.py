@@ -22,6 +22,7 @@ from swarm_consensus.core.base.requester import requested_by
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.transport.rights import OPERATOR
 from swarm_consensus.features.agents.assistant.approvals import TOO_LATE, answer, questions_now
+from swarm_consensus.features.stop.protocol.messages import PERSON
 from swarm_consensus.views.console.feed import ViewerFeed
 from swarm_consensus.views.console.panel import STOP_S, PanelContext, ViewSource
 from swarm_consensus.views.console.panels.controls import ControlsPanel
@@ -296,7 +297,7 @@ class Dashboard:
     async def _stop(self, request: web.Request) -> web.StreamResponse:
         await self._context.authorize(request)
         await request_fields(request)
-        answer = await self._context.stop_robots()
+        answer = await self._context.stop_robots(PERSON)
         moving = [
             f'{each.robot} {"NOT HEARD" if each.motion is None else each.motion.name}'
             for each in answer.robots
@@ -306,7 +307,7 @@ class Dashboard:
             {
                 'status': 'DECIDED' if answer.at_rest else 'NOT ALL AT REST',
                 'reason': answer.reason or ', '.join(moving),
-                'stops': answer.stops,
+                'stops': sorted({*answer.stops, *answer.other_stops}),
             }
         )
 
@@ -320,7 +321,7 @@ class Dashboard:
         if not all(isinstance(stop, str) for stop in stops or ()):
             raise refusal(web.HTTPBadRequest, "'stops' must hold names of stops")
         answer = await self._context.ask_any(
-            lambda client: client.fleet.release(stops or (), timeout=STOP_S)
+            lambda client: client.fleet.release(stops or (), all=True, timeout=STOP_S)
         )
         return json_response(
             {'status': answer.status.name, 'reason': answer.reason, 'stops': answer.stops}

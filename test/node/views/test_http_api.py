@@ -242,6 +242,10 @@ def test_order_system_can_stop_the_fleet_but_not_release_it(api, directory):
     )
     assert orders.post(f'{api.url}/api/release', json={}).status_code == 401
     assert orders.read('fleet/stop')['stops'] == stop['stops']
+    second = api.change('fleet/stop')
+    assert second['other_stops'] == stop['stops']
+    api.change('fleet/stop/release', stops=second['stops'])
+    assert orders.read('fleet/stop')['stops'] == stop['stops']
     api.change('fleet/stop/release', stops=stop['stops'])
     assert orders.read('fleet/stop')['stops'] == []
 

@@ -48,7 +48,7 @@ KEYS = swarm_keys(ROBOTS, STATIONS, {})
 SECRET = 'the spare key is under the mat'
 REQUESTS: Requests = {
     'propose': {'subject': 'target', 'choice': 'cliff', 'timeout': 20.0},
-    'release_stop': {'timeout': 20.0},
+    'release_stop': {'all': True, 'timeout': 20.0},
     'recall': {'text': 'spare key', 'timeout': 20.0},
     'change_membership': {'voters': ROBOTS[:2], 'timeout': 20.0},
 }

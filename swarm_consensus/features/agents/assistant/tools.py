@@ -49,6 +49,7 @@ from swarm_consensus.features.recall.client import AsyncioMemories
 from swarm_consensus.features.search.client import AsyncioSearchMethods
 from swarm_consensus.features.site.client import AsyncioSiteMethods
 from swarm_consensus.features.stop.client import AsyncioFleet
+from swarm_consensus.features.stop.protocol.messages import PERSON
 from swarm_consensus.features.tasks.client.explanations import TaskTexts, if_available, obstacle
 from swarm_consensus.features.tasks.client.methods import AsyncioTasks
 from swarm_consensus.features.tasks.client.places import itinerary_text
@@ -449,7 +450,7 @@ class SwarmTools:
 
     async def stop_robots(self) -> Result:
         """Stop all robots immediately. Only a person can let them move again."""
-        answer = await received(self._fleet.stop())
+        answer = await received(self._fleet.stop(owner=PERSON))
         if answer.reason:
             reason = quoted(answer.reason)
             raise ToolError(f'NO ROBOT HAS ANSWERED, so they may still move: {reason}')

@@ -46,7 +46,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         '--timeout', type=seconds, default=5.0, help='timeout in seconds (default: %(default)s)'
     )
     action = parser.add_mutually_exclusive_group()
-    action.add_argument('--release', action='store_true', help='let the robots move again')
+    action.add_argument(
+        '--release', action='store_true', help="end all stops, also other callers', and list them"
+    )
     action.add_argument(
         '--release-alone',
         action='store_true',
@@ -134,11 +136,15 @@ def _send_stop(arguments: argparse.Namespace) -> dict[str, FleetMotion]:
     local = send_local_stops(arguments.domains[-1], _named_namespaces(arguments), request_id)
     answers: dict[str, FleetMotion] = {}
     try:
+        from swarm_consensus.features.stop.protocol.messages import PERSON
+
         # A robot on this host is also asked on its own graph, in case the station fails.
         answers = _send_to_all(
             arguments,
             arguments.domains,
-            lambda fleet: fleet.stop(timeout=arguments.timeout, request_id=request_id),
+            lambda fleet: fleet.stop(
+                timeout=arguments.timeout, request_id=request_id, owner=PERSON
+            ),
         )
     finally:
         # Also after an error or Ctrl-C, the user must learn that a stop may be active.
@@ -196,7 +202,7 @@ def report(answers: list[FleetMotion], unheard: Iterable[str] = ()) -> tuple[lis
         word = 'NOT HEARD' if motion is None else motion.name.lower().replace('_', ' ')
         at_rest = at_rest and word == 'at rest'
         lines.append(f'{robot:<16} {word}{f": {reason}" if reason else ""}')
-    stops = sorted({stop for answer in answers for stop in answer.stops})
+    stops = sorted({stop for each in answers for stop in (*each.stops, *each.other_stops)})
     none = 'none' if any(answer.robots for answer in answers) else 'unknown'
     lines.append(f'stops in force: {", ".join(stops) or none}')
     return lines, at_rest
@@ -250,7 +256,9 @@ async def _release_at(
         try:
             async with AsyncioBaseClient(robot, requester=user_at_host()) as client:
                 fleet = methods_of(client, AsyncioFleet)
-                answer = await fleet.release(stops, alone=alone, timeout=arguments.timeout)
+                answer = await fleet.release(
+                    stops, all=True, alone=alone, timeout=arguments.timeout
+                )
                 guest = answer.status is Status.REFUSED and (await client.status()).guest
         except (SwarmClientError, ValueError) as error:
             failed.append(str(error))

@@ -31,7 +31,7 @@ from swarm_consensus.features.stop.messages import (
     StopRequest,
 )
 from swarm_consensus.features.stop.protocol.button import PRESSED, StopButton
-from swarm_consensus.features.stop.protocol.messages import Motion, parse_stop
+from swarm_consensus.features.stop.protocol.messages import PERSON, Motion, parse_stop
 from swarm_consensus.features.stop.stop_socket import StopSocket, has_plain_discovery
 from swarm_consensus.msg import GateState, RobotMotion, StopState
 from swarm_consensus.srv import ReleaseStop, Stop
@@ -112,7 +112,8 @@ class StopServices(NodePart):
 
     def deliver(self, output: StopNotification) -> None:
         """Publish whether this robot may move."""
-        self._stopped = bool(output.stops) and output.order.held
+        # A program's stop does not stand in for the button's, since the program can release it.
+        self._stopped = output.order.held and any(stop.owner == PERSON for stop in output.stops)
         if self._enforce_button():
             # The notification of the new stop follows; the gate must not open in between.
             return
@@ -217,14 +218,17 @@ class StopServices(NodePart):
     async def _on_stop(self, request: Stop.Request, response: Stop.Response) -> Stop.Response:
         timeout_ns = duration_ns(request.timeout)
         answer = await self._requests.change(
-            lambda key: StopRequest(key, request.stop, timeout_ns, request.request_id),
+            lambda key: StopRequest(
+                key, request.stop, timeout_ns, request.request_id, request.owner
+            ),
             lambda _, reason: reason,
         )
         if isinstance(answer, str):
             response.reason = answer
             return response
         response.at_rest = answer.all_at_rest
-        response.stops = [stop.name for stop in answer.stops]
+        response.stops = [stop.name for stop in (answer.own if request.stop else answer.stops)]
+        response.other_stops = [stop.name for stop in answer.others]
         response.robots = [
             RobotMotion(robot=each.robot, motion=int(each.motion or 0), reason=each.reason)
             for each in answer.robots
@@ -241,8 +245,11 @@ class StopServices(NodePart):
             response.reason = str(error)
             return response
         timeout_ns = duration_ns(request.timeout)
+        owner = None if request.all else request.owner
         answer = await self._requests.change(
-            lambda key: ReleaseRequest(key, stops, request.request_id, timeout_ns, request.alone),
+            lambda key: ReleaseRequest(
+                key, stops, request.request_id, timeout_ns, request.alone, owner
+            ),
             partial(ReleaseResponse, NO_KEY),
         )
         response.status = int(answer.status)

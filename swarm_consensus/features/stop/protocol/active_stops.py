@@ -4,69 +4,77 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
-from swarm_consensus.features.stop.protocol.messages import STOPS_MAX, Order, Stop
+from swarm_consensus.features.stop.protocol.messages import PERSON, STOPS_MAX, Order, Series, Stop
 
+# With this many active stops, a new series joins the persons' one, so that STOPS_MAX drops no stop.
+OWNED_STOPS_MAX = 64
 # Sorts before every stop.
 _NONE: Order = (-1, -1)
 
 
 class ActiveStops:
-    """The newest stop of each robot, and the releases. `saved` are the stops on the disk."""
+    """The newest stop of each series, and the releases. `saved` are the stops on the disk."""
 
     def __init__(self, saved: Iterable[Stop]) -> None:
-        # Each stop is newer than its robot's entry in `_released`.
-        self.by_robot = {stop.robot: stop for stop in saved}
-        # Whether `by_robot` differs from the disk.
+        # Each stop is newer than its series' entry in `_released`.
+        self.by_series = {stop.series: stop for stop in saved}
+        # Whether `by_series` differs from the disk.
         self.has_unsaved_changes = False
         # Whether the log has released an active stop during this boot.
         self.has_seen_release = False
         # Stops that an operator released at this robot only; None without a local release.
-        self.local_release: dict[str, Order] | None = None
-        self._released: Mapping[str, Order] = {}
+        self.local_release: dict[Series, Order] | None = None
+        self._released: Mapping[Series, Order] = {}
+
+    @property
+    def in_order(self) -> tuple[Stop, ...]:
+        """The active stops, sorted by robot and order."""
+        return tuple(sorted(self.by_series.values(), key=lambda stop: (stop.robot, stop.order)))
 
     @property
     def is_stopped(self) -> bool:
         """Whether an active stop has not been released locally."""
         released = self.local_release
         if released is None:
-            return bool(self.by_robot)
-        return any(released.get(stop.robot, _NONE) < stop.order for stop in self.by_robot.values())
+            return bool(self.by_series)
+        stops = self.by_series.values()
+        return any(released.get(stop.series, _NONE) < stop.order for stop in stops)
 
     def holds(self, stop: Stop) -> bool:
         """Return whether a stop is active."""
-        return self.by_robot.get(stop.robot) == stop
+        return self.by_series.get(stop.series) == stop
 
-    def next_stop(self, robot: str, incarnation: int) -> Stop:
-        """Return a stop that supersedes all known stops of a robot."""
-        earlier = [(incarnation, 0), self._released.get(robot, _NONE)]
-        if known := self.by_robot.get(robot):
-            earlier.append(known.order)
-        incarnation, number = max(earlier)
-        return Stop(robot, incarnation, number + 1)
+    def next_stop(self, robot: str, incarnation: int, owner: str) -> Stop:
+        """Return a stop that follows all known stops of a robot."""
+        active = [stop.order for stop in self.by_series.values() if stop.robot == robot]
+        released = [order for (origin, _, _), order in self._released.items() if origin == robot]
+        incarnation, number = max([(incarnation, 0), *active, *released])
+        stop = Stop(robot, incarnation, number + 1, owner)
+        if stop.series in self.by_series or len(self.by_series) < OWNED_STOPS_MAX:
+            return stop
+        return Stop(robot, incarnation, number + 1, PERSON)
 
     def add(self, stop: Stop) -> bool:
         """Activate a stop unless it is superseded or released, and return whether it was added."""
-        known = self.by_robot.get(stop.robot)
-        if known is None and len(self.by_robot) >= STOPS_MAX:
+        known = self.by_series.get(stop.series)
+        if known is None and len(self.by_series) >= STOPS_MAX:
             return False
         if known is not None and stop.order <= known.order:
             return False
-        if stop.order <= self._released.get(stop.robot, _NONE):
+        if stop.order <= self._released.get(stop.series, _NONE):
             return False
-        self.by_robot[stop.robot] = stop
+        self.by_series[stop.series] = stop
         self.has_unsaved_changes = True
         return True
 
-    def remove_released(self, released: Mapping[str, Order]) -> tuple[Stop, ...]:
-        """Remove and return the stops up to each robot's last released one."""
+    def remove_released(self, released: Mapping[Series, Order]) -> tuple[Stop, ...]:
+        """Remove and return the stops up to the last released one of each series."""
         self._released = released
         removed = tuple(
-            stop
-            for robot, stop in sorted(self.by_robot.items())
-            if stop.order <= released.get(robot, _NONE)
+            stop for stop in self.in_order if stop.order <= released.get(stop.series, _NONE)
         )
         for stop in removed:
-            del self.by_robot[stop.robot]
+            del self.by_series[stop.series]
             self.has_unsaved_changes = True
             self.has_seen_release = True
         return removed
@@ -75,7 +83,7 @@ class ActiveStops:
         """Exempt this robot from some stops. They stay active, and are still relayed."""
         released = self.local_release or {}
         for stop in stops:
-            released[stop.robot] = max(stop.order, released.get(stop.robot, _NONE))
+            released[stop.series] = max(stop.order, released.get(stop.series, _NONE))
         self.local_release = released
 
     def end_local_release(self) -> None:

@@ -21,12 +21,14 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.features.stop.protocol.active_stops import ActiveStops
 from swarm_consensus.features.stop.protocol.messages import (
     HELD,
+    PERSON,
     REASON_MAX,
     STOPS_MAX,
     HoldNews,
     HoldReport,
     Motion,
     Order,
+    Series,
     Stop,
     StopNews,
 )
@@ -122,7 +124,7 @@ class FleetStop:
         self._now = 0
         # Peers may still rely on a report from the previous boot.
         self._rest_until = config.grace_ticks
-        self._must_broadcast = bool(self.active.by_robot)
+        self._must_broadcast = bool(self.active.by_series)
         self._repeat_ticks = Backoff(1, config.repeat_ticks_max)
         self._repeat_at = 0
         self._poll_at = 0
@@ -142,7 +144,7 @@ class FleetStop:
     @property
     def stops(self) -> tuple[Stop, ...]:
         """Return the active stops, sorted by robot name."""
-        return tuple(sorted(self.active.by_robot.values(), key=lambda stop: stop.robot))
+        return self.active.in_order
 
     @property
     def _gate_timeout_at(self) -> int:
@@ -221,7 +223,7 @@ class FleetStop:
         self._step_needs_majority = not is_guest
         if (
             self.has_live_gate
-            or self.active.by_robot
+            or self.active.by_series
             or self.active.has_seen_release
             or self._local_fault
         ):
@@ -247,7 +249,7 @@ class FleetStop:
     def is_idle(self) -> bool:
         """Return whether the state is independent of time and of other robots."""
         active = self.active
-        if active.by_robot or active.has_unsaved_changes or active.local_release is not None:
+        if active.by_series or active.has_unsaved_changes or active.local_release is not None:
             return False
         watches_gate = self.has_live_gate or self._gate.fault is not None
         return not (watches_gate or self.is_polling or self._awaits_majority)
@@ -272,9 +274,9 @@ class FleetStop:
 
     # -- operator requests and the log -------------------------------------------------------------
 
-    def request_stop(self) -> Stop:
+    def request_stop(self, owner: str = PERSON) -> Stop:
         """Stop all robots on a local request."""
-        stop = self.active.next_stop(self._config.robot, self._config.incarnation)
+        stop = self.active.next_stop(self._config.robot, self._config.incarnation, owner)
         self._add_stop(stop)
         self._update_hold_number()
         return stop
@@ -288,11 +290,11 @@ class FleetStop:
         self.active.release_locally(stops)
         self._update_hold_number()
 
-    def apply_releases(self, ended: Mapping[str, Order]) -> tuple[Stop, ...]:
+    def apply_releases(self, ended: Mapping[Series, Order]) -> tuple[Stop, ...]:
         """
         Apply the releases committed in the log.
 
-        :param ended: last released stop of each robot; its earlier stops are also released.
+        :param ended: last released stop of each series; its earlier stops are also released.
         :returns: the released stops that were active on this robot.
         """
         released = self.active.remove_released(ended)
@@ -370,7 +372,7 @@ class FleetStop:
         has_live_gate = self.has_live_gate
         if self.is_polling or self._awaits_majority:
             due = self._poll_at
-        if self.active.by_robot:
+        if self.active.by_series:
             due = min(due, self._repeat_at)
         if has_live_gate:
             due = min(due, self._gate.received_at + self._config.gate_ticks + 1)
@@ -407,7 +409,7 @@ class FleetStop:
 
     def resend_stops(self) -> None:
         """Send the active stops with the next message."""
-        self._must_broadcast = self._must_broadcast or bool(self.active.by_robot)
+        self._must_broadcast = self._must_broadcast or bool(self.active.by_series)
 
     def poll_motion(self) -> int:
         """Poll all robots, now or when `may_poll`, and return the question number."""
@@ -430,7 +432,7 @@ class FleetStop:
             polls = self.is_polling and self.may_poll
             if (polls or self._awaits_majority) and self._now >= self._poll_at:
                 self._ask(self.poll_stretch if polls else 1)
-            if self.active.by_robot and self._now >= self._repeat_at:
+            if self.active.by_series and self._now >= self._repeat_at:
                 self._must_broadcast = True
         must_answer = survey.must_answer
         if not self.has_urgent_news and not (ticked and survey.has_new_reports):

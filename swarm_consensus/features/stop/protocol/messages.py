@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from enum import IntEnum
+import re
 from typing import Annotated
 
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import value
 
-# Maximum number of robots whose stops are tracked; a robot at this limit is already stopped.
+# Maximum number of active stops; a robot at this limit is already stopped.
 STOPS_MAX = 256
 # Up to this many robots may all broadcast a stop and questions at the same time.
 FLOODING_ROBOTS_MAX = 10
@@ -17,21 +19,37 @@ FLOODING_ROBOTS_MAX = 10
 HELD = 'held'
 REASON_MAX = 240
 
+# The owner of a stop from `swarm stop`, the dashboard or a button. Only a release of all ends it.
+PERSON = ''
+# The owner of a stop whose caller gave none. Each such stop may be that of another program.
+UNNAMED = 'unnamed'
+OWNER_CHARACTERS_MAX = 64
+_OWNER = re.compile(rf'[A-Za-z0-9_-]{{0,{OWNER_CHARACTERS_MAX}}}')
+
 Order = tuple[int, int]
+# Stops that supersede each other: the robot, the owner, and the order of an unnamed stop.
+Series = tuple[str, str, Order | None]
 
 
 @value
 class Stop:
     """
-    A stop requested at a robot. It supersedes that robot's earlier stops.
+    A stop requested at a robot. It supersedes the earlier stops of its series.
 
     :param incarnation: boot of the requesting robot.
     :param number: sequence number of the stop within that boot, starting at 1.
+    :param owner: the caller that may release the stop without asking for all.
     """
 
     robot: str
     incarnation: int
     number: int
+    owner: Annotated[str, Bounds(length_max=OWNER_CHARACTERS_MAX, omit_zero=True)] = PERSON
+
+    @property
+    def series(self) -> Series:
+        """Return a key that only stops of the same caller at the same robot share."""
+        return self.robot, self.owner, self.order if self.owner == UNNAMED else None
 
     @property
     def order(self) -> Order:
@@ -41,7 +59,20 @@ class Stop:
     @property
     def name(self) -> str:
         """Return the human-readable name of the stop."""
-        return f'{self.robot}:{self.incarnation}#{self.number}'
+        name = f'{self.robot}:{self.incarnation}#{self.number}'
+        return name if self.owner == PERSON else f'{name}/{self.owner}'
+
+
+def is_owner(text: str) -> bool:
+    """Return whether a text is a valid owner of stops."""
+    return _OWNER.fullmatch(text) is not None
+
+
+def newest_stops(stops: Iterable[Stop]) -> tuple[Stop, ...]:
+    """Return the stops that no other supersedes, sorted by robot and order."""
+    ordered = sorted(stops, key=lambda stop: (stop.robot, stop.order))
+    newest = {stop.series: stop for stop in ordered}
+    return tuple(stop for stop in ordered if newest[stop.series] is stop)
 
 
 def parse_stop(name: str) -> Stop:
@@ -51,10 +82,11 @@ def parse_stop(name: str) -> Stop:
     :raises ValueError: if the name is invalid.
     """
     robot, _, rest = name.rpartition(':')
-    incarnation, _, number = rest.partition('#')
-    if not (robot and incarnation.isdecimal() and number.isdecimal()):
+    order, _, owner = rest.partition('/')
+    incarnation, _, number = order.partition('#')
+    if not (robot and incarnation.isdecimal() and number.isdecimal() and is_owner(owner)):
         raise ValueError(f"'{name}' is not the name of a stop, such as robot_1:1700000000000#1")
-    return Stop(robot, int(incarnation), int(number))
+    return Stop(robot, int(incarnation), int(number), owner)
 
 
 class Motion(IntEnum):

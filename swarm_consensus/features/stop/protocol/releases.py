@@ -13,10 +13,10 @@ from swarm_consensus.core.state.replicated_type import (
     OperationOutcome,
     ReplicatedType,
 )
-from swarm_consensus.features.stop.protocol.messages import STOPS_MAX, Order, Stop
+from swarm_consensus.features.stop.protocol.messages import STOPS_MAX, Order, Series, Stop
 
-# Maximum number of robots whose last release is kept. The stop of an evicted robot would apply
-# again until it is released.
+# Maximum number of series whose last release is kept. If a robot returns with the stop of an
+# evicted one, that stop applies again until it is released.
 ENDED_MAX = 1024
 
 
@@ -29,7 +29,7 @@ class ReleaseStatus(IntEnum):
 
 @value
 class ReleaseStops(OperationCommand):
-    """Command to release these stops and earlier ones of the same robots, not later ones."""
+    """Command to release these stops and earlier ones of the same series, not later ones."""
 
     stops: Annotated[tuple[Stop, ...], Bounds(length_max=STOPS_MAX)]
 
@@ -44,7 +44,7 @@ class ReleaseOutcome(OperationOutcome):
 
 @value
 class ReleasesImage:
-    """State image: the last released stop of each robot, most recent release last."""
+    """State image: the last released stop of each series, most recent release last."""
 
     ended: tuple[Stop, ...]
 
@@ -61,22 +61,22 @@ class StopReleases(ReplicatedType):
     image = ReleasesImage
 
     def __init__(self) -> None:
-        self._ended: dict[str, Order] = {}
+        self._ended: dict[Series, Order] = {}
         self.changes = 0
 
     @property
-    def ended(self) -> Mapping[str, Order]:
-        """Return the order of each robot's last released stop."""
+    def ended(self) -> Mapping[Series, Order]:
+        """Return the order of the last released stop of each series."""
         return self._ended
 
     def apply(self, index: int, time_ms: int, command: ReleaseStops) -> tuple[ReleaseOutcome, bool]:
         """Release the given stops."""
         changed = False
         for stop in command.stops:
-            if stop.order > self._ended.get(stop.robot, (-1, -1)):
+            if stop.order > self._ended.get(stop.series, (-1, -1)):
                 # Move the latest release to the end.
-                self._ended.pop(stop.robot, None)
-                self._ended[stop.robot] = stop.order
+                self._ended.pop(stop.series, None)
+                self._ended[stop.series] = stop.order
                 changed = True
         while len(self._ended) > ENDED_MAX:
             del self._ended[next(iter(self._ended))]
@@ -95,12 +95,13 @@ class StopReleases(ReplicatedType):
         """Return the state image."""
         if not self._ended:
             return None
-        return ReleasesImage(tuple(Stop(robot, *last) for robot, last in self._ended.items()))
+        ended = self._ended.items()
+        return ReleasesImage(tuple(Stop(robot, *last, owner) for (robot, owner, _), last in ended))
 
     @classmethod
     def restored(cls, image: ReleasesImage, index: int) -> Self:
         """Restore the state from an image."""
         state = cls()
-        state._ended = {stop.robot: stop.order for stop in image.ended}
+        state._ended = {stop.series: stop.order for stop in image.ended}
         state.changes = 1
         return state

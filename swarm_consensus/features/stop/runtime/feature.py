@@ -12,6 +12,7 @@ from dataclasses import replace
 
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.membership.protocol.messages import Ping
 from swarm_consensus.core.membership.reach import NUMBER_BASE
@@ -32,7 +33,21 @@ from swarm_consensus.features.stop.messages import (
 )
 from swarm_consensus.features.stop.protocol.fleet_stop import FleetStop, HoldReason, StopConfig
 from swarm_consensus.features.stop.protocol.gate import GateOrder
-from swarm_consensus.features.stop.protocol.messages import HoldNews, Motion, RobotMotion, StopNews
+from swarm_consensus.features.stop.protocol.messages import (
+    PERSON,
+    HoldNews,
+    Motion,
+    RobotMotion,
+    Stop,
+    StopNews,
+    is_owner,
+)
+from swarm_consensus.features.stop.protocol.owners import (
+    nothing_released_reason,
+    own_stops,
+    release_refusal,
+    stops_of,
+)
 from swarm_consensus.features.stop.protocol.releases import (
     ReleaseOutcome,
     ReleaseStatus,
@@ -85,6 +100,21 @@ class StopObservers(list[Callable[[str, str, int], None]]):
     """Callbacks for the request id, the name and the time of each stop that this robot makes."""
 
 
+@value
+class _Caller:
+    """
+    A request that waits for the robots' motion.
+
+    :param since: the lowest question whose answers count; 0 accepts any valid answer.
+    :param made: the stop that the request has made, if any.
+    """
+
+    deadline_ns: int
+    since: int
+    owner: str
+    made: Stop | None
+
+
 class StopFeature(Feature):
     """Runtime feature for the fleet stop."""
 
@@ -121,10 +151,9 @@ class StopFeature(Feature):
         self._interlock = interlock
         self.fleet = FleetStop(settings, kept_stops(core.boot.records), lambda: interlock.busy())
         interlock.may_start = self._may_start_mission_step
-        # Deadline and lowest accepted question number of each request; status queries use 0 and
-        # accept any valid answer.
-        self._waiting: dict[int, tuple[int, int]] = {}
-        self._request_ids: dict[str, None] = {}
+        self._waiting: dict[int, _Caller] = {}
+        # The stops that recent requests have made, by request id.
+        self._made: dict[str, Stop] = {}
         self._applied_releases = 0
         self._last_notification: StopNotification | None = None
         self._disk_full = False
@@ -154,17 +183,15 @@ class StopFeature(Feature):
         elif isinstance(request, ButtonUpdate):
             self.fleet.set_button_awaited(request.awaited)
         elif isinstance(request, StopRequest):
-            if request.stop and not self._is_duplicate_request(request.request_id):
-                stop = self.fleet.request_stop()
-                self._log_new_stop(f'stopping all robots: {stop.name}', outputs)
-                for observe in self._observers:
-                    observe(request.request_id, stop.name, now_ns)
+            made = self._stop_once(request, now_ns, outputs) if request.stop else None
             if not self._waiting:
                 self._routes.on_caller(now_ns)
             self._pace_polls(now_ns)
             first = self.fleet.poll_motion()
             since = first if request.stop else 0
-            self._waiting[request.key] = now_ns + request.timeout_ns, since
+            self._waiting[request.key] = _Caller(
+                now_ns + request.timeout_ns, since, request.owner, made
+            )
             self.fleet.is_polling = True
         else:
             self._on_release_request(request, now_ns, outputs)
@@ -174,20 +201,29 @@ class StopFeature(Feature):
         self._update_contact_if_idle(now_ns)
         return self.fleet.may_start_mission_step(is_guest=self._log_members.is_guest)
 
-    def _is_duplicate_request(self, request_id: str) -> bool:
-        if not request_id:
-            return False
-        repeated = request_id in self._request_ids
-        self._request_ids[request_id] = None
-        while len(self._request_ids) > REQUESTS_MAX:
-            del self._request_ids[next(iter(self._request_ids))]
-        return repeated
+    def _stop_once(self, request: StopRequest, now_ns: int, outputs: list[Output]) -> Stop:
+        """Make a request's stop, unless the request is a retry; return that stop."""
+        if (made := self._made.get(request.request_id)) is not None:
+            return made
+        # An invalid owner must not cost the stop.
+        stop = self.fleet.request_stop(request.owner if is_owner(request.owner) else PERSON)
+        self._log_new_stop(f'stopping all robots: {stop.name}', outputs)
+        for observe in self._observers:
+            observe(request.request_id, stop.name, now_ns)
+        if request.request_id:
+            self._made[request.request_id] = stop
+        if len(self._made) > REQUESTS_MAX:
+            del self._made[next(iter(self._made))]
+        return stop
 
     def _on_release_request(
         self, request: ReleaseRequest, now_ns: int, outputs: list[Output]
     ) -> None:
         key = request.key
-        stops = request.operation or self.fleet.stops
+        if refusal := release_refusal(request.owner, request.operation):
+            outputs.append(ReleaseResponse(key, Status.REFUSED, refusal))
+            return
+        stops = request.operation or stops_of(request.owner, self.fleet.stops)
         if request.alone:
             # The log's releases do not reach a guest.
             if self._majority_silence_ns(now_ns) <= GATE_NS and not self._log_members.is_guest:
@@ -200,22 +236,25 @@ class StopFeature(Feature):
             return
         if not stops:
             nothing = ReleaseOutcome(ReleaseStatus.DONE)
-            outputs.append(ReleaseResponse(key, Status.DECIDED, 'no stop holds', nothing))
+            reason = nothing_released_reason(self.fleet.stops)
+            outputs.append(ReleaseResponse(key, Status.DECIDED, reason, nothing))
             return
         self._proposals.request(RELEASE, replace(request, operation=stops), now_ns, outputs)
 
     def expire(self, now_ns: int, outputs: list[Output]) -> None:
         """Answer the expired requests with the states known so far."""
-        for key, (deadline_ns, since) in tuple(self._waiting.items()):
-            if deadline_ns <= now_ns:
-                self._answer_request(key, self._robot_motions(since), outputs)
+        for key, caller in tuple(self._waiting.items()):
+            if caller.deadline_ns <= now_ns:
+                self._answer_request(key, self._robot_motions(caller.since), outputs)
 
     def _answer_request(
         self, key: int, robots: tuple[RobotMotion, ...], outputs: list[Output]
     ) -> None:
-        del self._waiting[key]
+        caller = self._waiting.pop(key)
         self.fleet.is_polling = bool(self._waiting)
-        outputs.append(StopResponse(key, self.fleet.stops, robots))
+        stops = self.fleet.stops
+        own = own_stops(caller.owner, caller.made, stops)
+        outputs.append(StopResponse(key, stops, robots, own))
 
     def _robot_motions(self, since: int) -> tuple[RobotMotion, ...]:
         """Return all robots' motion states, from answers to question `since` or later."""
@@ -342,9 +381,9 @@ class StopFeature(Feature):
             self._on_release()
         elif not (fleet.has_urgent_news or ticked and not self._is_idle):
             return
-        for key, (_, since) in tuple(self._waiting.items()):
-            robots = self._robot_motions(since)
-            wanted = (Motion.AT_REST,) if since else tuple(Motion)
+        for key, caller in tuple(self._waiting.items()):
+            robots = self._robot_motions(caller.since)
+            wanted = (Motion.AT_REST,) if caller.since else tuple(Motion)
             # Guests never answer, so do not wait for them.
             if all(robot.motion in wanted or robot.reason == _GUEST for robot in robots):
                 self._answer_request(key, robots, outputs)

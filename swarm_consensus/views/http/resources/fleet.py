@@ -13,7 +13,7 @@ from swarm_consensus.core.health.finding import Severity
 from swarm_consensus.core.transport.rights import STOP_ROBOTS
 from swarm_consensus.features.dispatch.documents import InputDocument, MayBeStale, WorkName, about
 from swarm_consensus.features.stop.client import FleetMotion
-from swarm_consensus.features.stop.protocol.messages import Motion
+from swarm_consensus.features.stop.protocol.messages import UNNAMED, Motion
 from swarm_consensus.views.console.web_requests import refusal_reason
 from swarm_consensus.views.http.backend import SWARM_TIMEOUT_S
 from swarm_consensus.views.http.call import (
@@ -46,16 +46,20 @@ class FleetDocument(Struct):
 class StopDocument(Struct):
     """The stops that one robot knows. A stop is not a safety function."""
 
-    stops: tuple[str, ...]
+    stops: Annotated[tuple[str, ...], about('After a POST, its own stop; otherwise all.')]
     at_rest: Annotated[bool, about('Whether every robot has reported that it is at rest.')]
     not_at_rest: Annotated[tuple[str, ...], about('The robots that have not reported that.')]
     may_be_stale: Annotated[bool, about('Whether a robot has not answered.')]
+    other_stops: Annotated[tuple[str, ...], about('After a POST, the stops of other callers.')] = ()
 
 
 class ReleaseInput(InputDocument):
     """Names the stops, so that a late retry cannot release a newer one."""
 
     stops: Annotated[list[LongName], Meta(min_length=1)]
+    all: Annotated[bool, about('Allow stops that no POST has made, such as those of persons.')] = (
+        False
+    )
 
 
 class FindingDocument(Struct):
@@ -107,33 +111,41 @@ async def release_parked(call: ChangeCall) -> AppliedChange:
 @operation('POST', '/fleet/stop', STOP_ROBOTS)
 async def stop_robots(call: ApiCall) -> StopDocument:
     """Stop all robots until a release. This needs no quorum, and every token may do it."""
-    return await _stop_document(call.swarm.context.stop_robots(), ProblemCode.OUTCOME_UNKNOWN)
+    # Programs may share a token, so each request is a caller of its own.
+    motion = await _answered(call.swarm.context.stop_robots(UNNAMED), ProblemCode.OUTCOME_UNKNOWN)
+    return _stop_document(motion, motion.other_stops)
 
 
 @operation('GET', '/fleet/stop', 'read_status')
 async def get_stops(call: ApiCall) -> StopDocument:
     """Read the stops in force, and whether the robots are at rest."""
     motion = call.swarm.context.ask_any(lambda client: client.fleet.motion())
-    return await _stop_document(motion, ProblemCode.UNAVAILABLE)
+    return _stop_document(await _answered(motion, ProblemCode.UNAVAILABLE), ())
 
 
-async def _stop_document(asked: Awaitable[FleetMotion], unanswered: ProblemCode) -> StopDocument:
+async def _answered(asked: Awaitable[FleetMotion], unanswered: ProblemCode) -> FleetMotion:
     try:
         motion = await asked
     except web.HTTPServiceUnavailable as error:
         raise ProblemError(ProblemCode.UNAVAILABLE, refusal_reason(error)) from None
     if not motion.robots:
         raise ProblemError(unanswered, motion.reason)
+    return motion
+
+
+def _stop_document(motion: FleetMotion, other_stops: tuple[str, ...]) -> StopDocument:
     moving = tuple(each.robot for each in motion.robots if each.motion is not Motion.AT_REST)
     is_incomplete = any(each.motion is None for each in motion.robots)
-    return StopDocument(motion.stops, motion.at_rest, moving, is_incomplete)
+    return StopDocument(motion.stops, motion.at_rest, moving, is_incomplete, other_stops)
 
 
 @operation('POST', '/fleet/stop/release', 'release_stop')
 async def release_stops(call: ApiCall, body: ReleaseInput) -> AppliedChange:
-    """Release stops, so that the robots may move."""
+    """Release the stops that a POST has returned. The robots may move once no stop is left."""
     outcome = await call.swarm.change(
-        lambda client: client.fleet.release(body.stops, timeout=SWARM_TIMEOUT_S)
+        lambda client: client.fleet.release(
+            body.stops, all=body.all, owner=UNNAMED, timeout=SWARM_TIMEOUT_S
+        )
     )
     return AppliedChange(outcome.reason)
 

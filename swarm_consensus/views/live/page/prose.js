@@ -4,7 +4,7 @@ import { make } from './elements.js';
 import { byName, listed } from './format.js';
 
 // A stop is identified as ROBOT:BOOT#NUMBER. It replaces that robot's earlier stops, so the robot names it.
-const STOP_ID = /(?:stopped: )?([^\s,:(]+):\d+#\d+/g;
+const STOP_ID = /(?:stopped: )?([^\s,:(]+):\d+#\d+(?:\/[\w-]+)?/g;
 
 /** Return the robots through which stops were requested, such as "via robot_1, robot_2". */
 export const stopOrigins = (ids) => `via ${listed([...new Set(ids.map((id) => id.replace(STOP_ID, '$1')))].sort(byName))}`;

@@ -182,7 +182,7 @@ def test_any_role_can_stop_but_release_needs_permission(fleet):
     with refused('`release_alone`'):
         fleet.otto.ask('release_stop', alone=True)
     assert fleet.otto.ask('stop', stop=False, timeout=0.0).stops == stop.stops
-    assert fleet.olga.ask('release_stop', timeout=20.0).stops == stop.stops
+    assert fleet.olga.ask('release_stop', stops=stop.stops, timeout=20.0).stops == stop.stops
 
 
 def test_gateway_sends_topic_history_only_on_request(fleet):

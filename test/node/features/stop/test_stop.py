@@ -83,7 +83,9 @@ def test_retry_at_the_deadline_does_not_report_reachable_robots_as_unreachable(s
             await client.fleet.motion(timeout=WAIT_S)
             # Without gates, each stop waits for its deadline, which is close to the first retry.
             timeouts = [RESEND_S + each / 1000 for each in delays_ms]
-            return [await client.fleet.stop(timeout=each) for each in timeouts]
+            answers = [await client.fleet.stop(timeout=each) for each in timeouts]
+            (await client.fleet.release(timeout=WAIT_S)).raise_for_status()
+            return answers
 
     for stopped in asyncio.run(stop_repeatedly()):
         assert [each.motion for each in stopped.robots] == [Motion.UNKNOWN] * 3
@@ -99,6 +101,11 @@ def test_stop_and_release_work_by_service_button_and_cli(swarm, monkeypatch):
             free = await client.fleet.motion(timeout=WAIT_S)
             stopped = await client.fleet.stop(timeout=5.0)
             bad = await client.fleet.release(['no stop'])
+            async with SwarmClient.connect('robot_1') as other:
+                second = await other.fleet.stop(timeout=0.1)
+                assert second.other_stops == stopped.stops
+                assert (await other.fleet.release(stopped.stops)).status is Status.REFUSED
+                assert (await other.fleet.release(timeout=WAIT_S)).stops == second.stops
             released = await client.fleet.release(stopped.stops, timeout=WAIT_S)
             return free, stopped, bad, released
 
@@ -194,8 +201,10 @@ def test_velocity_gate_blocks_commands_during_a_stop(processes):
     async def ask(stop: bool) -> FleetMotion | None:
         async with SwarmClient.connect('robot_1') as client:
             if stop:
-                return await client.fleet.stop(timeout=WAIT_S)
-            assert (await client.fleet.release(timeout=WAIT_S)).status is Status.DECIDED
+                return await client.fleet.stop(owner='test', timeout=WAIT_S)
+            assert (
+                await client.fleet.release(owner='test', timeout=WAIT_S)
+            ).status is Status.DECIDED
             return None
 
     with ros():

@@ -42,7 +42,7 @@ def start_gate(processes, *arguments: str):
 
 
 def release(robot: NodeProbe, state: StopState) -> None:
-    request = ReleaseStop.Request(stops=state.stops, timeout=WAIT_S)
+    request = ReleaseStop.Request(stops=state.stops, all=True, timeout=WAIT_S)
     robot.call(ReleaseStop, 'release_stop', request, again=True)
 
 

@@ -14,7 +14,8 @@ from swarm_testing.simulations.stops import StopStorm
 from swarm_consensus.features.missions.runtime.activities import ActivityHost
 from swarm_consensus.features.missions.runtime.goal_journal import GoalJournal
 from swarm_consensus.features.stop.protocol.fleet_stop import FleetStop
-from swarm_consensus.features.stop.protocol.messages import Motion
+from swarm_consensus.features.stop.protocol.messages import Motion, Stop
+from swarm_consensus.features.stop.runtime import feature
 from swarm_consensus.simulation.checks.facts import InvariantBroken
 
 
@@ -40,6 +41,23 @@ def test_stop_simulation_detects_injected_goal_handling_bugs(
 ) -> None:
     monkeypatch.setattr(owner, method, mistake)
     with pytest.raises(InvariantBroken, match=finding):
+        for seed in range(30):
+            StopStorm(seed).run()
+
+
+@pytest.mark.parametrize(
+    ('owner', 'name', 'mistake'),
+    [
+        (Stop, 'series', property(lambda stop: (stop.robot, stop.owner, None))),
+        (feature, 'release_refusal', lambda owner, named: ''),
+        (feature, 'stops_of', lambda owner, active: active),
+    ],
+)
+def test_stop_simulation_detects_the_release_of_another_callers_stop(
+    monkeypatch, owner, name, mistake
+) -> None:
+    monkeypatch.setattr(owner, name, mistake)
+    with pytest.raises(InvariantBroken, match='owner has not released|still holds'):
         for seed in range(30):
             StopStorm(seed).run()
 

@@ -1,7 +1,7 @@
 """
 One seeded run: driving robots are stopped and released under crashes, stalls and partitions. A
 robot reported at rest must be at rest, and have its stops on disk. A stop ends only through a
-committed release requested by an operator, or a local release at that robot.
+committed release, or a local release at that robot. That release is its owner's, or asks for all.
 
 Each robot has a body that takes time to stop, and the real gate of velocity_gate. Missions run
 action steps concurrently: no goal may start during a stop or outlive its mission.
@@ -37,7 +37,14 @@ from swarm_consensus.features.stop.messages import (
     StopResponse,
 )
 from swarm_consensus.features.stop.protocol.gate import VelocityGate
-from swarm_consensus.features.stop.protocol.messages import Motion, Stop
+from swarm_consensus.features.stop.protocol.messages import (
+    PERSON,
+    UNNAMED,
+    Motion,
+    Order,
+    Series,
+    Stop,
+)
 from swarm_consensus.features.stop.runtime.feature import StopFeature
 from swarm_consensus.features.stop.runtime.records import kept_stops
 from swarm_consensus.simulation.checks.facts import InvariantBroken
@@ -59,6 +66,7 @@ SPEED = 0.5
 REST = 0.01
 # Sorts before every stop.
 NONE = (-1, -1)
+PROGRAMS = ('door', 'lift', UNNAMED)
 
 
 @value
@@ -78,6 +86,14 @@ class Report:
     unheard: int
     boots: int
     goals: int
+
+
+def ends(released: Stop, stop: Stop) -> bool:
+    """Return whether a release of one stop may end another: an earlier one of the same caller."""
+    if stop.owner == UNNAMED:
+        return released == stop
+    is_same_caller = (released.robot, released.owner) == (stop.robot, stop.owner)
+    return is_same_caller and released.order >= stop.order
 
 
 class Body:
@@ -123,11 +139,16 @@ class StopStorm(Observer):
         # Stops that each robot has persisted, and stops that it knows in this boot.
         self._kept: dict[str, set[Stop]] = {robot: set() for robot in robots}
         self._known: dict[str, set[Stop]] = {robot: set() for robot in robots}
-        # Stops that operators asked to release, globally and locally; and releases committed in the
-        # log.
+        # Stops that callers were entitled to release, globally and locally; and releases committed
+        # in the log.
         self._released: set[Stop] = set()
         self._released_alone: dict[str, set[Stop]] = {robot: set() for robot in robots}
-        self._committed: dict[str, tuple[int, int]] = {}
+        self._committed: dict[Series, Order] = {}
+        # Programs draw from their own generator, so that they do not shift the faults of a seed.
+        self._callers = Random(f'{seed}/callers')
+        # The caller of each request for a stop, and the programs whose releases are unanswered.
+        self._stoppers: dict[int, str] = {}
+        self._releasers: dict[int, str] = {}
         self._probes: dict[str, Probe] = {}
         self._servers = {robot: ActionServer() for robot in robots}
         self._missions: list[str] = []
@@ -158,11 +179,13 @@ class StopStorm(Observer):
 
     def stepped(self, now_ns: int, robot: str, outputs: Sequence[Output]) -> None:
         """Record the releases in the log when any robot first applies them."""
-        for name, order in self._probes[robot].released_stops.items():
-            if order > self._committed.get(name, NONE):
-                if not any(r.robot == name and r.order == order for r in self._released):
-                    raise InvariantBroken('stops', f'nobody released the stop {order} of {name}')
-                self._committed[name] = order
+        for series, order in self._probes[robot].released_stops.items():
+            if order > self._committed.get(series, NONE):
+                origin, owner, _ = series
+                stop = Stop(origin, *order, owner)
+                if stop not in self._released and owner not in self._releasers.values():
+                    raise InvariantBroken('stops', f'its owner has not released {stop.name}')
+                self._committed[series] = order
 
     def _hear(self, now_ns: int, robot: str, output: Output) -> None:
         if isinstance(output, StopNotification):
@@ -179,6 +202,7 @@ class StopStorm(Observer):
             self.world.at(now_ns + SECOND, lambda: self._restart(robot))
         elif isinstance(output, StopResponse):
             self._answers[output.key] = output
+            self._check_own(output)
             for each in output.robots:
                 speed = self._bodies[each.robot].speed
                 if each.motion is Motion.AT_REST and speed > REST:
@@ -191,9 +215,17 @@ class StopStorm(Observer):
         elif isinstance(output, ReleaseResponse) and output.key not in self._alone_keys:
             released = () if output.outcome is None else output.outcome.stops
             for stop in released if output.status is Status.DECIDED else ():
-                if stop.order > self._committed.get(stop.robot, NONE):
+                if stop.order > self._committed.get(stop.series, NONE):
                     text = f'{robot} says that {stop.name} is released, which is not committed'
                     raise InvariantBroken('stops', text)
+            if output.status in (Status.DECIDED, Status.REFUSED):
+                self._releasers.pop(output.key, None)
+
+    def _check_own(self, response: StopResponse) -> None:
+        caller = self._stoppers.get(response.key, PERSON)
+        has_too_many = caller == UNNAMED and len(response.own) > 1
+        if has_too_many or any(stop.owner != caller for stop in response.own):
+            raise InvariantBroken('stops', f'{caller!r} is told that it owns {response.own}')
 
     def _restart(self, robot: str) -> None:
         if self.world.up(robot):
@@ -203,18 +235,18 @@ class StopStorm(Observer):
     def _check_released(self, robot: str, does: str) -> None:
         alone = self._released_alone[robot]
         for stop in self._known[robot]:
-            # A robot's last stop supersedes all earlier stops requested there.
-            if stop.order <= self._committed.get(stop.robot, NONE):
-                continue
-            if not any(r.robot == stop.robot and r.order >= stop.order for r in alone):
+            committed = (Stop(at, *order, by) for (at, by, _), order in self._committed.items())
+            if not any(ends(released, stop) for released in (*committed, *alone)):
                 raise InvariantBroken('stops', f'{robot} {does}, and {stop.name} still holds')
 
     def _check_saved(self, robot: str, stops: Sequence[Stop]) -> None:
         durable = self.world.disk(robot).copy().image.records
         records = [Record(key, data) for key, data in durable.items()]
-        saved = {stop.robot: stop.order for stop in kept_stops(records)}
+        saved = {stop.series: stop.order for stop in kept_stops(records)}
         for stop in stops:
-            if stop.order > max(saved.get(stop.robot, NONE), self._committed.get(stop.robot, NONE)):
+            if stop.order > max(
+                saved.get(stop.series, NONE), self._committed.get(stop.series, NONE)
+            ):
                 raise InvariantBroken('stops', f'{robot} is at rest before {stop.name} is on disk')
 
     def _frame(self) -> None:
@@ -247,10 +279,11 @@ class StopStorm(Observer):
 
     # -- operator actions --------------------------------------------------------------------------
 
-    def _ask(self, robot: str, stop: bool, timeout_ns: int) -> int:
+    def _ask(self, robot: str, stop: bool, timeout_ns: int, owner: str = PERSON) -> int:
         self._key += 1
         self._counts['stops'] += stop
-        self.world.put(robot, StopRequest(self._key, stop, timeout_ns))
+        self._stoppers[self._key] = owner
+        self.world.put(robot, StopRequest(self._key, stop, timeout_ns, '', owner))
         return self._key
 
     def _look(self, robot: str) -> None:
@@ -273,6 +306,17 @@ class StopStorm(Observer):
         self._counts['releases'] += 1
         self.world.put(robot, ReleaseRequest(self._key, stops, '', 2 * SECOND, alone))
 
+    def _release_as_program(self, robot: str) -> None:
+        """Release without `all`: a program's own stops, or one that may be another caller's."""
+        owner = self._callers.choice(PROGRAMS)
+        known = sorted(self._known[robot], key=lambda stop: stop.name)
+        named = (self._callers.choice(known),) if known and self._callers.random() < 0.5 else ()
+        self._key += 1
+        self._released.update(stop for stop in named if stop.owner == owner)
+        if not named and owner != UNNAMED:
+            self._releasers[self._key] = owner
+        self.world.put(robot, ReleaseRequest(self._key, named, '', 2 * SECOND, False, owner))
+
     def _change_mission(self, robot: str, operation: UserOperation) -> None:
         self._key += 1
         self.world.put(robot, MissionRequest(self._key, operation, '', 2 * SECOND))
@@ -292,9 +336,13 @@ class StopStorm(Observer):
             self._change_mission(robot, CancelMission(random.choice(self._missions), 'enough'))
         what = random.randrange(10)
         if what < 3:
-            self._ask(robot, stop=True, timeout_ns=random.choice((0, SECOND, 3 * SECOND)))
+            timeout_ns = random.choice((0, SECOND, 3 * SECOND))
+            # Callers often stop at the same robot.
+            for owner in self._callers.sample((PERSON, *PROGRAMS), self._callers.randint(1, 2)):
+                self._ask(robot, stop=True, timeout_ns=timeout_ns, owner=owner)
         elif what < 6:
             self._ask(robot, stop=False, timeout_ns=SECOND)
+            self._release_as_program(robot)
         elif what < 9:
             self._release(robot)
         else:

@@ -17,6 +17,7 @@ from swarm_consensus.core.processes import middleware
 from swarm_consensus.features.stop import stop_socket
 from swarm_consensus.features.stop.cli import all_robots
 from swarm_consensus.features.stop.client import FleetMotion
+from swarm_consensus.features.stop.protocol.messages import PERSON
 from swarm_consensus.features.stop.stop_socket import StopSocket, send_local_stops
 
 # No real robot has such a domain, and no other test process has this one.
@@ -157,7 +158,8 @@ def test_service_gets_the_same_id_and_silence_is_no_confirmation(start_robot, mo
     robot = start_robot('/r1')
 
     class SilentFleet:
-        def stop(self, *, timeout: float, request_id: str) -> FleetMotion:
+        def stop(self, *, timeout: float, request_id: str, owner: str) -> FleetMotion:
+            assert owner == PERSON
             assert robot.next_event() == request_id
             return FleetMotion(False, 'no answer')
 

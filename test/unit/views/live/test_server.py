@@ -363,7 +363,8 @@ def test_a_stop_goes_to_the_next_robot_if_one_does_not_answer() -> None:
     async def question(client: TestClient, made_up: MadeUp) -> None:
         answers = [FleetMotion(False, 'no answer'), FleetMotion(True, robots=AT_REST)]
 
-        async def stop(timeout: float) -> FleetMotion:
+        async def stop(timeout: float, owner: str) -> FleetMotion:
+            assert owner == ''
             return answers.pop(0)
 
         made_up.fleet = SimpleNamespace(stop=stop)
@@ -376,7 +377,7 @@ def test_a_stop_goes_to_the_next_robot_if_one_does_not_answer() -> None:
 
 
 def test_stop_client_connects_early_and_is_independent_of_other_clients() -> None:
-    async def stop(timeout: float) -> FleetMotion:
+    async def stop(timeout: float, owner: str) -> FleetMotion:
         return FleetMotion(True, robots=AT_REST)
 
     def broken(*_: object) -> Any:
@@ -401,7 +402,8 @@ def test_release_ends_only_the_named_stops() -> None:
     async def question(client: TestClient, made_up: MadeUp) -> None:
         released: list[Any] = []
 
-        async def release(stops: list[str], timeout: float) -> ReleasedStops:
+        async def release(stops: list[str], all: bool, timeout: float) -> ReleasedStops:
+            assert all
             released.append(stops)
             return ReleasedStops(Status.DECIDED, '', tuple(stops))
 

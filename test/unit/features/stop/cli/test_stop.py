@@ -28,7 +28,10 @@ class MadeUp:
             return FleetMotion(False, f'no answer within {timeout:g} s')
         return FleetMotion(False, stops=tuple(self.stops))
 
-    async def release(self, stops: Any = (), *, alone: bool, timeout: float) -> ReleasedStops:
+    async def release(
+        self, stops: Any = (), *, all: bool, alone: bool, timeout: float
+    ) -> ReleasedStops:
+        assert all
         released = set(stops) or set(self.stops)
         self.stops -= released
         if not self.pressed:
