@@ -49,6 +49,7 @@ class Policy:
     :param liars: number of lying robots that robust gossip tolerates.
     :param numbers: what the robots measure, if the subject has no labels (estimates.py).
         `labels_hash` is then their `numbers_hash`.
+    :param is_expiry_written: whether swarm.yaml has `expires_after`, so that no tuning moves it.
     """
 
     name: str
@@ -71,6 +72,7 @@ class Policy:
     keep_ns: int = 0
     correlation: float = 0.0
     numbers: tuple[Quantity, ...] = ()
+    is_expiry_written: bool = False
 
     @property
     def takes_evidence(self) -> bool:

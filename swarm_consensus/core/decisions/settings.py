@@ -110,7 +110,7 @@ def dependent_defaults(given: Mapping[str, Any], *, is_final: bool = False) -> d
     takes_evidence = bool(given.get('labels') or given.get('numbers'))
     revise = default_revise(given, is_final=is_final or not takes_evidence)
     follows_sensors = given.get('revise', revise) == 'on_change' or given.get('level') == 'fused'
-    expires_after_s = _expiry_s(given) if takes_evidence and follows_sensors else 0.0
+    expires_after_s = default_expiry_s(given) if takes_evidence and follows_sensors else 0.0
     defaults: dict[str, Value] = {'revise': revise, 'expires_after': expires_after_s}
     if given.get('numbers') and given.get('level') == 'agreed':
         # One robot that lies could move a mean anywhere.
@@ -123,7 +123,8 @@ def default_revise(given: Mapping[str, Any], *, is_final: bool) -> str:
     return 'never' if is_final and not given.get('expires_after') else 'on_change'
 
 
-def _expiry_s(given: Mapping[str, Any]) -> float:
+def default_expiry_s(given: Mapping[str, Any]) -> float:
+    """Return the default of `expires_after` for a subject that follows its sensors."""
     age_max_s = float(given.get('evidence_age_max', EVIDENCE_AGE_MAX_S))
     if not age_max_s:
         return 0.0

@@ -47,17 +47,19 @@ def robot_from(values: Mapping[str, Any]) -> tuple[RuntimeConfig, Keys | None]:
         fix.
     :raises KeysError: the keys are unusable.
     """
-    robots = len(values['robots'])
-    policies = tuple(
-        policy_from(name, SubjectSettings.from_values(values, f'{SUBJECT_PREFIX}{name}.'), robots)
-        for name in values['subjects']
-    )
+    policies = tuple(_policy_of(name, values) for name in values['subjects'])
     keys = keys_from(values)
     config = config_from(values, policies, has_keys=keys is not None)
     if keys is not None:
         for feature in config.features.values():
             feature.check_keys(config, keys)
     return config, keys
+
+
+def _policy_of(name: str, values: Mapping[str, Any]) -> Policy:
+    given = SubjectSettings.from_values(values, f'{SUBJECT_PREFIX}{name}.')
+    policy = policy_from(name, given, len(values['robots']))
+    return replace(policy, is_expiry_written=name in values.get('written_expiries', ()))
 
 
 def config_from(

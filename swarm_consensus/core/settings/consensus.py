@@ -42,6 +42,9 @@ class ConsensusSettings(SettingsGroup):
     observers: tuple[str, ...] = ()
     """The robots whose models answer a subject with `fusion: any`, as `<subject>=<robot>`. Only
     their evidence can show that nothing is there. A subject without an entry counts all robots."""
+    written_expiries: tuple[str, ...] = ()
+    """The subjects for which swarm.yaml has `expires_after`. For the others, its default follows a
+    tuned `evidence_age_max`."""
     autostart: bool = True
     """Configure and activate at start, without a lifecycle manager."""
     storage_folder: str = ''

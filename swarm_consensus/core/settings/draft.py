@@ -23,11 +23,13 @@ class Setting:
 
     :param line: line of its key; for a default, the line where it could be set.
     :param path: path in the tree, such as 'robots[2].consensus.weight'.
+    :param is_derived: whether it is a default that follows from other parts of the file.
     """
 
     value: Value
     line: int
     path: str
+    is_derived: bool = False
 
 
 Settings = Mapping[str, Setting]
@@ -44,7 +46,10 @@ class EntryDraft:
 
     def with_defaults(self, defaults: Mapping[str, Value]) -> EntryDraft:
         """Return the entry with these values for the keys that it lacks."""
-        added = {key: Setting(x, self.line, f'{self.path}.{key}') for key, x in defaults.items()}
+        added = {
+            key: Setting(x, self.line, f'{self.path}.{key}', is_derived=True)
+            for key, x in defaults.items()
+        }
         return replace(self, settings={**added, **self.settings})
 
 

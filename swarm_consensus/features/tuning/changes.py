@@ -9,6 +9,7 @@ from typing import Any
 import msgspec
 
 from swarm_consensus.core.decisions.policy import quorum_of
+from swarm_consensus.core.decisions.rule_names import ANY
 from swarm_consensus.core.decisions.settings import SUBJECT_PARAMETERS
 from swarm_consensus.core.decisions.tuning import (
     PoliciesInForce,
@@ -63,10 +64,12 @@ def requested_changes(
     """
     Return the changes for a JSON object of keys by subject. Keys that it omits stay as they are.
 
+    A key whose value is null follows the robots' files again.
+
     :raises ValueError: the request is invalid.
     """
     try:
-        subjects = msgspec.json.decode(data, type=dict[str, dict[str, int | float | str]])
+        subjects = msgspec.json.decode(data, type=dict[str, dict[str, int | float | str | None]])
     except (msgspec.DecodeError, UnicodeDecodeError) as error:
         raise ValueError(f'give a JSON object with the keys of each subject: {error}') from None
     if not subjects:
@@ -94,20 +97,29 @@ def _change(
     for key, wanted in keys.items():
         if key not in in_force:
             raise ValueError(f'cannot tune {_quoted(key)}, only {", ".join(TUNABLE_KEYS)}')
-        if wanted != in_force[key] and needs_restart(key, wanted, in_force):
+        if wanted in (None, in_force[key]):
+            continue
+        if needs_restart(key, wanted, in_force):
             raise ValueError(f'this change of {key} needs a restart')
-        if key == 'confidence' and wanted != in_force[key] and policies.untuned[subject].numbers:
+        if key == 'confidence' and policies.untuned[subject].numbers:
             raise ValueError('confidence has no effect with `numbers`; `tolerance` needs a restart')
     robots = len(config.robots)
-    tuning = _tuning(in_force | keys, robots)
-    return SubjectChange(subject, tuning, original=_tuning(file_keys(config, subject), robots))
+    tuning = _tuning(policies.tunings.get(subject, PolicyTuning()).keys | keys, robots)
+    started = file_keys(config, subject)
+    original = {key: started[key] for key in tuning.keys}
+    if started['fusion'] == ANY:
+        # It may count today's detectors, so an undo must leave it to the file.
+        original.pop('quorum', None)
+    return SubjectChange(subject, tuning, _tuning(original, robots))
 
 
 def _tuning(keys: dict[str, Any], robots: int) -> PolicyTuning:
-    tuning = msgspec.convert(keys | {'quorum': str(keys['quorum'])}, PolicyTuning)
+    if keys.get('quorum') is not None:
+        keys = keys | {'quorum': str(keys['quorum'])}
+    tuning = msgspec.convert(keys, PolicyTuning)
     if tuning.problem:
         raise ValueError(tuning.problem)
-    needed = max(quorum_of(tuning.quorum, robots), tuning.support)
+    needed = max(quorum_of(tuning.quorum or 'all', robots), tuning.support or 0)
     if needed > robots:
         raise ValueError(f'the policy needs {needed} robots, but the swarm has {robots}')
     return tuning

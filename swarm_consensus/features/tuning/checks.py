@@ -1,4 +1,4 @@
-"""Derives the temperatures of a robot's models from the section `inference` of swarm.yaml."""
+"""Derives the parameters that tell a running robot more about its swarm.yaml."""
 
 from __future__ import annotations
 
@@ -16,4 +16,15 @@ def _temperatures(swarm: Swarm, robot: Robot) -> Values:
     return {'model_temperatures': entries} if entries else {}
 
 
-SCHEMA = YamlSchema(consensus=_temperatures, owned={'model_temperatures': 'inference.temperature'})
+def _written_expiries(swarm: Swarm) -> Values:
+    names = [name for name, keys in swarm.subjects.items() if 'expires_after' in keys]
+    return {'written_expiries': names} if names else {}
+
+
+SCHEMA = YamlSchema(
+    consensus=lambda swarm, robot: {**_temperatures(swarm, robot), **_written_expiries(swarm)},
+    owned={
+        'model_temperatures': 'inference.temperature',
+        'written_expiries': 'subjects.<name>.expires_after',
+    },
+)

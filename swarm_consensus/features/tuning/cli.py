@@ -16,8 +16,8 @@ from swarm_consensus.features.tuning.changes import TUNABLE_KEYS
 from swarm_consensus.features.tuning.differences import (
     RESTART,
     policy_differences,
+    requested_keys,
     require_same_swarm,
-    tunable_keys,
 )
 from swarm_consensus.features.tuning.listing import PolicyListing
 
@@ -86,8 +86,7 @@ async def _apply(arguments: argparse.Namespace, client: Any, listing: PolicyList
         print(escaped(f'to change: {found.text}'))
     code = 0
     if changes and not arguments.dry_run:
-        subjects = {found.subject: tunable_keys(swarm, listing, found.subject) for found in changes}
-        outcome = await client.policies.tune(subjects, timeout=arguments.timeout)
+        outcome = await client.policies.tune(requested_keys(changes), timeout=arguments.timeout)
         code = exit_code(outcome)
         if not code:
             print(f'Committed as log entry {outcome.revision}; --undo reverts it.')
@@ -122,6 +121,7 @@ async def _revert(arguments: argparse.Namespace, client: Any, before: PolicyList
 def _print_listing(listing: PolicyListing) -> None:
     print(escaped(f'# in force on {listing.robot}; changes to undo: {listing.undo_steps}'))
     for subject, policy in listing.subjects.items():
-        print(escaped(f'{subject}:  # {"tuned" if policy.is_tuned else "from its swarm.yaml"}'))
+        tuned = ', '.join(policy.overridden)
+        print(escaped(f'{subject}:  # {f"tuned: {tuned}" if tuned else "from its swarm.yaml"}'))
         for key in TUNABLE_KEYS:
             print(escaped(f'  {key}: {policy.keys[key]}'))

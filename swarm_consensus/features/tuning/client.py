@@ -54,7 +54,7 @@ class PolicyMethods(ClientMethods):
 
     def tune(
         self,
-        subjects: Mapping[str, Mapping[str, float | str]],
+        subjects: Mapping[str, Mapping[str, float | str | None]],
         *,
         timeout: float = 5.0,
         request_id: str = '',
@@ -63,7 +63,7 @@ class PolicyMethods(ClientMethods):
         Change the policies of all robots, with one log entry.
 
         :param subjects: keys of swarm.yaml by subject, such as `{'sign': {'confidence': 0.9}}`.
-            Times are in s. Other keys keep the values that the asked robot has.
+            Times are in s. None lets a key follow swarm.yaml again. Other keys stay as they are.
         """
         text = json.dumps(subjects, default=dict, allow_nan=False)
         return self._change('tune', text.encode(), timeout, request_id)

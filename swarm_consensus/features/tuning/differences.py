@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from dataclasses import field
 from typing import Any
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.settings import dependent_defaults, serving
+from swarm_consensus.core.decisions.settings import default_expiry_s, dependent_defaults, serving
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.transport.hashes import labels_hash
-from swarm_consensus.features.tuning.changes import DEFAULT_KEYS, TUNABLE_KEYS, needs_restart
+from swarm_consensus.features.tuning.changes import DEFAULT_KEYS, needs_restart
 from swarm_consensus.features.tuning.finding_kinds import POLICY_DIFFERS, POLICY_NEEDS_RESTART
 from swarm_consensus.features.tuning.listing import PolicyListing, SubjectPolicy
 from swarm_consensus.features.tuning.settings import NO_TEMPERATURE
@@ -20,11 +21,16 @@ RESTART = 'give all robots this file, and restart them'
 
 @value
 class PolicyDifference:
-    """One difference between the file and the swarm."""
+    """
+    One difference between the file and the swarm.
+
+    :param keys: the tuning that removes it; None lets a key follow the robots' files again.
+    """
 
     subject: str
     text: str
     needs_restart: bool
+    keys: dict[str, Any] = field(default_factory=dict)
 
 
 def policy_differences(swarm: Swarm, listing: PolicyListing) -> list[PolicyDifference]:
@@ -37,7 +43,7 @@ def policy_differences(swarm: Swarm, listing: PolicyListing) -> list[PolicyDiffe
     differences: list[PolicyDifference] = []
     for subject in sorted({*swarm.subjects, *listing.subjects}):
         if subject in swarm.subjects and subject in listing.subjects:
-            differences += _of_subject(subject, _keys(swarm, subject), listing.subjects[subject])
+            differences += _of_subject(swarm, subject, listing.subjects[subject])
         else:
             side = 'file' if subject in swarm.subjects else 'swarm'
             text = f'subjects.{subject} is only in the {side}'
@@ -62,34 +68,44 @@ def policy_findings(swarm: Swarm, listing: PolicyListing) -> Iterator[Finding]:
         yield POLICY_NEEDS_RESTART.finding('; '.join(texts), RESTART, robots=robots)
 
 
-def tunable_keys(swarm: Swarm, listing: PolicyListing, subject: str) -> dict[str, Any]:
-    """Return the keys of a subject in the file that the running robots can take."""
-    keys = _keys(swarm, subject)
-    in_force = listing.subjects[subject].keys
-    return {key: keys[key] for key in TUNABLE_KEYS if not needs_restart(key, keys[key], in_force)}
+def requested_keys(differences: Iterable[PolicyDifference]) -> dict[str, dict[str, Any]]:
+    """Return the request of `tune` that removes these differences, and changes no other key."""
+    subjects: dict[str, dict[str, Any]] = {}
+    for found in differences:
+        subjects.setdefault(found.subject, {}).update(found.keys)
+    return subjects
 
 
-def _keys(swarm: Swarm, subject: str) -> dict[str, Any]:
+def _of_subject(swarm: Swarm, subject: str, running: SubjectPolicy) -> Iterator[PolicyDifference]:
     given = swarm.subjects[subject]
-    return {**DEFAULT_KEYS, **dependent_defaults(given), **given}
-
-
-def _of_subject(
-    subject: str, keys: dict[str, Any], running: SubjectPolicy
-) -> Iterator[PolicyDifference]:
+    keys = {**DEFAULT_KEYS, **dependent_defaults(given), **given}
     # A file has no labels if they come from a model that this machine lacks.
     if 'labels' in keys and labels_hash(keys['labels']) not in running.labels_hashes:
         text = f'subjects.{subject}.labels differ between the file and the swarm'
         yield PolicyDifference(subject, text, needs_restart=True)
+    settings = next(each.settings for each in swarm.source.subjects if each.name.value == subject)
     for key, listed in running.keys.items():
         # A robot's profile has tuples where the file has lists.
         in_force = list(listed) if isinstance(listed, tuple) else listed
-        if keys.get(key, in_force) != in_force:
-            text = _both(f'subjects.{subject}.{key}', keys[key], in_force)
-            yield PolicyDifference(subject, text, needs_restart(key, keys[key], running.keys))
-    if running.is_disputed:
-        text = f'subjects.{subject} differs between the files of the robots'
-        yield PolicyDifference(subject, text, needs_restart=False)
+        if key == 'expires_after' and running.has_default_expiry:
+            # It will follow the file's `evidence_age_max`.
+            in_force = default_expiry_s(keys)
+        wanted = keys.get(key, in_force)
+        if wanted != in_force:
+            text = _both(f'subjects.{subject}.{key}', wanted, in_force)
+        elif key in running.disputed_keys:
+            text = f'subjects.{subject}.{key} differs between the files of the robots'
+        else:
+            continue
+        # A derived value is never tuned, or it would stay when the robots' nodes change.
+        is_derived = key in settings and settings[key].is_derived
+        is_written = key in settings and not is_derived
+        if not is_written and key in running.overridden and running.overridden[key] == wanted:
+            yield PolicyDifference(subject, text, needs_restart=False, keys={key: None})
+        elif is_derived or needs_restart(key, wanted, running.keys):
+            yield PolicyDifference(subject, text, needs_restart=True)
+        else:
+            yield PolicyDifference(subject, text, needs_restart=False, keys={key: wanted})
 
 
 def _of_temperatures(swarm: Swarm, listing: PolicyListing) -> Iterator[PolicyDifference]:

@@ -16,14 +16,20 @@ class SubjectPolicy:
 
     :ivar keys: its keys of swarm.yaml except `labels`, with times in s.
     :ivar labels_hashes: of the labels in the robot's file, and of those of a pushed model.
-    :ivar is_tuned: whether the log overrides the robot's file.
-    :ivar is_disputed: whether it is not tuned, and the file of a voter has another policy.
+    :ivar is_tuned: whether the log overrides any key of the robot's file.
+    :ivar is_disputed: whether there are `disputed_keys`.
+    :ivar overridden: the tuned keys, with the values that they have in the robot's file.
+    :ivar disputed_keys: the tunable keys that are not tuned, and differ in the file of a voter.
+    :ivar has_default_expiry: whether `expires_after` follows a tuned `evidence_age_max`.
     """
 
     keys: dict[str, Any]
     labels_hashes: tuple[int, ...]
     is_tuned: bool
     is_disputed: bool
+    overridden: dict[str, Any] = field(default_factory=dict)
+    disputed_keys: tuple[str, ...] = ()
+    has_default_expiry: bool = False
 
 
 @value

@@ -8,7 +8,7 @@ from typing import Annotated, Self
 
 from swarm_consensus.core.base.bounds import UNSIGNED_64, Bounds
 from swarm_consensus.core.base.images import ImageError
-from swarm_consensus.core.base.values import value
+from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.decisions.tuning import PolicyTuning
 from swarm_consensus.core.state.replicated_type import (
     OperationCommand,
@@ -44,8 +44,9 @@ class SubjectChange:
     """
     The new tuning of a subject.
 
-    :param original: the keys in the proposer's swarm.yaml. UNDO sets them if the subject had no
-        tuning, because the robots may have restarted with the edited file by then.
+    :param tuning: all its tuned keys; without any, the subject is no longer tuned.
+    :param original: those keys as in the proposer's swarm.yaml. UNDO sets the ones that were not
+        tuned before, because the robots may have restarted with the edited file by then.
     """
 
     subject: str
@@ -151,8 +152,9 @@ class TuningTable(ReplicatedType):
             if change.tuning.problem or change.original.problem:
                 return TuningStatus.INVALID
             tunings[change.subject] = change.tuning
-            replaced[change.subject] = self.tunings.get(change.subject, change.original)
-        return self._change(index, tunings, replaced)
+            before = self.tunings.get(change.subject, PolicyTuning())
+            replaced[change.subject] = replace(change.original, **before.keys)
+        return self._change(index, _without_empty(tunings), replaced)
 
     def _change(
         self, index: int, tunings: Mapping[str, PolicyTuning], replaced: Mapping[str, PolicyTuning]
@@ -166,7 +168,7 @@ class TuningTable(ReplicatedType):
         if not self.undo_steps:
             return TuningStatus.NOTHING_TO_UNDO
         tunings = {**self.tunings, **_by_subject(self.undo_steps[-1].replaced)}
-        return self._set(index, tunings, self.undo_steps[:-1])
+        return self._set(index, _without_empty(tunings), self.undo_steps[:-1])
 
     def _set(
         self, index: int, tunings: Mapping[str, PolicyTuning], undo_steps: tuple[UndoStep, ...]
@@ -209,6 +211,10 @@ class TuningTable(ReplicatedType):
         table.tunings = _by_subject(image.tunings)
         table.undo_steps = image.undo_steps
         return table
+
+
+def _without_empty(tunings: Mapping[str, PolicyTuning]) -> dict[str, PolicyTuning]:
+    return {subject: tuning for subject, tuning in tunings.items() if tuning.keys}
 
 
 def _rows(tunings: Mapping[str, PolicyTuning]) -> tuple[TunedSubject, ...]:

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.policy import Policy
+from swarm_consensus.core.decisions.tuning import POLICY_FIELDS, PolicyTuning, has_default_expiry
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.core import Core
@@ -17,6 +18,7 @@ from swarm_consensus.core.runtime.proposals import OperationKind
 from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.state.replicated import Applied
 from swarm_consensus.features.tuning.changes import (
+    TUNABLE_KEYS,
     file_keys,
     keys_in_force,
     protected_subjects,
@@ -187,13 +189,24 @@ class TuningFeature(Feature):
 
     def _listed(self, started: Policy, now_ns: int) -> SubjectPolicy:
         subject = started.name
-        is_tuned = subject in self._policies.tunings
-        tally = self._core.coordinator.electorate(started.level, now_ns).count_by_policy(
-            subject, started
-        )
+        tuned = self._policies.tunings.get(subject, PolicyTuning()).keys
+        in_file = file_keys(self._core.config, subject)
+        disputed = tuple(key for key in self._differing_keys(started, now_ns) if key not in tuned)
         return SubjectPolicy(
             keys=keys_in_force(self._core.config, self._policies, subject),
             labels_hashes=(started.labels_hash, self._policies.untuned[subject].labels_hash),
-            is_tuned=is_tuned,
-            is_disputed=not is_tuned and any(policy != started for policy, _ in tally),
+            is_tuned=bool(tuned),
+            is_disputed=bool(disputed),
+            overridden={key: in_file[key] for key in tuned},
+            disputed_keys=disputed,
+            has_default_expiry=has_default_expiry(started),
         )
+
+    def _differing_keys(self, started: Policy, now_ns: int) -> Iterator[str]:
+        """Yield the tunable keys in which the file of a voter differs from this robot's."""
+        voters = self._core.coordinator.electorate(started.level, now_ns)
+        policies = [policy for policy, _ in voters.count_by_policy(started.name, started) if policy]
+        for key in TUNABLE_KEYS:
+            field = POLICY_FIELDS[key]
+            if any(getattr(policy, field) != getattr(started, field) for policy in policies):
+                yield key

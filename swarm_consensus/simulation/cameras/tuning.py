@@ -40,7 +40,8 @@ def check_policy(robot: Probe, plan: CameraPlan) -> None:
         raise InvariantBroken('tuning', f'{robot.name} uses {policy}')
     tuning = robot.tuning(plan.policy.name)
     # Each tuning shortens `settle`. After a boot, a robot's policy may be ahead of its applied log.
-    if tuning is not None and policy.settle_ns > round(tuning.settle * SECOND):
+    settle_s = None if tuning is None else tuning.settle
+    if settle_s is not None and policy.settle_ns > round(settle_s * SECOND):
         raise InvariantBroken('tuning', f'{robot.name} has applied {tuning}, but uses {policy}')
 
 

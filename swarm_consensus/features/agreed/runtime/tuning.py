@@ -50,6 +50,7 @@ def epoch_ballots(inputs: Mapping[str, Ballot | TunedBallot | None], honest: int
     return EpochBallots(ballots, chosen, is_trusted=counts[chosen] >= honest)
 
 
-def _tie_break(tuning: PolicyTuning | None) -> tuple[float | str, ...]:
+def _tie_break(tuning: PolicyTuning | None) -> tuple[tuple[bool, object], ...]:
     """Return a total order in which the higher `confidence` wins, and the file loses."""
-    return () if tuning is None else tuple(fields_of(tuning).values())
+    values = () if tuning is None else fields_of(tuning).values()
+    return tuple((tuned is not None, tuned) for tuned in values)

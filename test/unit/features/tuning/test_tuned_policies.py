@@ -8,13 +8,17 @@ from swarm_testing.depot import MAP, TIMEOUT_NS, Depot
 from swarm_testing.finding_codes import produces
 from swarm_testing.virtual_swarm import VirtualSwarm
 
-from swarm_consensus.core.base.units import MILLISECOND
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decisions.settings import SUBJECT_PARAMETERS
 from swarm_consensus.core.decisions.tuning import RANGES
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.features.event_log.messages import EvidenceNotification, TrailRequest
-from swarm_consensus.features.tuning.differences import policy_findings
+from swarm_consensus.features.tuning.differences import (
+    policy_differences,
+    policy_findings,
+    requested_keys,
+)
 from swarm_consensus.features.tuning.messages import (
     PolicyListRequest,
     PolicyListResponse,
@@ -41,10 +45,10 @@ subjects: {{door: {{labels: [open, closed], on_deadline: give_up, {policy}}}}}
 
 
 class Team:
-    """Robots with the subject `door`, whose file has the default confidence of 0.8."""
+    """Robots with the subject `door`, whose file has the default confidence of 0.9."""
 
-    def __init__(self, policy='', consensus='', robots=3, seed=1, more=''):
-        settings = settings_of(swarm_file(policy, consensus, robots, more))
+    def __init__(self, policy='', consensus='', robots=3, seed=1, more='', file=None):
+        settings = settings_of(file or swarm_file(policy, consensus, robots, more))
         self.swarm = VirtualSwarm.of_settings(settings, seed, slot_ns=MILLISECOND)
         self.world = self.swarm.world
         self.robots = self.swarm.robots
@@ -60,6 +64,15 @@ class Team:
         self.swarm.run(0.1)
         return response
 
+    def apply(self, file):
+        """Do what `swarm tune FILE --partial` does, and return its request."""
+        differences = policy_differences(file, self.listing(self.robots[0]))
+        subjects = requested_keys(found for found in differences if not found.needs_restart)
+        if subjects:
+            response = self.change(robot=self.robots[0], data=json.dumps(subjects).encode())
+            assert response.status is Status.DECIDED, response.reason
+        return subjects
+
     def listing(self, robot='robot_1'):
         key = self.swarm.request(robot, PolicyListRequest)
         return self.swarm.wait_for(key, PolicyListResponse).listing
@@ -70,9 +83,9 @@ class Team:
     def confidences(self):
         return {policy.confidence for policy in self.policies()}
 
-    def restart(self, robots, policy=''):
+    def restart(self, robots, policy='', file=None):
         for robot in robots:
-            config = settings_of(swarm_file(policy))[self.robots.index(robot)].config
+            config = settings_of(file or swarm_file(policy))[self.robots.index(robot)].config
             self.world.crash(robot)
             self.world.configure(robot, lambda _, config=config: config)
             self.world.start(robot)
@@ -129,13 +142,75 @@ def test_tuned_policy_equals_that_of_a_file_with_the_same_keys():
     assert not list(policy_findings(edited, team.listing()))
 
 
+def detector_file(detectors, keys=''):
+    node = '[{model: "package://swarm_consensus/models/object_detector.onnx", topic: image}]'
+    robots = [f'{{name: r{n}, inference: {node if n < detectors else []}}}' for n in range(4)]
+    subjects = f'{{door: {{detect: barrel, {keys}}}}}'
+    text = f'swarm: team\nrobots: [{", ".join(robots)}]\nsubjects: {subjects}'
+    return parse_swarm(text, 'swarm.yaml')
+
+
+def test_quorum_that_nobody_wrote_follows_the_detectors_of_the_file():
+    team = Team(file=detector_file(2))
+
+    def restart_with(detectors):
+        team.restart(team.robots, file=detector_file(detectors))
+        return {(policy.quorum, policy.confidence) for policy in team.policies()}
+
+    assert team.apply(detector_file(2, 'confidence: 0.7')) == {'door': {'confidence': 0.7}}
+    assert not team.apply(detector_file(3, 'confidence: 0.7'))
+    assert restart_with(3) == {(3, 0.7)}
+    team.apply(detector_file(3, 'confidence: 0.7, quorum: 1'))
+    team.change('UNDO', 'r0')
+    assert restart_with(4) == {(4, 0.7)}
+    team.apply(detector_file(4, 'confidence: 0.7, quorum: 1'))
+    assert team.apply(detector_file(4)) == {'door': {'confidence': None, 'quorum': None}}
+    assert not team.listing('r0').subjects['door'].is_tuned
+
+
+@pytest.mark.parametrize(
+    ('policy', 'age_max_s', 'expires_after_s'),
+    [
+        ('level: committed', 10, 12),
+        ('level: agreed', 1, 3),
+        ('level: fused, gossip: averaging', 10, 20),
+        ('level: fused', 0, 0),
+        ('expires_after: 5', 10, 5),
+        ('revise: never', 10, 0),
+    ],
+)
+def test_expiry_that_nobody_wrote_follows_a_tuned_age(policy, age_max_s, expires_after_s):
+    team = Team(policy)
+    edited = swarm_file(f'{policy}, evidence_age_max: {age_max_s}')
+    assert team.apply(edited) == {'door': {'evidence_age_max': age_max_s}}
+    assert team.policies() == set(settings_of(edited)[0].config.policies)
+    assert {each.expires_after_ns for each in team.policies()} == {expires_after_s * SECOND}
+    assert not policy_differences(edited, team.listing())
+
+
+def test_answer_lasts_as_long_as_a_tuned_age_says():
+    team = Team()
+    team.change(evidence_age_max=10)
+    team.show(probability=0.99)
+    team.swarm.run(11)
+    assert team.swarm.decisions('robot_1')[-1].status is Status.DECIDED
+    team.swarm.run(2)
+    assert team.swarm.decisions('robot_1')[-1].status is Status.UNDECIDED
+
+
+@pytest.mark.parametrize('keys', ['revise: never', 'evidence_age_max: 10, expires_after: 5'])
+def test_change_of_the_expiry_itself_needs_a_restart(keys):
+    differences = policy_differences(swarm_file(keys), Team().listing())
+    assert any(found.needs_restart and 'expires_after' in found.text for found in differences)
+
+
 def test_undo_steps_back_through_changes_but_not_through_repeats():
     team = Team()
-    for confidence in (0.9, 0.95, 0.95):
+    for confidence in (0.8, 0.95, 0.95):
         team.change(confidence=confidence)
     team.change('RESET')
-    assert team.confidences() == {0.8}
-    for number, confidence in enumerate((0.95, 0.9, 0.8)):
+    assert team.confidences() == {0.9}
+    for number, confidence in enumerate((0.95, 0.8, 0.9)):
         for robot in team.robots[:2]:
             assert team.change('UNDO', robot, request_id=f'undo{number}').status is Status.DECIDED
         assert team.confidences() == {confidence}
@@ -149,7 +224,7 @@ def test_invalid_request_changes_nothing():
     team = Team()
     for options, reason in (
         ({'confidence': 1.5}, 'from 0 to 1'),
-        ({'confidence': 'high'}, 'Expected `float`'),
+        ({'confidence': 'high'}, 'Expected `float'),
         ({'quorum': 4}, 'the 3 robots'),
         ({'quorum': '\0'}, 'whole number'),
         ({'support': 4}, 'needs 4 robots'),
@@ -172,35 +247,35 @@ def test_log_overrides_old_and_edited_files(level):
     team.restart(['robot_1'], f'{level}, confidence: 0.6')
     team.restart(['robot_2'], f'{level}, confidence: 0.99')
     assert [team.findings(robot) for robot in team.robots] == [set(), {'policy-overridden'}, set()]
-    team.show(probability=0.58)
+    team.show(probability=0.65)
     team.swarm.run_until(lambda: all(map(team.decided, team.robots)), 2)
     team.change('UNDO')
-    assert team.confidences() == {0.8}
+    assert team.confidences() == {0.9}
 
 
 def test_absent_robot_gets_the_tuning_by_snapshot_and_keeps_it_when_alone():
     team = Team(consensus='snapshot_entries: 10, trailing_entries: 0')
     team.world.crash('robot_3')
-    team.change(confidence=0.9)
+    team.change(confidence=0.7)
     for _ in range(25):
         team.swarm.propose('robot_1', subject='note', choice='x')
         team.swarm.run(0.05)
     team.world.start('robot_3')
-    team.swarm.run_until(lambda: team.confidences() == {0.9})
+    team.swarm.run_until(lambda: team.confidences() == {0.7})
     for robot in team.robots:
         team.world.crash(robot)
     team.world.start('robot_3')
-    assert team.confidences() == {0.9}
+    assert team.confidences() == {0.7}
     assert team.listing('robot_3').status is Status.NO_QUORUM
 
 
 def test_restarted_robot_has_its_tuning_before_it_hears_a_leader():
     team = Team('level: fused')
-    team.change(confidence=0.9)
+    team.change(confidence=0.7)
     for robot in team.robots:
         team.world.crash(robot)
     team.world.start('robot_1')
-    assert team.confidences() == {0.9}
+    assert team.confidences() == {0.7}
 
 
 @pytest.mark.slow
@@ -210,12 +285,12 @@ def test_backup_has_the_tuning_and_its_undo():
     def confidence():
         return depot.ask(PolicyListRequest).listing.subjects['door'].keys['confidence']
 
-    assert depot.change(TuningRequest, TuningAction.TUNE, b'{"door": {"confidence": 0.9}}')
+    assert depot.change(TuningRequest, TuningAction.TUNE, b'{"door": {"confidence": 0.7}}')
     depot.restore(depot.backup())
     depot.run(20)
-    assert confidence() == 0.9
+    assert confidence() == 0.7
     assert depot.change(TuningRequest, TuningAction.UNDO, b'')
-    assert confidence() == 0.8
+    assert confidence() == 0.9
 
 
 @produces('policy-differs', 'policy-needs-restart')
@@ -228,9 +303,11 @@ def test_differences_name_the_keys_and_those_that_need_a_restart():
     assert tunable.text == 'subjects.door.deadline (file = 0.5, swarm = 1.0)'
     assert 'level (file = fused' in restart.text and '(file = 1.0, swarm = 2.0)' in restart.text
     # The asked robot alone has the edited file, so there is still something to tune.
-    team.restart(['robot_1'], 'confidence: 0.9')
-    (disputed,) = policy_findings(swarm_file('confidence: 0.9'), team.listing())
-    assert 'between the files' in disputed.text
+    team.restart(['robot_1'], 'confidence: 0.7')
+    (disputed,) = policy_findings(swarm_file('confidence: 0.7'), team.listing())
+    assert 'confidence differs between the files' in disputed.text
+    assert team.apply(swarm_file('confidence: 0.7')) == {'door': {'confidence': 0.7}}
+    assert not policy_differences(swarm_file('confidence: 0.7'), team.listing())
 
 
 @pytest.mark.slow
