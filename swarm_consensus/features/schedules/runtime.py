@@ -78,11 +78,11 @@ class ScheduleFeature(Feature):
         settings = core.config.of(SchedulesSettings)
         self._core = core
         self._stuck_runs = StuckRuns(core)
-        self._dates = DateKeeper(core)
         # The schedules of this robot's swarm.yaml by name, and their checksum.
         self._file_specs: dict[str, table.ScheduleSpec] = dict(settings.specs)
         self._file_digest = settings.digest
         self._clock = AgreedClock()
+        self._dates = DateKeeper(core, self._clock)
         self._reading_due_ns = 0
         self._check_due_ns = 0
         # The names of the schedules for which this robot has a proposal pending; one each.
@@ -132,8 +132,7 @@ class ScheduleFeature(Feature):
         if core.raft.leader == core.config.robot and core.raft.has_quorum:
             for change in self._due_changes(now_ns):
                 self._propose(change)
-            if clock_ms := self._clock.time_ms(now_ns // MILLISECOND):
-                self._dates.check(clock_ms)
+        self._dates.check(now_ns)
 
     def ticks_until_due(self, now_ns: int) -> int:
         """Return the ticks until the next check."""

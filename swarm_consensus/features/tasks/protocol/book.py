@@ -608,7 +608,7 @@ class TaskBook:
             self._change(freed, TaskStatus.EXPIRED if late else then, reason)
 
     def _expires(self, record: TaskRecord) -> bool:
-        return _too_late(record.task, self._now_ms) and not self.carried(record.name)
+        return is_too_late(record.task, self._now_ms) and not self.carried(record.name)
 
     def _change(self, record: TaskRecord, status: TaskStatus, reason: str) -> None:
         record = replace(
@@ -738,7 +738,8 @@ def _absolute(time_ms: int, now_ms: int) -> int:
     return min(now_ms + time_ms, TIME_MS_MAX) if time_ms else 0
 
 
-def _too_late(task: Task, now_ms: int) -> bool:
+def is_too_late(task: Task, now_ms: int) -> bool:
+    """Return whether a task may no longer begin at a committed time."""
     closed = task.closes_ms > 0 and now_ms > task.closes_ms
     overdue = task.deadline_ms > 0 and now_ms >= task.deadline_ms
     return closed or overdue

@@ -22,6 +22,7 @@ from swarm_consensus.features.tasks.protocol.record import TaskRecord
 from swarm_consensus.features.tasks.protocol.roster_values import DescribeAward
 from swarm_consensus.features.tasks.protocol.state import with_tasks
 from swarm_consensus.features.tasks.runtime.commands import TASKS
+from swarm_consensus.features.tasks.runtime.date_check import DateCheck
 from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
 from swarm_consensus.features.tasks.settings import TaskSettings
 
@@ -53,6 +54,7 @@ class TaskClaims:
         self._state = with_tasks(core.state)
         self._proposals = core.proposals
         self._searches = core.shared(RobotSearches)
+        self._dates = core.shared(DateCheck)
         self._bidder = bidder
         self._describe = describe
         # The latest bids of other robots, by open task and robot; withdrawn ones are included.
@@ -98,7 +100,7 @@ class TaskClaims:
         if candidate.task in self._searches.tasks:
             self._searches.won = candidate.task
             self._claim_at_ns = now_ns + RETRY_NS
-        else:
+        elif self._dates.may_start(self._state.tasks.live[candidate.task], now_ns):
             self._propose_award(candidate, worker, now_ns)
 
     def _propose_award(self, candidate: _Candidate, worker: Worker, now_ns: int) -> None:

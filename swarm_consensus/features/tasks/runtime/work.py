@@ -30,6 +30,7 @@ from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatu
 from swarm_consensus.features.tasks.protocol.roster_values import STOP_CODE, CountHandBack
 from swarm_consensus.features.tasks.protocol.state import with_tasks
 from swarm_consensus.features.tasks.runtime.commands import TASKS
+from swarm_consensus.features.tasks.runtime.date_check import DateCheck
 from swarm_consensus.features.tasks.runtime.descriptions import SHUTDOWN_CODE, WorkerDescriptions
 from swarm_consensus.features.tasks.runtime.distances import distances_of
 from swarm_consensus.features.tasks.runtime.duty import TaskDuty
@@ -74,6 +75,7 @@ class TaskWork:
         self._state = with_tasks(core.state)
         self._proposals = core.proposals
         self._searches = core.shared(RobotSearches)
+        self._dates = core.shared(DateCheck)
         self._distances = distances_of(core)
         self._duty = duty
         self._late = late
@@ -151,6 +153,9 @@ class TaskWork:
             held.report = FinalReport(ReportKind.STOPPED, reason)
         elif worker is None:
             held.report = FinalReport(ReportKind.STOPPED, 'the robot is off duty')
+        elif held.step not in (PICKUP, DROPOFF) and not self._dates.may_start(held.record, now_ns):
+            # The log's clock may have paused since the award.
+            held.report = FinalReport(ReportKind.STOPPED, 'its dates may have passed')
         elif held.step and not worker.suits(held.record.task):
             held.report = FinalReport(ReportKind.STOPPED, 'the worker cannot do this transport')
         elif held.step == DROPOFF and self._memory.is_new:
