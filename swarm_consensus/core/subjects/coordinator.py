@@ -377,7 +377,8 @@ class DecisionCoordinator:
             return True
         is_held = not self.support.with_age_or_expired(current, now_ns).expired
         is_firm = is_held and current.status is Status.DECIDED
-        if is_firm and verdict.status is Status.LOW_CONFIDENCE and objections.is_marginal(subject):
+        is_noise = verdict.status is Status.LOW_CONFIDENCE and not objections.is_disputed(subject)
+        if is_firm and is_noise:
             return True
         objections.make_due(subject, now_ns)
         return False

@@ -35,8 +35,11 @@ class Stance(Enum):
     """The relation of a table to a DECIDED answer."""
 
     SUPPORTS = auto()
+    # The answer is in front, a little or far below the required confidence.
     MARGINAL = auto()
-    CONTRARY = auto()
+    WEAK = auto()
+    # The table misses the policy, and a robot favours another answer.
+    DISPUTED = auto()
 
 
 @value
@@ -66,12 +69,14 @@ class _Tracked:
     """
     An objection, and the tables since it was raised.
 
-    :ivar contrary_ns: since when every table has been CONTRARY; None if the last was not.
+    :ivar stance: that of the last table which missed the policy.
+    :ivar contrary_ns: since when every table has been WEAK or DISPUTED; None if the last was not.
     :ivar supported_ns: since when every table has met the policy; None if the last did not.
     """
 
     objection: Objection
     raised_ns: int
+    stance: Stance = Stance.DISPUTED
     lowest_confidence: float = 1.0
     contrary_ns: int | None = None
     supported_ns: int | None = None
@@ -94,19 +99,15 @@ def assess(
         partial = subjects.local_fusion(subject, now_ns)
         if dissenters <= policy.liars or (partial and _meets_policy(partial, choice, policy)):
             return None
-        return Assessment(
-            Stance.CONTRARY, 0.0, objection_reason(choice, partial, favourites, policy)
-        )
-    is_in_front = policy.is_same_answer(choice, fused.choice(policy)) and not fused.disagreement
-    confidence = fused.confidence if is_in_front else 0.0
-    is_contrary = (
-        dissenters > 0 or not is_in_front or _is_clearly_above(policy.confidence, confidence)
-    )
-    return Assessment(
-        Stance.CONTRARY if is_contrary else Stance.MARGINAL,
-        confidence,
-        objection_reason(choice, fused, favourites, policy),
-    )
+        reason = objection_reason(choice, partial, favourites, policy)
+        return Assessment(Stance.DISPUTED, 0.0, reason)
+    reason = objection_reason(choice, fused, favourites, policy)
+    if fused.disagreement or not policy.is_same_answer(choice, fused.choice(policy)):
+        return Assessment(Stance.DISPUTED, 0.0, reason)
+    if dissenters:
+        return Assessment(Stance.DISPUTED, fused.confidence, reason)
+    is_weak = _is_clearly_above(policy.confidence, fused.confidence)
+    return Assessment(Stance.WEAK if is_weak else Stance.MARGINAL, fused.confidence, reason)
 
 
 def _meets_policy(fused: Fused, choice: str, policy: Policy) -> bool:
@@ -135,9 +136,9 @@ class Objections:
         objection = self.get(subject)
         return objection if objection is not None and objection.choice == choice else None
 
-    def is_marginal(self, subject: str) -> bool:
-        """Return whether a subject has an objection, and its last table was not CONTRARY."""
-        return subject in self._tracked and self._tracked[subject].contrary_ns is None
+    def is_disputed(self, subject: str) -> bool:
+        """Return whether the objection on a subject comes from a robot that disagrees."""
+        return self._tracked[subject].stance is Stance.DISPUTED
 
     def update(
         self, subject: str, choice: str, table: Assessment, deadline_ns: int, now_ns: int
@@ -153,6 +154,7 @@ class Objections:
             return
         if tracked is None:
             tracked = _Tracked(Objection(choice, now_ns + patience_ns, table.reason), now_ns)
+        tracked.stance = table.stance
         tracked.supported_ns = None
         tracked.lowest_confidence = min(tracked.lowest_confidence, table.confidence)
         due_ns = tracked.raised_ns + patience_ns

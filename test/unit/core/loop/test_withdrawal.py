@@ -104,6 +104,15 @@ def test_noise_near_the_threshold_does_not_flap(level, mean):
 
 
 @LEVELS
+def test_one_unsure_image_changes_nothing(level):
+    site = Site(f'level: {level}').cameras()
+    site.show(2, OPEN)
+    site.show(0.2, door(0.7))
+    site.show(2, OPEN)
+    assert {answer.status for answer in site.published()} == {Status.DECIDED}
+
+
+@LEVELS
 def test_noise_beside_a_dissenter_does_not_flap(level):
     noise = Random(1)
     site = Site(f'level: {level}').cameras()
