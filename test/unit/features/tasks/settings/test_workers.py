@@ -51,7 +51,7 @@ def test_simulated_worker_gets_map_frame_and_navigator_settings() -> None:
         "simulation: {navigator: ''}\n",
         '/somewhere/swarm.yaml',
     )
-    world, _, worker, _ = simulated(renamed)
+    world, _, _, worker = simulated(renamed)
     assert world.parameters['navigator'] == ''
     part = '/_action/send_goal'
     assert (f'/robot_1/navigate_to_pose{part}', f'/robot_1/go{part}') in world.remappings
