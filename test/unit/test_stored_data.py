@@ -60,6 +60,13 @@ def boot(monkeypatch: pytest.MonkeyPatch) -> Iterator[Boot]:
         shut_down(swarm)
 
 
+def upgraded(parameters: dict[str, Any]) -> dict[str, Any]:
+    """Return the parameters with the changelog's keys, with which old decisions do not expire."""
+    keys = {'revise': 'never', 'expires_after': 0.0, 'confidence': 0.8, 'correlation': 0.0}
+    subjects = parameters.get('subjects', ())
+    return {f'subject.{x}.{key}': keys[key] for x in subjects for key in keys} | parameters
+
+
 def shut_down(swarm: VirtualSwarm) -> None:
     for robot in swarm.robots:
         swarm.world.leave(robot)
@@ -201,14 +208,28 @@ def check_work_continues(swarm: VirtualSwarm) -> None:
 def test_storage_serves_its_content_and_takes_new_writes(boot, tmp_path, release, state):
     stored = unpack(release, tmp_path)
     # The second boot reads the files as this version has left them.
-    first = boot(tmp_path / state, stored['parameters'])
+    first = boot(tmp_path / state, upgraded(stored['parameters']))
     check_served(first, stored['content'])
     shut_down(first)
-    second = boot(tmp_path / state, stored['parameters'])
+    second = boot(tmp_path / state, upgraded(stored['parameters']))
     check_served(second, stored['content'])
     check_work_continues(second)
     if 'streams' in stored['content']:
         check_files(tmp_path / state / 'depot' / 'robot_1', stored['content'])
+
+
+def test_old_decisions_expire_under_the_present_defaults_and_are_not_lost(boot, tmp_path):
+    stored = unpack(RELEASES[-1], tmp_path)
+    swarm = boot(tmp_path / 'stopped', stored['parameters'])
+    served = served_by(swarm, 'robot_1')
+    assert [(x['revision'], x['status']) for x in served['agreed']] == 2 * [(1, 'UNDECIDED')]
+    assert served['decisions'] == stored['content']['decisions']
+    (decision,) = swarm.wait_for(
+        swarm.read('robot_1', 'animal/early'), DecisionReadResponse
+    ).decisions
+    assert decision.expired
+    shut_down(swarm)
+    check_served(boot(tmp_path / 'stopped', upgraded(stored['parameters'])), stored['content'])
 
 
 @pytest.mark.parametrize('release', RELEASES_WITH_BACKUPS)
@@ -217,7 +238,7 @@ def test_backup_restores_its_content(boot, tmp_path, release):
     text = f'{{swarm: depot, robots: 2, storage: {{folder: {tmp_path / "restored"}}}}}'
     with (tmp_path / 'backup.swarm').open('rb') as file:
         restore(Archive(file), parse_swarm(text, 'swarm.yaml'), stored['parameters']['robots'], '')
-    swarm = boot(tmp_path / 'restored', stored['parameters'])
+    swarm = boot(tmp_path / 'restored', upgraded(stored['parameters']))
     check_served(swarm, stored['content'])
     check_work_continues(swarm)
     check_files(tmp_path / 'restored' / 'depot' / 'robot_1', stored['content'])
@@ -231,7 +252,7 @@ def test_one_robot_is_recovered_from_its_old_directory(boot, tmp_path, release):
     file.write_text(f'{{swarm: depot, robots: 2, storage: {{folder: {tmp_path / "killed"}}}}}')
     code, _, errors = run_swarm('recover', str(file), '--yes', '--offline')
     assert code == 0, errors
-    swarm = boot(tmp_path / 'killed', stored['parameters'])
+    swarm = boot(tmp_path / 'killed', upgraded(stored['parameters']))
     swarm.world.leave('robot_2')
     check_served(swarm, stored['content'])
     write(swarm, 'robot_1', Put('new', b'value'))
@@ -255,7 +276,7 @@ def test_stored_tails_are_uncommitted_and_differ(tmp_path):
 def test_different_tails_reach_one_digest_with_all_acknowledged_writes(boot, tmp_path, late):
     """The robot that starts late decides which of the tails can survive."""
     stored = unpack('tails', tmp_path)
-    swarm = boot(tmp_path / 'killed', stored['parameters'])
+    swarm = boot(tmp_path / 'killed', upgraded(stored['parameters']))
     if late:
         swarm.world.leave(late)
     write(swarm, swarm.running[0], Put('new', b'value'))

@@ -55,9 +55,7 @@ def test_detect_becomes_an_ordinary_policy_that_needs_every_robot_for_absence():
         'labels': ['absent', 'present'],
         'fusion': 'any',
         'quorum': 'all',
-        'revise': 'on_change',
-        'evidence_age_max': 3.0,
-        'expires_after': 5.0,
+        'confidence': 0.8,
     }
 
 
@@ -65,7 +63,7 @@ def test_detect_becomes_an_ordinary_policy_that_needs_every_robot_for_absence():
     ('keys', 'expected'),
     [
         ('', {'fusion': 'any', 'quorum': '3'}),
-        ('same_place: true', {'fusion': None, 'correlation': 0.9, 'quorum': '2'}),
+        ('same_place: true', {'fusion': None, 'quorum': '2'}),
         ('fusion: median, level: agreed', {'fusion': 'median', 'quorum': '2'}),
         ('quorum: 1, expires_after: 9', {'quorum': '1', 'expires_after': 9.0}),
         ('revise: never', {'revise': 'never', 'expires_after': None}),
@@ -132,9 +130,10 @@ def test_check_warns_of_a_model_that_is_slower_than_its_beliefs_last(nodes, subj
     ('keys', 'run_time_s', 'expected'),
     [
         ('', 1.5, ''),
-        ('', 1.6, 'only part of the time.*`expires_after` above it. to at least 4 s'),
+        ('', 1.6, 'only part of the time.*evidence_age_max` to at least 4 s'),
         ('', 3.1, 'never count.*at least 8 s'),
-        ('evidence_age_max: 8', 2.6, 'expire after 5 s'),
+        ('evidence_age_max: 8', 2.6, ''),
+        ('evidence_age_max: 8, expires_after: 5', 2.6, 'after 5 s.*`expires_after` above it'),
         ('revise: never', 2.9, ''),
         ('revise: never', 3.1, 'never count.*evidence_age_max` to at least 4 s'),
         ('revise: never, level: fused', 1.6, 'only part of the time'),

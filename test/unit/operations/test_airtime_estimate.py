@@ -17,9 +17,7 @@ def estimate(robots, subjects=1, consensus=None, **policy):
     file = {
         'swarm': 'hall',
         'robots': robots,
-        'subjects': {
-            name: {'labels': ['a', 'b'], 'revise': 'on_change', **policy} for name in names
-        },
+        'subjects': {name: {'labels': ['a', 'b'], **policy} for name in names},
         'inference': [{'name': name, 'subject': name, 'model': __file__} for name in names],
         'consensus': consensus or {},
     }
@@ -40,11 +38,11 @@ def test_swarms_that_fit_get_no_warning(robots, level):
 
 
 def test_warning_about_renewals_ends_with_each_setting_that_it_names():
-    (warning,) = estimate(50, 2, level='fused').warnings()
+    (warning,) = estimate(50, 2, level='fused', evidence_age_max=2.0).warnings()
     assert '`evidence_age_max`' in warning
     assert '`level: committed`' in warning
     assert not list(estimate(50, 2, level='fused', evidence_age_max=6.0).warnings())
-    assert not list(estimate(50, 2, level='committed').warnings())
+    assert not list(estimate(50, 2, level='committed', evidence_age_max=2.0).warnings())
 
 
 def test_warning_about_averaging_names_exact_gossip():

@@ -102,7 +102,7 @@ def test_without_expiry_a_decision_stays_and_tells_its_age(level):
     site = Site(f'{FOLLOWS}, level: {level}').cameras()
     site.show(1, door(0.99))
     site.show(2, None)
-    site.show(4, door(0.001), None, None)
+    site.show(4, door(0.999), None, None)
     answer = site.read()
     assert (answer.status, answer.choice) == (Status.DECIDED, 'open')
     assert 6 <= answer.oldest_age_s < 6.3

@@ -23,7 +23,7 @@ from swarm_consensus.features.agreed.checks import SCHEMA
 from swarm_consensus.features.agreed.settings import AgreedSettings
 
 LEVELS = ('fused', 'agreed', 'committed')
-SIGHTING = {'labels': ('absent', 'present'), 'fusion': 'any', 'revise': 'on_change'}
+SIGHTING = {'labels': ('absent', 'present'), 'fusion': 'any', 'confidence': 0.8}
 
 
 def swarm_of(robots=3, level='committed', options=None, **keys):
@@ -89,7 +89,7 @@ def test_wide_interval_is_a_guess_until_the_robots_agree(level):
     assert (firm.status, height(firm).value) == (Status.DECIDED, 1.0)
     assert firm.revision > guess.revision
     measure_for(swarm, 2, 3.0, 3.0, 3.0)
-    assert height(answer(swarm)).value == (3.0 if level == 'fused' else 1.0)
+    assert height(answer(swarm)).value == 3.0
 
 
 @pytest.mark.parametrize('level', LEVELS)

@@ -69,7 +69,7 @@ def test_judge_answers_must_not_expire_before_next_query() -> None:
             '{labels: [open, closed], level: fused, evidence_age_max: 0, expires_after: 1 s}',
             'expires_after is 1 s',
         ),
-        ('{labels: [open, closed], deadline: 60 s}', 'evidence_age_max is 2 s'),
+        ('{labels: [open, closed], evidence_age_max: 2 s}', 'evidence_age_max is 2 s'),
         ('{labels: [open, closed], level: agreed, agreed_faults: x}', 'unknown key'),
     ):
         with pytest.raises(SwarmFileError, match=problem):

@@ -112,8 +112,8 @@ def test_object_without_usable_score_is_mapped_with_low_confidence(score):
     assert 0.5 < Robots().look({'cup': score}).mapped() < 0.6
 
 
-def test_map_follows_a_new_correlation():
+def test_robots_share_their_mistakes_unless_the_correlation_says_otherwise():
     robots = Robots(2).look({'cup': 0.6})
-    assert robots.mapped() == pytest.approx(0.75, abs=0.03)
-    robots.maps['robot_0'].set_correlation(0.9)
     assert robots.mapped() == pytest.approx(0.62, abs=0.03)
+    robots.maps['robot_0'].set_correlation(0.0)
+    assert robots.mapped() == pytest.approx(0.75, abs=0.03)
