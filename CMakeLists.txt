@@ -79,6 +79,8 @@ set(interface_files
   msg/ClosedArea.msg
   msg/Decision.msg
   msg/Estimate.msg
+  msg/PresentAnswer.msg
+  msg/PresentAnswers.msg
   msg/FloorObstacle.msg
   msg/PlaceDemand.msg
   msg/FlowControl.msg

@@ -108,6 +108,8 @@ topics:
   #blind_images: blind_images
   # Topic. Decisions of the swarm, as this robot learns of them.
   #decision: decision
+  # Topic. The present answer on each subject and how long it is valid, repeated for subscribers.
+  #answers: answers
   # Topic. The decisions on subjects of numbers, with their values and margins as floats.
   #estimate: estimate
   # Topic. State of the swarm, as this robot sees it.

@@ -77,7 +77,8 @@ class Host:
         self.boots = 0
         self.fuse: Fuse | None = None
         self.stalled = False
-        self.waiting: list[Input] = []
+        # The inputs that wait for a stall or a write, each with its time of arrival in the world.
+        self.waiting: list[tuple[Input, int]] = []
         # Write duration, end time of the current write, and whether a keepalive is being sent.
         self.write_ns = 0
         self.writes_until_ns = 0

@@ -16,6 +16,7 @@ from random import Random
 from typing import TYPE_CHECKING, Any
 
 from swarm_consensus.core.loop.robot import RobotRuntime
+from swarm_consensus.core.loop.waited_inputs import input_after_wait
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import FrameArrived, Input, Output, RestartRequired
@@ -255,8 +256,7 @@ class World:
         host = self._hosts[robot]
         if host.stalled:
             host.stalled = False
-            waiting, host.waiting = host.waiting, []
-            self._step(host, waiting)
+            self._step_with_waiting_inputs(host)
 
     def chunks(self, robot: str) -> MemoryChunks:
         """Return the model chunks that a robot holds."""
@@ -401,12 +401,17 @@ class World:
         host.planned_ns = host.due_ns
         self.at(host.due_ns, partial(self._wake, host, host.due_ns))
 
+    def _step_with_waiting_inputs(self, host: Host) -> None:
+        waiting, host.waiting = host.waiting, []
+        inputs = [input_after_wait(item, self.now_ns - since_ns) for item, since_ns in waiting]
+        self._step(host, inputs)
+
     def _step(self, host: Host, inputs: list[Input]) -> None:
         runtime = host.runtime
         if runtime is None:
             return
         if host.stalled or self.now_ns < host.writes_until_ns:
-            host.waiting += inputs
+            host.waiting += [(item, self.now_ns) for item in inputs]
             return
         self.steps += 1
         try:
@@ -443,7 +448,6 @@ class World:
                     host.stands_in = False
                 self._write_on(host, runtime)
             else:
-                waiting, host.waiting = host.waiting, []
-                self._step(host, waiting)
+                self._step_with_waiting_inputs(host)
 
         self.at(min(self.now_ns + heartbeat_ns, host.writes_until_ns), go_on)

@@ -12,7 +12,11 @@ from dataclasses import dataclass
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.client.decision_watch.changes import has_support_age, may_be_forgotten
+from swarm_consensus.core.client.decision_watch.changes import (
+    has_support_age,
+    is_proposed_value,
+    may_be_forgotten,
+)
 from swarm_consensus.core.decisions.estimates import parse_estimates
 from swarm_consensus.core.decisions.revisions import fixed_choice
 from swarm_consensus.core.decisions.types import Decision, Level, is_proposed
@@ -40,11 +44,6 @@ class _Answer:
     # Time of the oldest belief that last supported it, on the observer's clock.
     supported_ns: int | None = None
     was_read: bool = False
-
-
-def is_proposed_value(decision: Decision) -> bool:
-    """Return whether an answer is a proposed value; an expiry has no voters either."""
-    return not decision.expired and is_proposed(decision)
 
 
 class SubjectAnswers:

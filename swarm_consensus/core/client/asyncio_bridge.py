@@ -22,7 +22,14 @@ from typing import Any, Generic, TypeVar
 from rclpy.node import Node
 
 from swarm_consensus.core.client.errors import ClientClosedError, forked_client_error
-from swarm_consensus.core.client.watches import BACKLOG_MAX, WatchIterator, overrun_error
+from swarm_consensus.core.client.watches import (
+    BACKLOG_MAX,
+    Perishable,
+    WatchIterator,
+    has_current_value,
+    overrun_error,
+    pop_value,
+)
 from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.core.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.context import SPIN_PERIOD, make_context, make_executor
@@ -268,13 +275,13 @@ class _Inbox(Generic[T]):
     """Buffer of values for an async iterator; used only in the event loop."""
 
     def __init__(self) -> None:
-        self._buffer: deque[T] = deque()
+        self._buffer: deque[T | Perishable[T]] = deque()
         self.newest_only = False
         self._changed = asyncio.Event()
         self._ended = False
         self._error: Exception | None = None
 
-    def put(self, value: T) -> None:
+    def put(self, value: T | Perishable[T]) -> None:
         if self.newest_only:
             self._buffer.clear()
         elif len(self._buffer) >= BACKLOG_MAX:
@@ -292,7 +299,7 @@ class _Inbox(Generic[T]):
         return self
 
     async def __anext__(self) -> T:
-        while not self._buffer:
+        while not has_current_value(self._buffer):
             error = self._error
             self._error = None
             if error is not None:
@@ -301,7 +308,7 @@ class _Inbox(Generic[T]):
                 raise StopAsyncIteration
             self._changed.clear()
             await self._changed.wait()
-        return self._buffer.popleft()
+        return pop_value(self._buffer)
 
 
 class _ClientThread:

@@ -35,7 +35,7 @@ from swarm_consensus.core.client.loops import NodeLoop
 from swarm_consensus.core.client.open_calls import OpenCalls
 from swarm_consensus.core.client.robot_topics import RobotTopics, errors_to
 from swarm_consensus.core.client.service_calls import ServiceCall, ServiceRoutes
-from swarm_consensus.core.client.watches import Watch, WatchIterator
+from swarm_consensus.core.client.watches import Perishable, Watch, WatchIterator
 from swarm_consensus.core.manifest import requester_services
 from swarm_consensus.core.patches.action_client import ActionClient
 from swarm_consensus.core.patches.polling_future import PollingFuture
@@ -423,7 +423,7 @@ class RobotConnection:
 
     def open_stream(
         self,
-        begin: Callable[[Callable[[T], None], CallbackGroup], Watch],
+        begin: Callable[[Callable[[T | Perishable[T]], None], CallbackGroup], Watch],
         *,
         newest_only: bool = False,
     ) -> WatchIterator[T]:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
-import time
 
 from rclpy.callback_groups import CallbackGroup
 from rclpy.task import Future
@@ -13,9 +12,18 @@ from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
 from swarm_consensus.core.client.connection import RobotConnection
-from swarm_consensus.core.client.decision_watch.changes import has_support_age
+from swarm_consensus.core.client.decision_watch.selectors import (
+    DecisionSelector,
+    NewDecisionSelector,
+    PastDecisionSelector,
+)
+from swarm_consensus.core.client.decision_watch.subscriptions import (
+    unless_outdated,
+    watch_decisions,
+)
+from swarm_consensus.core.client.decision_watch.watched_answers import WatchStart
 from swarm_consensus.core.client.given import as_bytes, checked_text, octets
-from swarm_consensus.core.client.in_force import CurrentDecisionSelector, Reader, watch_decisions
+from swarm_consensus.core.client.in_force import CurrentDecisionSelector
 from swarm_consensus.core.client.limits import Measure, measure_request_id, measure_text
 from swarm_consensus.core.client.measurements import MEASUREMENTS_DEPTH, measurement_message
 from swarm_consensus.core.client.methods import ClientMethods
@@ -29,12 +37,7 @@ from swarm_consensus.core.client.values import (
     reading_of,
     with_stamp,
 )
-from swarm_consensus.core.client.watches import (
-    DecisionFilter,
-    Watch,
-    WatchIterator,
-    as_subscription,
-)
+from swarm_consensus.core.client.watches import Perishable, Watch, WatchIterator, as_subscription
 from swarm_consensus.core.decisions.types import ANY_REVISION, Level, Status, no_answer
 from swarm_consensus.core.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.convert import status_from_message
@@ -42,76 +45,8 @@ from swarm_consensus.core.ros.same_fields import from_message
 from swarm_consensus.core.runtime_types.events import RobotStatus
 from swarm_consensus.core.settings.size_limits import VALUE
 from swarm_consensus.core.subjects.messages import DecisionReadRequest, ProposeRequest
-from swarm_consensus.msg import Decision as DecisionMessage
 from swarm_consensus.msg import SwarmStatus
 from swarm_consensus.srv import Propose, Read
-
-# Matches the number of decisions that consensus_node keeps for late subscribers by default.
-DECISIONS_DEPTH = 100
-
-
-class NewDecisionSelector:
-    """
-    Selects the decisions that were made after the watch started.
-
-    A subscription that requests no past messages may still receive past decisions: from Cyclone DDS
-    if another reader in the same program requested them, and from any middleware when a robot
-    republishes its log after a reboot. The client therefore queries the robot's log index at the
-    start of the watch.
-
-    All methods are called in one callback group. If the robot does not respond, all decisions are
-    forwarded.
-    """
-
-    def __init__(self, reader: Reader) -> None:
-        self._log: Future[Reading] | None = reader.read_log(count_max=1, linearizable=False)
-        self._past_index = 0
-        # Start time on the robot's clock, which a simulation may later reset.
-        self._started_ns = 0
-        self._timed_until = time.monotonic() + DISCOVERY_TIMEOUT_S
-        self._queued: list[Decision] = []
-
-    @property
-    def is_waiting(self) -> bool:
-        """Whether a request is pending, so `step` must be called again."""
-        return self._log is not None
-
-    def close(self) -> None:
-        """Cancel the pending request."""
-        if self._log is not None:
-            self._log.cancel()
-
-    def on_failover(self) -> None:
-        """Do nothing: the new robot's past messages tell what was missed."""
-
-    def on_decision(self, decision: Decision) -> None:
-        """Queue a decision that the robot has published."""
-        self._queued.append(decision)
-
-    def step(self) -> list[Decision]:
-        """Return the decisions that are ready to forward, in order."""
-        if self._log is not None:
-            if not self._log.done():
-                return []
-            request = self._log
-            self._log = None
-            reading = request.result() if request.exception() is None else None
-            if reading is not None and reading.status is Status.DECIDED:
-                self._past_index = reading.applied_index
-                # Decisions in a reading are stamped with the time of the read.
-                self._started_ns = max((each.stamp_ns for each in reading.decisions), default=0)
-        held = self._queued
-        self._queued = []
-        return [decision for decision in held if self._is_new(decision)]
-
-    def _is_new(self, decision: Decision) -> bool:
-        if decision.index > self._past_index:
-            return True
-        is_in_log = decision.level is Level.COMMITTED and decision.answered
-        may_be_return = has_support_age(decision) and not decision.latency_s
-        if is_in_log and not may_be_return:
-            return False
-        return decision.stamp_ns > self._started_ns or time.monotonic() > self._timed_until
 
 
 class _ProposalFailover:
@@ -351,21 +286,23 @@ class DecisionMethods(ClientMethods):
         """
         Call a function with the current decision on a subject, and with each new one.
 
-        With `expires_after`, it is also called when the decision expires (`decision.expired`; the
-        status is UNDECIDED and the choice is empty), and when it returns.
+        It is also called when the decision expires (`decision.expired`; the status is UNDECIDED and
+        the choice is empty), and when it returns. A decision that can expire also does so if the
+        robot is silent for 3 s, by this program's own clock.
 
         :param subject: subject to watch, including instances such as 'sign/7' for 'sign'; empty for
             all.
         :param callback: function or coroutine function; runs in the default callback group of the
             node.
         :param past: True starts with all decisions that the robot still publishes, oldest first;
-            False delivers only new ones; None starts with the current decision.
+            False delivers only new ones; None starts with every current decision.
         :param answered_only: skip decisions without an answer, such as NO_QUORUM. An expiry is
             never skipped.
         :returns: the subscription; `close()` ends it.
         """
         group = self._connection.node.default_callback_group
-        return self._watch_decisions(callback, group, subject, past, answered_only)
+        receive = unless_outdated(callback)
+        return self._watch_decisions(receive, group, subject, past, answered_only)
 
     def decisions(
         self, subject: str = '', *, past: bool | None = None, answered_only: bool = True
@@ -382,35 +319,29 @@ class DecisionMethods(ClientMethods):
 
     def _watch_decisions(
         self,
-        callback: Callable[[Decision], object],
+        callback: Callable[[Perishable[Decision]], object],
         group: CallbackGroup,
         subject: str,
         past: bool | None,
         answered_only: bool,
     ) -> Watch:
-        connection = self._connection
-        connection.check_open()
-        decision_filter = DecisionFilter(checked_text(subject), answered_only)
-        is_wanted = decision_filter.matches if past is None else decision_filter.accept_once
-        known = connection.skip_unknown(decision_from, 'a decision')
-
-        def convert(message: DecisionMessage) -> Decision | None:
-            decision = known(message)
-            return decision if decision is not None and is_wanted(decision) else None
-
-        if past:
-            receive = as_subscription(callback, convert)
-            return connection.subscribe(
-                DecisionMessage, 'decision', receive, group, depth=DECISIONS_DEPTH
-            )
+        self._connection.check_open()
+        subject = checked_text(subject)
+        selector: DecisionSelector
+        if past is None:
+            selector = CurrentDecisionSelector(self, subject)
+        else:
+            selector = PastDecisionSelector() if past else NewDecisionSelector(self)
         return watch_decisions(
-            connection,
-            CurrentDecisionSelector(self, subject) if past is None else NewDecisionSelector(self),
+            self._connection,
+            selector,
             callback,
-            convert,
             group,
-            depth=DECISIONS_DEPTH,
-            past=past is None,
+            subject=subject,
+            start={None: WatchStart.PRESENT, True: WatchStart.PAST, False: WatchStart.NOTHING}[
+                past
+            ],
+            answered_only=answered_only,
         )
 
     def on_status(self, callback: Callable[[RobotStatus], object]) -> Watch:

@@ -1,54 +1,39 @@
 """
-Filter that starts a watch with the current decision on each subject, followed by new ones.
+Filter that starts a watch with the current proposed value of each subject, followed by new ones.
 
 A robot also publishes past decisions: those still held by its topic and, after a reboot, all in its
 log. The topic alone does not show which are still current. The client therefore queries the robot's
 log index and clock at the start of the watch, and the current decision on each subject. A newly
 started robot does not know its log yet, so a linearizable read is used there.
 
-A decision keeps its revision and index when it expires or returns, and the revisions of a forgotten
-instance restart. If such a message may be a past one, the subject is read instead.
+The revisions of a forgotten instance restart. If such a message may be a past one, the subject is
+read instead.
 """
 
 from __future__ import annotations
 
 from collections import OrderedDict, deque
-from collections.abc import Callable
-from functools import wraps
-import inspect
 from itertools import islice
-import math
-import time
-from typing import Any, Protocol
+from typing import Protocol
 
-from rclpy.callback_groups import CallbackGroup
-from rclpy.clock import Clock, ClockType
 from rclpy.task import Future
 
-from swarm_consensus.core.client.calls import TICK_S
-from swarm_consensus.core.client.connection import RobotConnection
 from swarm_consensus.core.client.decision_watch.changes import (
     TRACKED_SUBJECTS_MAX,
-    has_support_age,
     is_fresh_first,
+    is_proposed_value,
     may_be_forgotten,
 )
 from swarm_consensus.core.client.decision_watch.forwarded_answer import ForwardedAnswer
 from swarm_consensus.core.client.errors import RobotNotFoundError
-from swarm_consensus.core.client.robot_topics import guarded
 from swarm_consensus.core.client.values import Decision, Reading
-from swarm_consensus.core.client.watches import BACKLOG_MAX, Watch
+from swarm_consensus.core.client.watches import BACKLOG_MAX
 from swarm_consensus.core.decisions.revisions import position
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.core.runtime_types.events import RobotStatus
-from swarm_consensus.msg import Decision as DecisionMessage
 
 # A linearizable read needs a quorum; after this timeout, the robot's local state is used.
 QUORUM_TIMEOUT_S = 1.0
-# After this long without a response, the client checks whether the robot is reachable at all.
-DIAGNOSE_AFTER_S = 3.0
-# Time for the past messages of the new robot to arrive after a failover.
-CATCH_UP_S = 1.0
 PENDING_READS_MAX = 100
 
 
@@ -74,7 +59,7 @@ class Reader(Protocol):
 
 class CurrentDecisionSelector:
     """
-    Selects the decisions for one watch, dropping past ones that have been superseded.
+    Selects the proposed values for one watch, dropping past ones that have been superseded.
 
     All methods are called in one callback group. `step` processes the robot's responses.
 
@@ -100,7 +85,6 @@ class CurrentDecisionSelector:
         # Highest log index among the subjects that were evicted from `_forwarded`.
         self._evicted_index = 0
         self._has_failed_over = False
-        self._caught_up_at_s: float | None = None
         self._queued: deque[Decision] = deque(maxlen=BACKLOG_MAX)
         if subject:
             # A single read returns both the log index and the decision atomically.
@@ -111,12 +95,7 @@ class CurrentDecisionSelector:
     @property
     def is_waiting(self) -> bool:
         """Whether a request is pending, so `step` must be called again."""
-        is_catching_up = self._has_failed_over or self._caught_up_at_s is not None
-        return (
-            self._log_read is not None
-            or bool(self._pending_reads or self._due_reads)
-            or is_catching_up
-        )
+        return self._log_read is not None or bool(self._pending_reads or self._due_reads)
 
     def close(self) -> None:
         """Cancel the pending requests."""
@@ -125,12 +104,16 @@ class CurrentDecisionSelector:
             if request is not None:
                 request.cancel()
 
+    def is_after_start(self, decision: Decision) -> bool:
+        """Return whether a decision is known to be newer than the watch."""
+        return self._past_index is not None and decision.index > self._past_index
+
     def on_failover(self) -> None:
         """Note a failover; any thread may call this."""
         self._has_failed_over = True
 
     def on_decision(self, decision: Decision) -> None:
-        """Queue a decision that the robot has published."""
+        """Queue a proposed value that the robot has published."""
         self._queued.append(decision)
         if self._past_index is None and self._log_read is None:
             # The robot was unreachable at the last request but is back, so retry.
@@ -161,36 +144,24 @@ class CurrentDecisionSelector:
         return selected
 
     def _follow_failover(self) -> None:
-        """Read the answers that can expire again: each robot judges their support by itself."""
+        """Forget the times of the reads, which are from the clock of another robot."""
         if self._has_failed_over:
             self._has_failed_over = False
-            self._caught_up_at_s = time.monotonic() + CATCH_UP_S
             for forwarded in self._forwarded.values():
                 forwarded.has_failed_over = True
                 forwarded.read_ns = None
-        if self._caught_up_at_s is not None and time.monotonic() >= self._caught_up_at_s:
-            self._caught_up_at_s = None
-            for subject, forwarded in self._forwarded.items():
-                if forwarded.has_failed_over and forwarded.may_expire:
-                    self._schedule_read(subject)
 
     def _should_forward(self, decision: Decision) -> bool | None:
         """Return whether to forward a decision, or None if that is not known yet."""
         subject = decision.subject
         past = self._started_ns is None or decision.stamp_ns <= self._started_ns
-        if not decision.answered and not decision.expired:
-            # Statuses such as NO_QUORUM are transient, so forward only new ones.
-            if self._started_ns is not None:
-                return not past
-            # The pending log read will provide the start time.
-            return None if self._log_read and decision.level is Level.COMMITTED else True
         if decision.level is Level.COMMITTED:
             if self._past_index is None:
                 return None
             past = decision.index <= self._past_index
         forwarded = self._forwarded.get(subject)
         if forwarded is None:
-            if self._is_evicted_repeat(decision):
+            if 0 < decision.index <= self._evicted_index:
                 return False
             if past:
                 if subject not in self._pending_reads:
@@ -207,28 +178,17 @@ class CurrentDecisionSelector:
             self._schedule_read(subject)
         return True
 
-    def _is_evicted_repeat(self, decision: Decision) -> bool:
-        if decision.expired or has_support_age(decision):
-            return False
-        return 0 < decision.index <= self._evicted_index
-
     def _is_new(self, decision: Decision, forwarded: ForwardedAnswer) -> bool:
         """Return whether a message is certainly news; read its subject if that is uncertain."""
         if 0 < decision.index <= forwarded.skipped_index:
-            if not forwarded.position and has_support_age(decision):
-                # The robot may have held this decision back when it was read.
-                self._schedule_read(decision.subject)
             return False
         is_live = forwarded.read_ns is not None and decision.stamp_ns > forwarded.read_ns
         may_restart = _may_restart(decision)
-        is_ordered = decision.level is not Level.FUSED and (
-            forwarded.has_failed_over or not may_restart
-        )
-        if is_ordered and position(decision) > forwarded.position:
+        is_change = position(decision) > forwarded.position
+        if is_change and (forwarded.has_failed_over or not may_restart):
             return True
-        is_change = forwarded.is_changed_by(decision)
         is_first_again = may_restart and forwarded.position == 1 and is_fresh_first(decision)
-        if is_live and (is_change or is_first_again or decision.level is Level.FUSED):
+        if is_live and (is_change or is_first_again):
             return True
         if is_change or (may_restart and not forwarded.equals(decision)):
             self._schedule_read(decision.subject)
@@ -333,10 +293,12 @@ class CurrentDecisionSelector:
         if current is None:
             return
         forwarded.read_ns = current.stamp_ns
-        if not current.answered and not current.expired:
+        if not is_proposed_value(current):
+            # The topic `answers` brings it, and the values before it are superseded.
+            forwarded.record(current)
             return
-        has_restarted = _may_restart(current) and current.answered and not forwarded.equals(current)
-        if forwarded.is_changed_by(current) or (has_restarted and linearizable):
+        has_restarted = _may_restart(current) and not forwarded.equals(current)
+        if position(current) > forwarded.position or (has_restarted and linearizable):
             self._record_forwarded(current, forwarded)
             selected.append(current)
         elif has_restarted:
@@ -357,110 +319,3 @@ def _has_caught_up(request: Future[RobotStatus]) -> bool:
         return False
     status = request.result()
     return status.guest or (status.has_quorum and bool(status.leader))
-
-
-class DecisionSelector(Protocol):
-    """Selects the published decisions that a watch forwards; see `CurrentDecisionSelector`."""
-
-    @property
-    def is_waiting(self) -> bool:
-        """Whether `step` must be called again."""
-
-    def on_failover(self) -> None:
-        """Note that the next decisions come from another robot."""
-
-    def on_decision(self, decision: Decision) -> None:
-        """Queue a decision."""
-
-    def step(self) -> list[Decision]:
-        """Return the decisions that are ready to forward."""
-
-    def close(self) -> None:
-        """Cancel the pending requests."""
-
-
-def watch_decisions(
-    connection: RobotConnection,
-    selector: DecisionSelector,
-    callback: Callable[[Decision], object],
-    convert: Callable[[DecisionMessage], Decision | None],
-    group: CallbackGroup,
-    *,
-    depth: int,
-    past: bool,
-) -> Watch:
-    """
-    Call a function with each decision that `selector` selects.
-
-    :param callback: function or coroutine function; called in `group`.
-    :param convert: converts a message to a decision, or returns None to skip it.
-    :param depth: queue depth of the subscription, which also gets `past`.
-    """
-    node = connection.node
-    diagnose_at_s = time.monotonic() + DIAGNOSE_AFTER_S
-
-    def on_message(message: DecisionMessage) -> list[Decision]:
-        decision = convert(message)
-        if decision is None:
-            return []
-        selector.on_decision(decision)
-        selected = selector.step()
-        if selector.is_waiting:
-            timer.reset()
-        return selected
-
-    def on_timer() -> list[Decision]:
-        nonlocal diagnose_at_s
-        selected = selector.step()
-        if not selector.is_waiting:
-            # Cancel the timer only from its own callback; see open_calls.py.
-            timer.cancel()
-        elif time.monotonic() > diagnose_at_s:
-            diagnose_at_s = math.inf
-            _warn_of_vendor_mismatch(connection)
-        return selected
-
-    def on_failover() -> None:
-        selector.on_failover()
-        timer.reset()
-
-    # Poll with a timer: responses arrive in the client's group, but `callback` runs in its own.
-    poll = guarded(_forward_each(on_timer, callback))
-    timer = node.create_timer(
-        TICK_S, poll, callback_group=group, clock=Clock(clock_type=ClockType.STEADY_TIME)
-    )
-    receive = _forward_each(on_message, callback)
-    unsubscribe = connection.topics.subscribe(
-        DecisionMessage, 'decision', receive, group, depth=depth, past=past, moved=on_failover
-    )
-
-    def stop() -> None:
-        unsubscribe()
-        node.destroy_timer(timer)
-        selector.close()
-
-    return connection.add_watch(stop)
-
-
-def _forward_each(
-    select: Callable[..., list[Decision]], callback: Callable[[Decision], Any]
-) -> Callable[..., object]:
-    """Return a ROS callback that passes each decision that `select` returns to `callback`."""
-
-    async def forward_async(*arguments: object) -> None:
-        for decision in select(*arguments):
-            await callback(decision)
-
-    def forward(*arguments: object) -> None:
-        for decision in select(*arguments):
-            callback(decision)
-
-    # rclpy inspects the function to choose its arguments, and to detect a coroutine.
-    return wraps(select)(forward_async if inspect.iscoroutinefunction(callback) else forward)
-
-
-def _warn_of_vendor_mismatch(connection: RobotConnection) -> None:
-    if why := connection.vendor_mismatch():
-        connection.node.get_logger().warning(
-            f'{connection.namespace} cannot be queried for its current decisions: {why}'
-        )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import AsyncIterator, Callable, Coroutine
+from dataclasses import dataclass
 import inspect
 import threading
 from typing import Any, Generic, TypeVar
@@ -11,9 +12,7 @@ from typing import Any, Generic, TypeVar
 from rclpy.node import Node
 from rclpy.task import Future
 
-from swarm_consensus.core.client.decision_watch.changes import DecisionChange, DecisionChanges
 from swarm_consensus.core.client.errors import OverrunError
-from swarm_consensus.core.client.values import Decision
 from swarm_consensus.core.patches.polling_future import PollingFuture
 
 T = TypeVar('T')
@@ -22,13 +21,13 @@ T = TypeVar('T')
 BACKLOG_MAX = 10_000
 
 
-def matches(decision: Decision, subject: str) -> bool:
+def matches(decided: str, subject: str) -> bool:
     """
-    Return whether a decision is about a subject or an instance of it.
+    Return whether the subject of a decision is a given subject or an instance of it.
 
     :param subject: subject to match; 'sign' also matches 'sign/object_17'. Empty matches all.
     """
-    return not subject or decision.subject == subject or decision.subject.startswith(f'{subject}/')
+    return not subject or decided == subject or decided.startswith(f'{subject}/')
 
 
 def overrun_error() -> OverrunError:
@@ -39,31 +38,25 @@ def overrun_error() -> OverrunError:
     )
 
 
-class DecisionFilter:
-    """
-    Forwards the decisions that match a watch, once each.
+@dataclass(frozen=True, slots=True)
+class Perishable(Generic[T]):
+    """A value that an iterator skips if it is outdated when the program asks for it."""
 
-    A restarted robot republishes its log; these duplicates are detected by log index.
+    value: T
+    skip_if_outdated: Callable[[], bool]
 
-    :param answered_only: skip NO_QUORUM, UNDECIDED and other statuses without an answer, except
-        for expiries.
-    """
 
-    def __init__(self, subject: str, answered_only: bool) -> None:
-        self._subject = subject
-        self._answered_only = answered_only
-        self._changes = DecisionChanges()
+def has_current_value(buffer: deque[T | Perishable[T]]) -> bool:
+    """Drop the outdated values at the front of a buffer, and return whether one is left."""
+    while buffer and isinstance(buffer[0], Perishable) and buffer[0].skip_if_outdated():
+        buffer.popleft()
+    return bool(buffer)
 
-    def matches(self, decision: Decision) -> bool:
-        """Return whether a decision matches the watch."""
-        is_wanted = decision.answered or decision.expired or not self._answered_only
-        return is_wanted and matches(decision, self._subject)
 
-    def accept_once(self, decision: Decision) -> bool:
-        """Return whether to forward a decision, and record it as seen."""
-        if not self.matches(decision):
-            return False
-        return self._changes.add(decision) is not DecisionChange.REPEATED
+def pop_value(buffer: deque[T | Perishable[T]]) -> T:
+    """Remove and return the first value of a buffer."""
+    first = buffer.popleft()
+    return first.value if isinstance(first, Perishable) else first
 
 
 class Watch:
@@ -106,15 +99,15 @@ class WatchIterator(Watch, AsyncIterator[T], Generic[T]):
     ) -> None:
         super().__init__(stop)
         self._node = node
-        self._buffer: deque[T] = deque()
-        self._receive: Callable[[T], object] | None = None
+        self._buffer: deque[T | Perishable[T]] = deque()
+        self._receive: Callable[[T | Perishable[T]], object] | None = None
         self.newest_only = newest_only
         self._overrun = False
         self._error: Exception | None = None
         self._failed: Callable[[Exception], object] | None = None
         self._waiting: Future | None = None
 
-    def push(self, value: T) -> None:
+    def push(self, value: T | Perishable[T]) -> None:
         """Add a value; call this in the executor's thread."""
         if self._error is not None:
             return
@@ -138,7 +131,9 @@ class WatchIterator(Watch, AsyncIterator[T], Generic[T]):
             self._wake()
 
     def forward(
-        self, receive: Callable[[T], object], failed: Callable[[Exception], object] | None = None
+        self,
+        receive: Callable[[T | Perishable[T]], object],
+        failed: Callable[[Exception], object] | None = None,
     ) -> None:
         """Redirect all values and any later error to callbacks; call in the executor's thread."""
         self._receive = receive
@@ -162,7 +157,7 @@ class WatchIterator(Watch, AsyncIterator[T], Generic[T]):
         self.close()
 
     async def __anext__(self) -> T:
-        while not self._buffer:
+        while not has_current_value(self._buffer):
             if self._overrun:
                 self._overrun = False
                 raise overrun_error()
@@ -177,7 +172,7 @@ class WatchIterator(Watch, AsyncIterator[T], Generic[T]):
                 self._waiting = PollingFuture(self._node)
             else:
                 await waiting
-        return self._buffer.popleft()
+        return pop_value(self._buffer)
 
 
 def as_subscription(

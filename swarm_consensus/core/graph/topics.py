@@ -59,6 +59,14 @@ _CORE = (
         stations=offer(READ_DECISIONS, latched=True),
     ),
     topic(
+        'answers',
+        'PresentAnswers',
+        'The present answer on each subject and how long it is valid, repeated for subscribers.',
+        OUT,
+        rank=4,
+        stations=offer(READ_DECISIONS, depth=100),
+    ),
+    topic(
         'estimate',
         'Estimate',
         'The decisions on subjects of numbers, with their values and margins as floats.',

@@ -18,7 +18,7 @@ from swarm_consensus.core.runtime.agreed_level import AgreedLevel
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import NEVER, Feature, ticks_until
 from swarm_consensus.core.runtime_types.events import Output
-from swarm_consensus.core.subjects.messages import DecisionMade
+from swarm_consensus.core.subjects.messages import DecisionMade, DecisionRepeated
 from swarm_consensus.core.subjects.present_answers import (
     REPEAT_PERIOD_NS,
     SILENCE_NS_MAX,
@@ -45,20 +45,19 @@ class _Turns:
     Goes round a changing set of subjects.
 
     :param subjects: returns the subjects of the next round.
+    :ivar round_size: the number of subjects in this round.
     """
 
     def __init__(self, subjects: Callable[[], Iterable[str]]) -> None:
         self._subjects = subjects
         self.waiting: deque[str] = deque()
-
-    def restart(self) -> None:
-        """Begin a new round."""
-        self.waiting = deque(self._subjects())
+        self.round_size = 0
 
     def take_turn(self) -> Iterator[str]:
         """Yield the next subjects of this round, or of a new one."""
         if not self.waiting:
-            self.restart()
+            self.waiting = deque(self._subjects())
+            self.round_size = len(self.waiting)
         for _ in range(min(ANSWERS_MAX, len(self.waiting))):
             yield self.waiting.popleft()
 
@@ -116,7 +115,7 @@ class AnswerRepeater(Feature):
             self._stop()
             return
         answers = [
-            self._promise(output.decision, now_ns, is_new=type(output) is DecisionMade)
+            self._promise(output.decision, now_ns, is_new=type(output) is not DecisionRepeated)
             for output in outputs
             if isinstance(output, DecisionMade) and self._may_tell(output.decision)
         ]
@@ -141,9 +140,10 @@ class AnswerRepeater(Feature):
     def _as_outputs(self, answers: Sequence[PresentAnswer], now_ns: int) -> list[AnswersRepeated]:
         robot = self._core.config.robot
         incarnation = self._core.boot.incarnation
+        parts = [answers[at : at + ANSWERS_MAX] for at in range(0, len(answers), ANSWERS_MAX)]
         return [
-            AnswersRepeated(robot, incarnation, now_ns, tuple(answers[at : at + ANSWERS_MAX]))
-            for at in range(0, max(1, len(answers)), ANSWERS_MAX)
+            AnswersRepeated(robot, incarnation, now_ns, tuple(part), self._all_turns.round_size)
+            for part in parts or [()]
         ]
 
     # -- whose turn it is --------------------------------------------------------------------------

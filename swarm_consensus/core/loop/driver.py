@@ -4,7 +4,7 @@ Runs a robot's runtime in its own thread, on a real clock.
 Middleware callbacks only enqueue inputs and return, so a slow disk sync never blocks the executor.
 Frames do not pass through other threads: the runtime thread waits for them directly. It sleeps
 until an input or frame arrives or a protocol timer is due. A standby thread takes over only during
-slow writes (disk_wait.py).
+slow writes (disk_wait.py). Evidence grows older while it waits in any queue (waited_inputs.py).
 """
 
 from __future__ import annotations
@@ -15,9 +15,11 @@ import threading
 import time
 from typing import Protocol
 
+from swarm_consensus.core.base.backlog import Backlog
 from swarm_consensus.core.loop.disk_wait import WatchedStorage
+from swarm_consensus.core.loop.waited_inputs import input_after_wait
 from swarm_consensus.core.processes.progress import PROGRESS
-from swarm_consensus.core.runtime.ports import Inbox
+from swarm_consensus.core.runtime.ports import Clock, Inbox
 from swarm_consensus.core.runtime_types.events import Input, Notice, Output
 
 # Maximum inputs per step, so that a flood does not starve timers and disk writes.
@@ -28,6 +30,9 @@ KEPT_MAX = 16_384
 STAND_IN_S_MAX = 10.0
 # Writes that take at least this long are reported.
 STALL_WARNING_S = 0.5
+
+# An input, and the time since which it waits.
+_Queued = tuple[Input, int]
 
 
 class MonotonicClock:
@@ -75,6 +80,7 @@ class Driver:
     :param failed: called once in the thread with the exception that stopped it; no output follows.
     :param patience_s: write duration after which the standby thread takes over, and the interval
         between its heartbeats; the heartbeat period is a good value.
+    :param clock: the clock of the runtime, if it is not the monotonic one.
     """
 
     def __init__(
@@ -84,16 +90,19 @@ class Driver:
         deliver: Callable[[list[Output]], None],
         failed: Callable[[Exception], None],
         patience_s: float = 0.1,
+        clock: Clock | None = None,
     ) -> None:
+        self._now_ns = (clock or MonotonicClock()).now_ns
+        self._backlog = Backlog(self._now_ns())
         self._open_runtime = open_runtime
         self._runtime: Steppable | None = None
         self._deliver = deliver
         self._on_failure = failed
         self._inbox = inbox
         self._patience_s = patience_s
-        self._inputs: deque[Input] = deque()
+        self._inputs: deque[_Queued] = deque()
         # Set by the standby thread: buffered frames, duration of the stall, and any error.
-        self._buffered_frames: deque[Input] = deque()
+        self._buffered_frames: deque[_Queued] = deque()
         self._stalled_s = 0.0
         self._standby_error: Exception | None = None
         self._ended = threading.Event()
@@ -126,7 +135,7 @@ class Driver:
 
     def put(self, item: Input) -> None:
         """Queue an input for the runtime; never blocks."""
-        self._inputs.append(item)
+        self._inputs.append((item, self._now_ns()))
         if self._asleep:
             # One wake-up covers all inputs that arrive until the thread is awake.
             self._asleep = False
@@ -188,10 +197,12 @@ class Driver:
             self._turns += 1
             if not self._inputs and not self._buffered_frames:
                 runtime.flush()
-                timeout_s = runtime.sleep_ns() * 1e-9
+                sleep_ns = runtime.sleep_ns()
                 self._asleep = True
-                if not self._inputs and not self._stopping and timeout_s > 0:
-                    self._inbox.wait(timeout_s)
+                if not self._inputs and not self._stopping and sleep_ns > 0:
+                    self._backlog.note_running(self._now_ns())
+                    self._inbox.wait(sleep_ns * 1e-9)
+                    self._backlog.note_running(self._now_ns(), sleep_ns)
                 self._asleep = False
             if self._stopping:
                 return
@@ -209,13 +220,19 @@ class Driver:
 
     def _take_inputs(self) -> list[Input]:
         # The inbox is read first, because it may queue local inputs.
-        arrived = [] if self._buffered_frames else self._inbox.take(STEP_INPUTS_MAX)
+        arrived = [] if self._buffered_frames else self._take_frames()
+        now_ns = self._now_ns()
         # Local requests go first: they are few, while frames may arrive in a flood.
-        taken = _pop_oldest(self._inputs, STEP_INPUTS_MAX) if self._inputs else []
+        taken = _pop_oldest(self._inputs, STEP_INPUTS_MAX, now_ns) if self._inputs else []
         if self._buffered_frames:
-            taken += _pop_oldest(self._buffered_frames, STEP_INPUTS_MAX - len(taken))
+            taken += _pop_oldest(self._buffered_frames, STEP_INPUTS_MAX - len(taken), now_ns)
         taken += arrived
         return taken
+
+    def _take_frames(self, sleep_ns: int = 0) -> Sequence[Input]:
+        frames = self._inbox.take(STEP_INPUTS_MAX)
+        waited_ns = self._backlog.note_running(self._now_ns(), sleep_ns)
+        return [input_after_wait(frame, waited_ns) for frame in frames] if waited_ns else frames
 
     # -- while the disk is slow -----------------------------------------------------------------
 
@@ -225,7 +242,9 @@ class Driver:
         def send_keepalive() -> None:
             runtime.send_keepalive()
             if len(self._buffered_frames) < KEPT_MAX:
-                self._buffered_frames += self._inbox.take(STEP_INPUTS_MAX)
+                frames = self._take_frames(sleep_ns=round(self._patience_s * 1e9))
+                now_ns = self._now_ns()
+                self._buffered_frames += [(frame, now_ns) for frame in frames]
 
         while True:
             disk.writing.wait()
@@ -258,6 +277,7 @@ class Driver:
         return [Notice(text, warning=True)]
 
 
-def _pop_oldest(queue: deque[Input], count_max: int) -> list[Input]:
+def _pop_oldest(queue: deque[_Queued], count_max: int, now_ns: int) -> list[Input]:
     """Pop the oldest items from a queue that other threads may append to."""
-    return [queue.popleft() for _ in range(min(len(queue), count_max))]
+    queued = [queue.popleft() for _ in range(min(len(queue), count_max))]
+    return [input_after_wait(item, now_ns - since_ns) for item, since_ns in queued]

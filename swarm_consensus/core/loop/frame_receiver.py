@@ -7,6 +7,7 @@ another release or a newer generation of the swarm.
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.records import has_generation
@@ -16,6 +17,7 @@ from swarm_consensus.core.fusion.protocol.messages import Items
 from swarm_consensus.core.loop.feature_loader import FeatureSet
 from swarm_consensus.core.loop.message_dispatcher import MessageDispatcher
 from swarm_consensus.core.loop.roaming import Roaming
+from swarm_consensus.core.loop.waited_inputs import message_after_wait
 from swarm_consensus.core.membership.admission import Admission
 from swarm_consensus.core.membership.name_claim import NameInUse, Presence
 from swarm_consensus.core.membership.past import BootHistory, history_report
@@ -149,10 +151,11 @@ class FrameReceiver:
                 self._name_claim.addressed_by.add(receipt.sender)
         elif receipt.direct:
             for batch in self._reassemble_batches(frame.header, receipt, now_ns):
-                for message in batch.messages:
+                for message in _after_wait(batch.messages, frame.waited_ns):
                     self._dispatcher.dispatch(batch, message, now_ns, outputs)
         routine_types = _ROUTINE_DIRECT if receipt.direct else _ROUTINE_BROADCAST
-        for message in receipt.messages:
+        messages = receipt.messages
+        for message in _after_wait(messages, frame.waited_ns) if frame.waited_ns else messages:
             is_routine = is_routine and type(message) in routine_types
             self._dispatcher.dispatch(receipt, message, now_ns, outputs)
         if not is_routine:
@@ -290,3 +293,8 @@ class FrameReceiver:
             'in swarm.yaml, or rename the swarm if that robot belongs to another team'
         )
         outputs.append(NameTaken(reason))
+
+
+def _after_wait(messages: Iterable[object], waited_ns: int) -> Sequence[object]:
+    aged = (message_after_wait(message, waited_ns) for message in messages)
+    return [message for message in aged if message is not None]

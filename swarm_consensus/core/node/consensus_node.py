@@ -27,6 +27,7 @@ from swarm_consensus.core.health.disk_writes import DiskWrites
 from swarm_consensus.core.loop.driver import Driver, Steppable
 from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.core.manifest import manifests
+from swarm_consensus.core.node.answer_topic import AnswerTopic
 from swarm_consensus.core.node.belief_topics import BeliefTopics
 from swarm_consensus.core.node.consensus_settings import (
     folder_from,
@@ -89,7 +90,7 @@ _URGENT_SERVICES = {
     for ros_name in manifest.names
     if ros_name.stations and ros_name.stations.urgent
 }
-CORE_PARTS = (SubjectServices, StatusTopics, BeliefTopics, MembershipServices)
+CORE_PARTS = (SubjectServices, AnswerTopic, StatusTopics, BeliefTopics, MembershipServices)
 
 
 class ConsensusNode(ManagedNode):
@@ -241,6 +242,7 @@ class ConsensusNode(ManagedNode):
             deliver=self._deliver,
             failed=self._on_fatal_error,
             patience_s=heartbeat_s,
+            clock=clock,
         )
         try:
             self._taps.notify_publishers()

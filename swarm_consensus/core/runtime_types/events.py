@@ -19,11 +19,16 @@ from swarm_consensus.core.transport.frame import (
 
 @value
 class FrameArrived:
-    """A received frame that has not been validated yet."""
+    """
+    A received frame that has not been validated yet.
+
+    :param waited_ns: how long it may have waited for a loop that hung or waited for its disk.
+    """
 
     header: FrameHeader
     batch: bytes
     signature: bytes = b''
+    waited_ns: int = 0
 
 
 @value

@@ -1,7 +1,7 @@
 """
 The answers that a program holds, and their expiry by the program's own clock.
 
-The caller passes in each `AnswersRepeated`, calls `take_expired` at `due_ns`, and gives the program
+The caller passes in each `AnswersRepeated`, calls `expire` at `due_ns`, and gives the program
 whatever those return. Times are on one steady clock of the program. An answer that the robot does
 not repeat in time is withdrawn, and comes back with its next repeat. One that has waited for longer
 than it was valid is never given.
@@ -14,25 +14,23 @@ from dataclasses import dataclass
 
 from swarm_consensus.core.base.transit_delay import TransitDelay
 from swarm_consensus.core.base.units import MILLISECOND
-from swarm_consensus.core.decisions import ledger
-from swarm_consensus.core.decisions.revisions import fixed_choice, position
+from swarm_consensus.core.decisions.revisions import position
 from swarm_consensus.core.decisions.timers import SubjectTimers
 from swarm_consensus.core.decisions.types import Decision, Level, withdrawn
-from swarm_consensus.core.subjects import fused_answers
 from swarm_consensus.core.subjects.present_answers import (
     SILENCE_NS_MAX,
     AnswersRepeated,
     PresentAnswer,
 )
 
-# As many as a robot can have. The subject that was repeated longest ago is evicted.
-HELD_SUBJECTS_MAX = ledger.SUBJECTS_MAX + fused_answers.ANSWERS_MAX
-
+# The subjects that are kept beyond twice the robot's number. The one that was repeated longest ago
+# is evicted, which the robot has usually forgotten.
+SPARE_SUBJECTS_MAX = 10_000
 # When the evidence ends, the robot's own expiry says why. It gets this long to arrive.
 GRACE_NS = 250 * MILLISECOND
 
 # A robot's name and incarnation.
-_Boot = tuple[str, int]
+AnswerSource = tuple[str, int]
 
 
 @dataclass(slots=True)
@@ -42,11 +40,20 @@ class HeldAnswer:
 
     :ivar until_ns: when it ends, unless it is repeated; None if it stays in force.
     :ivar boot: who has last given or repeated it; None if it came from elsewhere.
+    :ivar has_timed_out: whether it is an expiry by the program's own clock.
+    :ivar was_skipped: whether it was outdated before the program got it.
     """
 
     decision: Decision
     until_ns: int | None = None
-    boot: _Boot | None = None
+    boot: AnswerSource | None = None
+    has_timed_out: bool = False
+    was_skipped: bool = False
+
+    def skip_if_outdated(self, now_ns: int) -> bool:
+        """Return whether it has waited too long for the program; any thread may call this."""
+        self.was_skipped = self.is_outdated(now_ns)
+        return self.was_skipped
 
     def is_outdated(self, now_ns: int) -> bool:
         """Return whether the program must no longer get it as an answer."""
@@ -59,8 +66,9 @@ class HeldAnswers:
     def __init__(self) -> None:
         self._held: OrderedDict[str, HeldAnswer] = OrderedDict()
         self._timers = SubjectTimers()
-        self._boot: _Boot | None = None
+        self._boot: AnswerSource | None = None
         self._delay: TransitDelay | None = None
+        self._count_max = SPARE_SUBJECTS_MAX
 
     def get(self, subject: str) -> HeldAnswer | None:
         """Return the answer or the expiry that the program holds on a subject."""
@@ -68,20 +76,29 @@ class HeldAnswers:
 
     @property
     def due_ns(self) -> int | None:
-        """Return when `take_expired` must be called next."""
+        """Return when `expire` must be called next."""
         return self._timers.due_ns
 
     def take_expired(self, now_ns: int) -> list[Decision]:
+        """Like `expire`, for a program that gets its decisions at once."""
+        return [held.decision for held in self.expire(now_ns)]
+
+    def on_repeat(self, repeat: AnswersRepeated, now_ns: int) -> list[Decision]:
+        """Like `apply`, for a program that gets its decisions at once."""
+        return [held.decision for held in self.apply(repeat, now_ns)]
+
+    def expire(self, now_ns: int) -> list[HeldAnswer]:
         """Return the withdrawals of the answers that were not repeated in time."""
         return [self._withdraw(subject) for subject in self._timers.take_due(now_ns)]
 
-    def on_repeat(self, repeat: AnswersRepeated, now_ns: int, waited_ns: int = 0) -> list[Decision]:
+    def apply(self, repeat: AnswersRepeated, now_ns: int, waited_ns: int = 0) -> list[HeldAnswer]:
         """
-        Return the decisions that the program must be given, in order.
+        Return what the program must be given, in order.
 
-        :param waited_ns: how long the message is known to have waited in a queue.
+        :param waited_ns: how long the message may have waited in a queue.
         """
-        given = self.take_expired(now_ns)
+        given = self.expire(now_ns)
+        self._count_max = 2 * repeat.subject_count + SPARE_SUBJECTS_MAX
         boot = (repeat.robot, repeat.incarnation)
         if self._delay is None or boot != self._boot:
             self._boot = boot
@@ -90,28 +107,40 @@ class HeldAnswers:
         sent_ns = now_ns - max(waited_ns, self._delay.measure_ns(repeat.sent_ns, now_ns))
         for answer in repeat.answers:
             until_ns = None if answer.valid_ns is None else sent_ns + answer.valid_ns + GRACE_NS
-            decision = self._apply(answer, HeldAnswer(answer.decision, until_ns, boot), now_ns)
-            if decision is not None:
-                given.append(decision)
+            news = self._apply_one(answer, HeldAnswer(answer.decision, until_ns, boot), now_ns)
+            if news is not None:
+                given.append(news)
         return given
 
-    def hold(self, decision: Decision, until_ns: int | None) -> None:
-        """Record an answer or an expiry that the program was given from another source."""
-        self._put(HeldAnswer(decision, until_ns))
+    def hold(
+        self, decision: Decision, until_ns: int | None, boot: AnswerSource | None = None
+    ) -> HeldAnswer:
+        """Record an answer or an expiry that the program is given outside of `apply`."""
+        held = HeldAnswer(decision, until_ns, boot)
+        self._put(held)
+        return held
 
-    def _apply(self, answer: PresentAnswer, offered: HeldAnswer, now_ns: int) -> Decision | None:
+    def mark_present(self, subject: str) -> None:
+        """Keep a subject from being evicted, because the robot still has it."""
+        if subject in self._held:
+            self._held.move_to_end(subject)
+
+    def _apply_one(
+        self, answer: PresentAnswer, offered: HeldAnswer, now_ns: int
+    ) -> HeldAnswer | None:
         decision = answer.decision
         if not decision.status.answered and not decision.expired:
             # A report such as NO_QUORUM is an event, and replaces no decision.
-            return decision if answer.is_new else None
+            return HeldAnswer(decision) if answer.is_new else None
         held = self._held.get(decision.subject)
         is_answered = held is not None and not held.decision.expired
         if held is not None and is_answered and _lags_behind(answer, offered, held):
             return None
         if decision.expired:
-            self._put(HeldAnswer(decision, None, offered.boot))
-            return decision if held is None or is_answered else None
-        if held is not None and _is_repeat_of(answer, held):
+            offered.until_ns = None
+            self._put(offered)
+            return offered if held is None or is_answered else None
+        if held is not None and not held.was_skipped and _is_repeat_of(answer, held):
             held.boot = offered.boot
             held.until_ns = offered.until_ns
             self._put(held)
@@ -119,7 +148,7 @@ class HeldAnswers:
         if offered.is_outdated(now_ns + GRACE_NS):
             return self._withdraw(decision.subject) if is_answered else None
         self._put(offered)
-        return decision
+        return offered
 
     def _limit_fused_answers(self, until_ns: int) -> None:
         """Let the fused answers end unless they are repeated: they belong to one robot's boot."""
@@ -137,32 +166,39 @@ class HeldAnswers:
             self._timers.cancel(subject)
         else:
             self._timers.set(subject, held.until_ns)
-        if len(self._held) > HELD_SUBJECTS_MAX:
-            evicted, _ = self._held.popitem(last=False)
-            self._timers.cancel(evicted)
+        while len(self._held) > self._count_max:
+            oldest = next(iter(self._held.values()))
+            if oldest.until_ns is not None:
+                # Its expiry is still to be given, which makes it evictable.
+                return
+            del self._held[oldest.decision.subject]
 
-    def _withdraw(self, subject: str) -> Decision:
+    def _withdraw(self, subject: str) -> HeldAnswer:
         held = self._held[subject]
         decision = held.decision
         robot = 'the robot' if held.boot is None else held.boot[0]
         reason = (
             f"'{decision.choice}' has expired: {robot} has not said in time that it is still valid"
         )
-        withdrawal = withdrawn(decision, reason, -1.0)
-        self._put(HeldAnswer(withdrawal, None, held.boot))
+        withdrawal = HeldAnswer(
+            withdrawn(decision, reason, -1.0), None, held.boot, has_timed_out=True
+        )
+        self._put(withdrawal)
         return withdrawal
 
 
 def _is_repeat_of(answer: PresentAnswer, held: HeldAnswer) -> bool:
-    """Return whether an answer is the one that the program holds; a repeat may widen intervals."""
+    """Return whether an answer is the one that the program holds."""
     ours = held.decision
     theirs = answer.decision
-    if (ours.revision, ours.index, ours.status) != (theirs.revision, theirs.index, theirs.status):
+    if (position(ours), ours.status, ours.choice) != (
+        position(theirs),
+        theirs.status,
+        theirs.choice,
+    ):
         return False
-    if theirs.level is Level.COMMITTED:
-        return not answer.is_new or ours.choice == theirs.choice
     # The revisions of a fused subject restart with its robot, and those of an instance with `keep`.
-    return not answer.is_new and fixed_choice(ours.choice) == fixed_choice(theirs.choice)
+    return theirs.level is Level.COMMITTED or not answer.is_new
 
 
 def _lags_behind(answer: PresentAnswer, offered: HeldAnswer, held: HeldAnswer) -> bool:

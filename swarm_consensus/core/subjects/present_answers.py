@@ -53,12 +53,14 @@ class AnswersRepeated(FeatureOutput):
     Some of a robot's present answers; a later one on a subject replaces an earlier one.
 
     :param sent_ns: the time from which they are valid, on a steady clock of this boot.
+    :param subject_count: about how many subjects take turns.
     """
 
     robot: str
     incarnation: int
     sent_ns: int
     answers: tuple[PresentAnswer, ...]
+    subject_count: int = 0
 
 
 def time_left_ns(decision: Decision, policy: Policy | None) -> int | None:

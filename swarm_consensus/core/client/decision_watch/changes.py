@@ -12,7 +12,7 @@ from enum import Enum, auto
 import math
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import Decision, Level
+from swarm_consensus.core.decisions.types import Decision, Level, is_proposed
 
 # A subscriber remembers this many subjects; the one that was published longest ago is evicted.
 TRACKED_SUBJECTS_MAX = 10_000
@@ -25,6 +25,11 @@ class DecisionChange(Enum):
     EXPIRED = auto()
     RETURNED = auto()
     REPEATED = auto()
+
+
+def is_proposed_value(decision: Decision) -> bool:
+    """Return whether a message is a proposed value; an expiry has no voters either."""
+    return decision.status.answered and is_proposed(decision)
 
 
 def has_support_age(decision: Decision) -> bool:

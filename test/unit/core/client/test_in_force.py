@@ -1,4 +1,4 @@
-"""A late watcher gets one current decision per subject, even if the robot republishes."""
+"""A late watcher gets one current proposed value per subject, even if the robot republishes."""
 
 from __future__ import annotations
 
@@ -9,15 +9,15 @@ from typing import Any
 import pytest
 from rclpy.task import Future
 
-from swarm_consensus.core.client.decisions import NewDecisionSelector
+from swarm_consensus.core.client import in_force
+from swarm_consensus.core.client.decision_watch.selectors import NewDecisionSelector
 from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.core.client.in_force import CurrentDecisionSelector
 from swarm_consensus.core.client.values import Decision, Reading
 from swarm_consensus.core.decisions.types import Level, Status
 
 MADE = Decision(
-    *('sign', 1, 'stop', b'', 0.9, Level.COMMITTED, Status.DECIDED, 1, 1),
-    *('r1', ('r1',), 0.25, '', 1),
+    *('sign', 1, 'stop', b'', 0.9, Level.COMMITTED, Status.DECIDED, 1, 1), *('r1', (), 0.25, '', 0)
 )
 
 
@@ -102,7 +102,7 @@ def told(
     return [decision.choice for decision in passed]
 
 
-@pytest.mark.parametrize('level', [Level.COMMITTED, Level.AGREED, Level.FUSED])
+@pytest.mark.parametrize('level', [Level.COMMITTED, Level.AGREED])
 def test_watch_reports_current_decision_per_subject_then_updates(level: Level) -> None:
     robot = Robot('sign/1', 'sign/2', 'sign/1', 'sign/1', 'sign/2', level=level)
     watch = CurrentDecisionSelector(robot, '')
@@ -154,24 +154,36 @@ def test_watch_reports_current_decision_that_is_no_longer_published() -> None:
     assert told(CurrentDecisionSelector(robot, 'mode'), []) == ['mode 1']
 
 
-def test_watch_reports_fused_decisions_immediately_without_quorum() -> None:
-    robot = Robot()
-    robot.has_quorum = False
-    doubted = replace(MADE, index=0, level=Level.FUSED, status=Status.NOT_ROBUST, choice='doubted')
-    watch = CurrentDecisionSelector(robot, '')
-    assert told(watch, [doubted]) == ['doubted']
-    assert told(watch, [robot.decide('sign', Level.FUSED)]) == ['sign 1']
-
-
-def test_watch_skips_past_undecided_results() -> None:
-    robot = Robot('sign')
-    alone = replace(MADE, index=0, revision=0, status=Status.NO_QUORUM, choice='alone')
+def test_watch_leaves_a_decision_from_evidence_to_the_topic_of_answers() -> None:
+    robot = Robot('sign', 'sign')
+    robot.made[1] = replace(robot.made[1], voters=('r1',))
     watch = CurrentDecisionSelector(robot, 'sign')
-    assert told(watch, [replace(alone, stamp_ns=1), *robot.made]) == ['sign 1']
-    assert told(watch, [replace(alone, stamp_ns=1000)]) == ['alone']
+    assert told(watch, robot.made[:1]) == [] and not watch.is_waiting
+    assert told(watch, [robot.decide('sign')]) == ['sign 3']
 
 
-@pytest.mark.parametrize('level', [Level.COMMITTED, Level.AGREED, Level.FUSED])
+@pytest.mark.parametrize('level', [Level.COMMITTED, Level.AGREED])
+@pytest.mark.parametrize('revisions', [1, 3])
+def test_forgotten_instance_starts_at_revision_one(level: Level, revisions: int) -> None:
+    robot = Robot(*revisions * ['sign/1'], level=level)
+    watch = CurrentDecisionSelector(robot, 'sign')
+    assert told(watch, list(robot.made)) == [f'sign/1 {revisions}']
+    again = replace(robot.decide('sign/1', level), revision=1, choice='sign/1 1')
+    robot.made[-1] = again
+    assert told(watch, [again]) == ['sign/1 1']
+
+
+def test_table_is_bounded_and_an_evicted_value_is_not_repeated(monkeypatch) -> None:
+    monkeypatch.setattr(in_force, 'TRACKED_SUBJECTS_MAX', 5)
+    robot = Robot()
+    watch = CurrentDecisionSelector(robot, '')
+    told(watch, [])
+    many = [robot.decide(f'sign/{number}') for number in range(20)]
+    assert len(told(watch, [*many, *many])) == 20
+    assert len(watch._forwarded) == 5
+
+
+@pytest.mark.parametrize('level', [Level.COMMITTED, Level.AGREED])
 def test_watch_without_history_skips_past_decisions(level: Level) -> None:
     """Cyclone DDS may still deliver past decisions, and a restarted robot republishes its log."""
     robot = Robot('mode', 'sign')

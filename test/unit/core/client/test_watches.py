@@ -8,15 +8,18 @@ import inspect
 from typing import Any
 
 import pytest
+from swarm_testing.expiries import expiry_of, return_of, supported
 
 from swarm_consensus.core.client import watches
+from swarm_consensus.core.client.decision_watch.selectors import PastDecisionSelector
 from swarm_consensus.core.client.errors import NoAnswerError, OverrunError
 from swarm_consensus.core.client.values import Decision, decision_from, with_stamp
 from swarm_consensus.core.client.watches import (
-    DecisionFilter,
+    Perishable,
     Watch,
     WatchIterator,
     as_subscription,
+    matches,
 )
 from swarm_consensus.core.decisions.types import Level, Status, no_answer
 from swarm_consensus.core.ros.convert import decision_to_message
@@ -51,25 +54,47 @@ def run(coroutine: Coroutine[Any, Any, Any]) -> Any:
 def test_subject_filter_matches_instances_of_subject(
     asked: str, subject: str, wanted: bool
 ) -> None:
-    assert DecisionFilter(asked, True).accept_once(replace(MADE, subject=subject)) is wanted
+    assert matches(subject, asked) is wanted
 
 
-def test_filter_passes_each_log_index_once() -> None:
-    chosen = DecisionFilter('', True)
+def selected(*decisions: Decision) -> list[Decision]:
+    selector = PastDecisionSelector()
+    for decision in decisions:
+        selector.on_decision(decision)
+    return selector.step()
+
+
+def test_watch_of_the_past_passes_each_log_index_once() -> None:
     given = [replace(MADE, index=index) for index in (3, 5, 3, 5, 6)]
-    assert [decision.index for decision in given if chosen.accept_once(decision)] == [3, 5, 6]
+    assert [decision.index for decision in selected(*given)] == [3, 5, 6]
 
 
-def test_filter_passes_all_fused_decisions() -> None:
-    chosen = DecisionFilter('', True)
+def test_watch_of_the_past_passes_all_fused_decisions() -> None:
     fused = replace(MADE, level=Level.FUSED, index=0)
-    assert chosen.accept_once(fused) and chosen.accept_once(fused)
+    assert selected(fused, fused) == [fused, fused]
 
 
-def test_filter_passes_undecided_results_only_on_request() -> None:
+@pytest.mark.parametrize('level', list(Level))
+def test_watch_of_the_past_passes_each_expiry_and_return(level: Level) -> None:
+    first = supported(level)
+    history = [first, expiry_of(first), return_of(first), expiry_of(return_of(first))]
+    assert selected(*history) == history
+
+
+def test_held_back_decision_is_no_duplicate() -> None:
+    later = supported(subject='door/2', index=9)
+    assert selected(later, supported(), supported()) == [later, supported()]
+
+
+def test_iterator_skips_a_value_that_is_outdated_when_its_turn_comes() -> None:
+    stream: WatchIterator[str] = WatchIterator(lambda: None, newest_only=False)
+    stream.push(Perishable('old', lambda: True))
+    stream.push(Perishable('current', lambda: False))
+    assert run(anext(stream)) == 'current'
+
+
+def test_result_without_an_answer_raises_on_request() -> None:
     lost = with_stamp(no_answer('sign', Level.COMMITTED, Status.NO_QUORUM, 'cut off'))
-    assert not DecisionFilter('', True).accept_once(lost)
-    assert DecisionFilter('', False).accept_once(lost)
     with pytest.raises(NoAnswerError, match='sign: NO_QUORUM: cut off'):
         lost.raise_for_status()
 

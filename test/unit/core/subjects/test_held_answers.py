@@ -23,7 +23,7 @@ def tell(held, decision, at_s, *, sent_s=None, valid_s=3, is_new=False, robot='r
     answer = PresentAnswer(decision, None if valid_s is None else valid_s * SECOND, is_new)
     sent_ns = (OFFSET_S + (at_s if sent_s is None else sent_s)) * SECOND
     repeat = AnswersRepeated(robot, 1, sent_ns, (answer,))
-    return [each.choice for each in held.on_repeat(repeat, at_s * SECOND, waited_s * SECOND)]
+    return [each.decision.choice for each in held.apply(repeat, at_s * SECOND, waited_s * SECOND)]
 
 
 def successor(decision):
@@ -110,9 +110,18 @@ def test_report_is_given_once_and_leaves_the_answer_to_expire():
     assert len(held.take_expired(4 * SECOND)) == 1
 
 
-def test_table_is_bounded(monkeypatch):
-    monkeypatch.setattr(held_answers, 'HELD_SUBJECTS_MAX', 5)
+def test_table_is_bounded_but_evicts_no_answer_before_its_expiry(monkeypatch):
+    monkeypatch.setattr(held_answers, 'SPARE_SUBJECTS_MAX', 5)
     held = HeldAnswers()
-    for number in range(20):
-        tell(held, supported(subject=f'door/{number}'), 0)
-    assert len(held.take_expired(4 * SECOND)) == 5
+    subjects = [f'door/{number}' for number in range(20)]
+    for subject in subjects:
+        tell(held, supported(subject=subject), 0)
+    assert len(held.take_expired(4 * SECOND)) == 20
+    assert sum(held.get(subject) is not None for subject in subjects) == 5
+
+
+def test_answer_that_the_program_had_to_skip_is_given_again():
+    held = HeldAnswers()
+    tell(held, supported(), 0)
+    assert held.get(supported().subject).skip_if_outdated(held.due_ns)
+    assert tell(held, supported(), 3) == ['open']
