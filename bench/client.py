@@ -150,7 +150,7 @@ async def put(swarm: Any, number: int) -> None:
 
 async def _get(swarm: Any, number: int) -> None:
     answer = await swarm.get(f'load/{number % WARM_UP}', timeout=10.0)
-    if answer.item is None:
+    if not answer or answer.item is None:
         raise RuntimeError(f'a get failed: {answer.reason}')
 
 

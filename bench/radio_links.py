@@ -94,7 +94,7 @@ async def _wait_for(client: Any, keys: list[str]) -> int:
     """Return how many of the keys reach the robot's own copy of the store in time."""
     deadline = time.monotonic() + CATCH_UP_S_MAX
     for held, key in enumerate(keys):
-        while (await client.get(key, linearizable=False)).item is None:
+        while not (read := await client.get(key, linearizable=False)) or read.item is None:
             if time.monotonic() > deadline:
                 return held
             await asyncio.sleep(0.05)

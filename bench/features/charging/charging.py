@@ -182,7 +182,9 @@ async def _kill_leader(swarm: AsyncioSwarmClient, at: int) -> float:
     )
     await asyncio.sleep(at - 0.1 - time.time())
     os.kill(pid, signal.SIGKILL)
-    while time.time() < at + WAIT_S and not (await swarm.tasks.list(_occurrence(at))).tasks:
+    while time.time() < at + WAIT_S:
+        if (found := await swarm.tasks.list(_occurrence(at))) and found.tasks:
+            break
         await asyncio.sleep(0.2)
     return time.time() - at
 

@@ -52,7 +52,10 @@ async def _push(client: Any, file: Path) -> None:
 async def _wait_for_runners(client: Any, count: int, file: Path) -> None:
     sha256 = hashlib.sha256(file.read_bytes()).hexdigest()
     async with asyncio.timeout(CATCH_UP_S):
-        while sum(x.sha256 == sha256 for x in (await client.rollout.list()).runners) < count:
+        while True:
+            found = await client.rollout.list()
+            if found.has_content and sum(x.sha256 == sha256 for x in found.runners) >= count:
+                return
             await asyncio.sleep(0.5)
 
 

@@ -52,7 +52,7 @@ class LockLostError(SwarmClientError):
 
 class NoAnswerError(SwarmClientError):
     """
-    The swarm gave no answer; raised only by `raise_for_status()`.
+    The swarm gave no answer; raised by `raise_for_status()`, and by the content of such a read.
 
     :param status: status of the response.
     """

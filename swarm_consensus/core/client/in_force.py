@@ -261,7 +261,7 @@ class CurrentDecisionSelector:
         if request.exception() is not None:
             return None
         reading: Reading = request.result()
-        if self._started_ns is None and reading.decisions:
+        if self._started_ns is None and reading and reading.decisions:
             # Decisions in a reading are stamped with the time of the read.
             self._started_ns = reading.decisions[0].stamp_ns
         return reading

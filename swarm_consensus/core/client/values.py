@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import fields
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.client.answers import Answer
+from swarm_consensus.core.client.answers import Answer, content
 from swarm_consensus.core.client.errors import NoAnswerError
 from swarm_consensus.core.decisions import types
 from swarm_consensus.core.decisions.estimates import NumberEstimate, parse_estimates
@@ -32,6 +32,9 @@ class Decision(types.Decision):
     """
 
     stamp_ns: int = 0
+
+    def __bool__(self) -> bool:
+        return self.answered
 
     @property
     def answered(self) -> bool:
@@ -70,6 +73,7 @@ def decision_from(message: DecisionMessage) -> Decision:
     return with_stamp(decision_from_message(message), stamp_to_ns(message.stamp))
 
 
+@content('decisions')
 @value
 class Reading:
     """
@@ -91,9 +95,15 @@ class Reading:
     decisions: tuple[Decision, ...]
     history_from: int = 0
 
+    def __bool__(self) -> bool:
+        return self.status is Status.DECIDED
+
+    def _require_content(self) -> None:
+        self.raise_for_status()
+
     @property
     def decision(self) -> Decision | None:
-        """Return the newest decision that was read, or None if there is none."""
+        """The newest decision, or None if there is none; raises `NoAnswerError` if not served."""
         return self.decisions[-1] if self.decisions else None
 
     def raise_for_status(self) -> Reading:

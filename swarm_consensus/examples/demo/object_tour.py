@@ -71,7 +71,7 @@ class SearchProgress:
         """Print progress; return whether the search and all second looks have ended."""
         listed = await swarm.search.list()
         share_before = self.share
-        for each in listed.searches:
+        for each in listed.searches if listed.has_content else ():
             if each.name == self._name:
                 self.search = each
                 self.questions = listed.questions

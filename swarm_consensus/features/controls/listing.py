@@ -5,6 +5,7 @@ from __future__ import annotations
 from enum import StrEnum
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.client.answers import Listing, content
 from swarm_consensus.core.decisions.types import Status
 
 
@@ -63,8 +64,9 @@ class AwaitedSignals:
     handled: tuple[str, ...]
 
 
+@content('parked', 'robots', 'tasks', 'missions', 'mission_names', 'parking_locations')
 @value
-class FleetListing:
+class FleetListing(Listing):
     """The fleet according to one robot; see srv/ListFleet.srv."""
 
     status: Status

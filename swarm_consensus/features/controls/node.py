@@ -118,6 +118,10 @@ class ControlServices(NodePart):
         self, request: ListFleet.Request, response: ListFleet.Response
     ) -> ListFleet.Response:
         found = (await self._list()).listing
+        if not found.has_content:
+            response.status = int(found.status)
+            response.reason = found.reason
+            return response
         return to_message(
             response,
             found,

@@ -8,7 +8,7 @@ from functools import partial
 
 from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.client.answers import Answer, Outcome
+from swarm_consensus.core.client.answers import Answer, Outcome, content
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.given import checked_text, json_of
 from swarm_consensus.core.client.limits import Measure, measure_text
@@ -52,6 +52,7 @@ class DispatchOutcome(Outcome):
         )
 
 
+@content('page')
 @value
 class WorkReading(Answer):
     """The result of `dispatch.read`; with DECIDED, `page` is the JSON text of the HTTP API."""

@@ -10,7 +10,9 @@ from typing import Any
 from numpy.typing import ArrayLike, NDArray
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.client.answers import content
 from swarm_consensus.core.client.attempts import Resend
+from swarm_consensus.core.client.errors import NoAnswerError
 from swarm_consensus.core.client.given import checked_text
 from swarm_consensus.core.client.limits import NAME_CHARACTERS_MAX, Measure, measure_text
 from swarm_consensus.core.client.methods import ClientMethods
@@ -26,6 +28,7 @@ from swarm_consensus.srv import ContributeModel, MergeModel, ReadModel
 _ARRAYS = SizeLimit(144 << 20)
 
 
+@content('arrays')
 @value
 class ModelParameters:
     """
@@ -47,6 +50,13 @@ class ModelParameters:
     architecture_hash: str = ''
     arrays: Mapping[str, NDArray[Any]] = field(default_factory=dict)
 
+    def __bool__(self) -> bool:
+        return self.found
+
+    def _require_content(self) -> None:
+        if not self:
+            raise NoAnswerError(self.model, Status.UNKNOWN, self.reason)
+
 
 @value
 class Contribution:
@@ -63,6 +73,9 @@ class Contribution:
     version: int
     base: str
 
+    def __bool__(self) -> bool:
+        return self.accepted
+
 
 @value
 class Merged:
@@ -75,6 +88,9 @@ class Merged:
 
     decision: Decision
     contributors: tuple[str, ...]
+
+    def __bool__(self) -> bool:
+        return self.decision.answered
 
 
 class ModelMethods(ClientMethods):

@@ -9,7 +9,7 @@ import math
 from rclpy.callback_groups import CallbackGroup
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.client.answers import Answer
+from swarm_consensus.core.client.answers import Answer, content
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.twins import Twin, awaited, iterated
 from swarm_consensus.core.client.watches import Watch, WatchIterator, as_subscription
@@ -61,6 +61,7 @@ class MapObject:
         return self.labels[0] if self.labels else ''
 
 
+@content('objects')
 @value
 class ObjectList(Answer):
     """
@@ -128,6 +129,9 @@ class ObjectChanges:
 
     def take(self, found: ObjectList) -> list[ObjectChange]:
         """Return the changes since the previous map; initially, all objects are APPEARED."""
+        if not found:
+            # A robot that has no map now does not say that the objects are gone.
+            return []
         changes, heirs = [], set()
         ids = {each.id for each in found.objects}
         for name, old in self._told.items():

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 import uuid
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.client.answers import Answer, Outcome
+from swarm_consensus.core.client.answers import Answer, Outcome, content
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.calls import poll_timeout
 from swarm_consensus.core.client.given import checked_text, octets
@@ -82,6 +82,7 @@ class RecalledMemory:
     picture: bytes = b''
 
 
+@content('memories', 'things')
 @value
 class MemoryList(Answer):
     """

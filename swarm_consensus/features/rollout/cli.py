@@ -131,6 +131,8 @@ def _line(runner: ModelRunner, state: str, found: ModelListing) -> str:
 
 async def _list(rollout: Any, arguments: argparse.Namespace) -> int:
     found = await rollout.list(timeout=arguments.timeout)
+    if not found.has_content:
+        return exit_code(found)
     runners = [each for each in found.runners if arguments.name in ('', each.model)]
     for runner in sorted(runners, key=attrgetter('model')):
         print(_line(runner, _state(runner, found), found))
@@ -168,9 +170,8 @@ class _Progress:
         deadline_s = time.monotonic() + SWITCH_S
         while True:
             found = await rollout.list(timeout=timeout_s)
-            runners = [
-                x for x in found.runners if x.model == self._model and x.robot not in found.away
-            ]
+            reported = found.runners if found.has_content else ()
+            runners = [x for x in reported if x.model == self._model and x.robot not in found.away]
             for runner in runners:
                 self._print(_line(runner, _state(runner, found), found))
             switched = found.status.answered and all(

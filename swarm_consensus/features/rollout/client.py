@@ -176,9 +176,11 @@ async def _reported(calls: Any, loop: Loop, timeout_s: float) -> ModelListing:
     deadline = Deadline(REPORTS_S)
     while True:
         found: ModelListing = await calls._list(timeout_s)
+        if not found:
+            return found
         silent = {each.robot for each in found.runners if not each.sha256}
         awaited_robots = silent.union(found.unreported).difference(found.away)
-        if not (awaited_robots and found.status.answered and deadline.remaining_s):
+        if not (awaited_robots and deadline.remaining_s):
             return found
         await loop.sleep(POLL_S)
 
@@ -234,6 +236,8 @@ class _Push:
         deadline = Deadline(REPORTS_S)
         while True:
             found = await _reported(calls, loop, self.timeout_s)
+            if not found:
+                return found
             revisions = {each.revision for each in self._runners_up(found)}
             has_switched = not revisions or found.choice(self.model).revision in revisions
             if has_switched or not deadline.remaining_s:
@@ -285,8 +289,11 @@ class _Push:
         deadline = Deadline(self._expected_deadline_s(file) + self.timeout_s)
         while deadline.remaining_s:
             found = await calls._list(self.timeout_s)
+            if not found.has_content:
+                await loop.sleep(POLL_S)
+                continue
             self.on_progress(PushProgress(1.0, found))
-            if outcome := self._outcome(found, revision):
+            if (outcome := self._outcome(found, revision)) is not None:
                 return outcome
             warning = disagreement(found.runners, self.model, revision)
             is_tried = all(each.tried == revision for each in self._runners_up(found))
@@ -316,7 +323,8 @@ class _Push:
         """Confirm or cancel a held trial."""
         is_confirmed = self.confirm is not None and await self.confirm(held.warning)
         # The trial may have ended while the question was open.
-        if outcome := self._outcome(await calls._list(self.timeout_s), held.revision):
+        found = await calls._list(self.timeout_s)
+        if found.has_content and (outcome := self._outcome(found, held.revision)) is not None:
             return outcome
         if not is_confirmed:
             cancelled: RolloutOutcome = await calls._change(

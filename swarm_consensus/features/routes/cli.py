@@ -141,6 +141,8 @@ async def _run_action(
 
 async def _list(routes: AsyncioRouteMethods, timeout_s: float) -> int:
     found = await routes.list(timeout=timeout_s)
+    if not found.has_content:
+        return _exit_code(found.status, found.reason)
     located = {each.robot for each in found.routes if each.state != 'lost'}
     unlocated_rows = [
         _row(robot, 'manual', 'position unknown; all robots wait')
@@ -158,7 +160,7 @@ async def _free_chargers(keys: AsyncioKeyValueMethods, robot: str, timeout_s: fl
     found = await keys.range(HOLDERS, timeout=timeout_s)
     status = found.status
     reason = found.reason
-    for item in found.items:
+    for item in found.items if found else ():
         if item.value != robot.encode():
             continue
         change = await keys.delete(item.key, expected_index=item.modified_index, timeout=timeout_s)

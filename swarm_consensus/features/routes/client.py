@@ -13,7 +13,8 @@ from rclpy.clock import Clock, ClockType
 
 from swarm_consensus import msg
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.client.answers import Answer, Outcome
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.client.answers import Listing, Outcome, content
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.given import checked_text
 from swarm_consensus.core.client.methods import ClientMethods
@@ -33,8 +34,9 @@ _SILENT = HeldPath(reason='consensus_node sends no path: it is down, or right of
 _FINAL_PHASES = RoutePhase.ARRIVED, RoutePhase.PARKED, RoutePhase.UNREACHABLE
 
 
-@dataclass(frozen=True, slots=True)
-class RouteList(Answer):
+@content('routes', 'areas', 'manual')
+@value
+class RouteList(Listing):
     """Routes and closed areas at a log index. With the status NO_QUORUM they may be out of date."""
 
     status: Status

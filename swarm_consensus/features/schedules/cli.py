@@ -66,6 +66,8 @@ def _next_text(schedule: ScheduleState) -> str:
 
 async def _list(schedules: Any, timeout: float) -> Any:
     answer = await schedules.list(timeout=timeout)
+    if not answer.has_content:
+        return answer
     for schedule in answer.schedules:
         print(escaped(schedule_row(schedule)))
     if not answer.schedules and answer.status is Status.DECIDED:

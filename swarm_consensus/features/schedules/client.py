@@ -6,7 +6,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 import json
 
-from swarm_consensus.core.client.answers import Answer, Outcome
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.client.answers import Listing, Outcome, content
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.given import checked_text
 from swarm_consensus.core.client.methods import ClientMethods
@@ -18,8 +19,9 @@ from swarm_consensus.features.schedules.listing import ScheduleState
 from swarm_consensus.srv import ChangeSchedule, ListSchedules
 
 
-@dataclass(frozen=True, slots=True)
-class ScheduleList(Answer):
+@content('schedules')
+@value
+class ScheduleList(Listing):
     """The schedules, by name. With the status NO_QUORUM they may be out of date."""
 
     status: Status

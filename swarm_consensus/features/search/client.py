@@ -9,7 +9,8 @@ import math
 import os
 from typing import Any
 
-from swarm_consensus.core.client.answers import Answer, Outcome
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.client.answers import Answer, Listing, Outcome, content
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.core.client.given import checked_text
@@ -31,8 +32,9 @@ POLL_S = 0.5
 LAG_S = 3.0
 
 
-@dataclass(frozen=True, slots=True)
-class SearchList(Answer):
+@content('searches', 'questions', 'images')
+@value
+class SearchList(Listing):
     """Searches and questions, oldest first. With the status NO_QUORUM they may be out of date."""
 
     status: Status
@@ -64,6 +66,9 @@ class SearchRun(Answer):
     status: Status
     reason: str
     search: SearchState | None = None
+
+    def __bool__(self) -> bool:
+        return self.search is not None and self.search.phase is SearchPhase.FINISHED
 
 
 class SearchMethods(ClientMethods):
@@ -208,19 +213,20 @@ async def _wait(calls: Any, loop: Loop, name: str, timeout: float) -> SearchRun:
             page = await calls.list(name)
         except RobotNotFoundError as error:
             page = SearchList(Status.UNKNOWN, str(error))
-        if page.searches:
-            search = page.searches[0]
+        searches = page.searches if page.has_content else ()
+        if searches:
+            search = searches[0]
         if search is not None and search.phase is not SearchPhase.RUNNING:
             return SearchRun(Status.DECIDED, '', search)
         # A restarting robot refuses for a while, so a refusal does not deny a known search.
         refused = page.status is Status.REFUSED and search is None
-        denied = not page.searches and (refused or page.status is Status.DECIDED)
+        denied = not searches and (refused or page.status is Status.DECIDED)
         if not denied:
             lag = Deadline(LAG_S)
         elif not lag.remaining_s:
             return SearchRun(Status.REFUSED, page.reason or f"there is no search '{name}'", search)
         if not deadline.remaining_s:
             status = page.status if page.status is Status.NO_QUORUM else Status.UNKNOWN
-            state = 'is still running' if page.searches else 'is unknown to this robot'
+            state = 'is still running' if searches else 'is unknown to this robot'
             return SearchRun(status, page.reason or f"search '{name}' {state}", search)
         await loop.sleep(min(POLL_S, deadline.remaining_s))

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from contextvars import copy_context
-from dataclasses import dataclass
 from typing import TypeVar
 
-from swarm_consensus.core.client.answers import Outcome
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.client.answers import Outcome, content
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.connection import RobotConnection
 from swarm_consensus.core.client.given import checked_text
@@ -21,7 +21,8 @@ from swarm_consensus.srv import ListLocations
 T = TypeVar('T')
 
 
-@dataclass(frozen=True, slots=True)
+@content('locations')
+@value
 class SiteLocations(Outcome):
     """
     Locations of the site, as the robot that answered has them.

@@ -50,6 +50,9 @@ class FleetMotion:
     robots: tuple[RobotMotion, ...] = ()
     other_stops: tuple[str, ...] = ()
 
+    def __bool__(self) -> bool:
+        return self.at_rest
+
 
 @value
 class ReleasedStops(Outcome):

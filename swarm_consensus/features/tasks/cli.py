@@ -324,8 +324,9 @@ async def _list(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
             )
             found = await if_available(asked)
             explains = found.status.answered
-            texts = TaskTexts.of(found.tasks)
-            itineraries = {each.task: each for each in found.itineraries}
+            if explains:
+                texts = TaskTexts.of(found.tasks)
+                itineraries = {each.task: each for each in found.itineraries}
             if found.more and found.tasks:
                 # A busy robot explains fewer tasks than it lists.
                 states = tuple(x for x in states if x.task <= found.tasks[-1].task) or states

@@ -110,7 +110,8 @@ async def _revert(arguments: argparse.Namespace, client: Any, before: PolicyList
         print('No policy is tuned; nothing to change.')
         return 0
     after = await client.policies.list(timeout=arguments.timeout)
-    for subject in sorted(after.subjects.keys() & before.subjects.keys()):
+    subjects = after.subjects.keys() & before.subjects.keys() if after.has_content else ()
+    for subject in sorted(subjects):
         for key, new in after.subjects[subject].keys.items():
             if new != (old := before.subjects[subject].keys.get(key)):
                 print(escaped(f'subjects.{subject}.{key} is now {new}, was {old}'))

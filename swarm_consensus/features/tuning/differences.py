@@ -78,7 +78,7 @@ def requested_keys(differences: Iterable[PolicyDifference]) -> dict[str, dict[st
 
 def _of_subject(swarm: Swarm, subject: str, running: SubjectPolicy) -> Iterator[PolicyDifference]:
     given = swarm.subjects[subject]
-    keys = {**DEFAULT_KEYS, **dependent_defaults(given), **given}
+    keys: dict[str, Any] = {**DEFAULT_KEYS, **dependent_defaults(given), **given}
     # A file has no labels if they come from a model that this machine lacks.
     if 'labels' in keys and labels_hash(keys['labels']) not in running.labels_hashes:
         text = f'subjects.{subject}.labels differ between the file and the swarm'

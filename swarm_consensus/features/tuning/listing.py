@@ -6,6 +6,7 @@ from dataclasses import field
 from typing import Any
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.client.answers import Listing, content
 from swarm_consensus.core.decisions.types import Status
 
 
@@ -32,8 +33,9 @@ class SubjectPolicy:
     has_default_expiry: bool = False
 
 
+@content('subjects')
 @value
-class PolicyListing:
+class PolicyListing(Listing):
     """
     The policies in force on one robot.
 

@@ -52,7 +52,9 @@ class FleetFollower:
             found = FleetListing(Status.UNKNOWN, str(error))
         if source == self._source:
             self.view = self.view.updated(found, asked_s)
-            lines = len(found.robots) + len(found.tasks) + len(found.missions)
+            lines = 0
+            if found.has_content:
+                lines = len(found.robots) + len(found.tasks) + len(found.missions)
             self._due_s = time.monotonic() + (
                 max(POLL_S, POLL_PER_LINE_S * lines) if lines else IDLE_S
             )

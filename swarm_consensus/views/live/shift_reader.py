@@ -48,7 +48,7 @@ async def read_figures(
             break
     site = await client.site.locations(timeout=timeout)
     stale = ('the swarm has no quorum, so the newest figures are missing',) * (not view.has_quorum)
-    return StoredShift(items, time.time(), robots, site.locations, stale)
+    return StoredShift(items, time.time(), robots, site.locations if site else (), stale)
 
 
 async def shift_summary(

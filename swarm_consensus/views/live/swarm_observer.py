@@ -536,7 +536,7 @@ class SwarmObserver:
         # Objects in a different frame would be drawn at wrong positions.
         fits = self._frame_id in ('', found.frame)
         with self._lock:
-            self._picture.tell_objects(_object_lines(found) if fits else ())
+            self._picture.tell_objects(_object_lines(found) if found and fits else ())
 
     def _on_work(self, work: WorkView) -> None:
         with self._lock:

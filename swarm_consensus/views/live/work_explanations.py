@@ -80,8 +80,9 @@ class WorkExplanations:
             return
         # A robot without a site refuses.
         if found.status in (Status.DECIDED, Status.REFUSED):
-            self.changed |= found.locations != self._locations
-            self._locations = found.locations
+            locations = found.locations if found else ()
+            self.changed |= locations != self._locations
+            self._locations = locations
             self._locations_due_s = math.inf
             self.has_site = found.status is Status.DECIDED
 
@@ -89,21 +90,22 @@ class WorkExplanations:
         async def ask(after: str) -> WorkExplanation:
             return await client.tasks.explain(after=after, timeout=ANSWER_S)
 
-        page = await if_available(ask(''))
-        found = list(page.tasks)
-        itineraries = list(page.itineraries)
-        while page.more and page.tasks:
-            page = await if_available(ask(found[-1].task))
+        found: list[TaskExplanation] = []
+        itineraries: list[Itinerary] = []
+        while page := await if_available(ask(found[-1].task if found else '')):
             found += page.tasks
             itineraries += page.itineraries
+            if not (page.more and page.tasks):
+                break
+        workers = page.workers if page else ()
         live = {each.task for each in found}
         kept = {name: each for name, each in self._itineraries.items() if name not in live}
         kept |= {each.task: each for each in itineraries}
         self.changed |= kept != self._itineraries
         self._itineraries = kept
-        suspects = {x.robot: x.reason for x in page.workers if x.state == WorkerActivity.SUSPECT}
+        suspects = {x.robot: x.reason for x in workers if x.state == WorkerActivity.SUSPECT}
         self._keep(TaskTexts.of(found), suspects)
-        pause_s = max(POLL_S, POLL_PER_LINE_S * (len(found) + len(page.workers)))
+        pause_s = max(POLL_S, POLL_PER_LINE_S * (len(found) + len(workers)))
         self._due_s = time.monotonic() + (pause_s if page.status.answered else RETRY_S)
 
     def _keep(self, texts: TaskTexts, suspects: dict[str, str]) -> None:

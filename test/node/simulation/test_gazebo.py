@@ -46,7 +46,8 @@ def place(odometry):
 
 async def objects():
     async with SwarmClient.connect('robot_1', timeout=WAIT_S) as swarm:
-        return (await swarm.objects()).objects
+        found = await swarm.objects()
+        return found.objects if found else ()
 
 
 async def carry_out(name, x, y):

@@ -53,9 +53,10 @@ async def carried_out() -> TaskState:
         assert added.status is Status.DECIDED, added
         deadline = time.monotonic() + WAIT_S
         while True:
-            tasks = (await swarm.tasks.list(ended=True)).tasks
+            tasks = (await swarm.tasks.list(ended=True, timeout=WAIT_S)).tasks
             done = [each for each in tasks if each.status is TaskStatus.DONE]
-            objects = (await swarm.objects()).objects
+            mapped = await swarm.objects()
+            objects = mapped.objects if mapped else ()
             found = [x for x in things if visited(x, done) and is_named(x, objects)]
             own = next((each for each in tasks if each.task == 'own'), None)
             if own is not None and own.status.ended and found:

@@ -52,7 +52,7 @@ def act_out(probe: NodeProbe, client: SwarmClient) -> tuple[int, int, int]:
         def found() -> bool:
             page = answer(client.log.read(stream, timeout=WAIT_S))
             probe.turn(0.1)
-            return any(matches(each.value) for each in page.records)
+            return bool(page) and any(matches(each.value) for each in page.records)
 
         probe.wait_for(found)
 

@@ -22,7 +22,7 @@ async def test_a_record_with_two_copies_is_on_another_robot(robot_1, robot_2, ro
         lambda answer: answer.done,
     )
     pages = [await client.log.read('@robot_1/scans') for client in (robot_2, robot_3)]
-    assert [record.data for page in pages for record in page.records] == [b'pallet 7']
+    assert [record.data for page in pages if page for record in page.records] == [b'pallet 7']
 
 
 async def test_a_robot_records_the_decisions_of_the_swarm(robot_1, robot_2):

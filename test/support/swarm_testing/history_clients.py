@@ -68,7 +68,8 @@ class HistoryRecorder:
         ids = self._request_ids()
         while not self.stopped:
             # A local read also works without a quorum. If it is stale, the transaction conflicts.
-            item = (await client.get(COUNTER, linearizable=False, timeout=1.5)).item
+            read = await client.get(COUNTER, linearizable=False, timeout=1.5)
+            item = read.item if read else None
             version, value = (0, 0) if item is None else (item.version, int(item.value))
             name, request_id = f'increment{next(self._names)}', next(ids)
             call = _transaction(client, name, request_id, version, value + 1)

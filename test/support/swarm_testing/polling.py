@@ -12,6 +12,7 @@ import inspect
 import time
 from typing import Any, TypeVar
 
+from swarm_consensus.core.client.errors import NoAnswerError
 from swarm_testing.patience import WAIT_S
 
 T = TypeVar('T')
@@ -58,10 +59,14 @@ async def until(
     try:
         async with asyncio.timeout(timeout_s) as timeout:
             while True:
-                asked = ask()
-                answer = await asked if inspect.isawaitable(asked) else asked
-                if holds(answer):
-                    return answer
+                try:
+                    asked = ask()
+                    answer = await asked if inspect.isawaitable(asked) else asked
+                    if holds(answer):
+                        return answer
+                except NoAnswerError as unserved:
+                    # A later read may be served.
+                    answer = unserved
                 await asyncio.sleep(next(pauses_s))
     except TimeoutError as error:
         if timeout.expired():

@@ -89,7 +89,8 @@ class Referee:
                 if not (self._killed or self._earlier) and progress.share >= 0.5:
                     await self._kill_leader(swarm)
             looks = await swarm.tasks.list(prefix=SECOND_LOOK, ended=True, timeout=DISCOVERY_S)
-        print(second_looks(progress.questions, len(looks.tasks)))
+        if looks:
+            print(second_looks(progress.questions, len(looks.tasks)))
         if not self._began_s:
             print(f'no robot began to search within {START_S:g} s')
             return False

@@ -143,7 +143,8 @@ class Approvals:
         taken = await self._swarm.delete(key, expected_index=index, timeout=REQUEST_S)
         if taken.result is not ResultStatus.CONFLICT:
             return b''
-        return (await self._swarm.get(key, timeout=REQUEST_S)).value or b''
+        found = await self._swarm.get(key, timeout=REQUEST_S)
+        return (found.value or b'') if found else b''
 
 
 async def open_questions(swarm: AsyncioKeyValueMethods) -> AsyncIterator[list[PendingApproval]]:

@@ -180,11 +180,11 @@ class SwarmTools:
         notes = []
         if live := [each for each in found.tasks if not each.status.ended]:
             explained = await if_available(self._tasks.explain(after=after))
-            texts = TaskTexts.of(explained.tasks)
+            texts = TaskTexts.of(explained.tasks if explained else ())
             for each in live:
                 if why := texts.why(each.task, each.status, each.holders):
                     entries[each.task]['why'] = plain(why)
-            for itinerary in explained.itineraries:
+            for itinerary in explained.itineraries if explained else ():
                 if itinerary.task in entries:
                     entries[itinerary.task]['where'] = plain(itinerary_text(itinerary))
             if not explained.status.answered:

@@ -53,6 +53,8 @@ def run(arguments: argparse.Namespace) -> int:
 
 async def _list(controls: Any, timeout_s: float) -> int:
     found = await controls.list(timeout=timeout_s)
+    if not found.has_content:
+        return exit_code(found)
     for each in found.robots:
         reason = f': {each.reason}' if each.reason else ''
         print(escaped(f'{each.robot:<12} {each.text}{reason}'))

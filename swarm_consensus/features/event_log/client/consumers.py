@@ -90,7 +90,7 @@ class Sources:
                 page = None
             if page is not None and not is_away(page):
                 if own or page.status is not Status.REFUSED:
-                    if not own and not page.records:
+                    if not own and not (page and page.records):
                         # This copy may be stale, so try another one next time.
                         self._robots.rotate(-1)
                     return page
@@ -260,7 +260,7 @@ class Consumer(AsyncIterator[LogRecord]):
             except RobotNotFoundError:
                 # The assignment stays valid as long as the locks are held.
                 continue
-            members = [item.key for item in found.items]
+            members = [item.key for item in found.items] if found else []
             if self._own in members:
                 mine = self._robots[members.index(self._own) :: len(members)]
                 self._assigned = frozenset(mine)

@@ -131,7 +131,7 @@ class SharedLog:
                 if not deadline.remaining_s:
                     return LogPage(Status.UNKNOWN, str(error))
             else:
-                if page.records or page.missing or page.reason or not waiting.remaining_s:
+                if not page or page.records or page.missing or not waiting.remaining_s:
                     return page
                 offset = page.next
             await self._loop.sleep(POLL_S)

@@ -9,7 +9,7 @@ from typing import Any
 from rclpy.serialization import deserialize_message
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.client.answers import Answer, Outcome
+from swarm_consensus.core.client.answers import Answer, Outcome, content
 from swarm_consensus.core.client.errors import SwarmClientError
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.ros.definitions import message_type
@@ -74,6 +74,7 @@ class AppendedRecords(Outcome):
     repeated: int = 0
 
 
+@content('records')
 @value
 class LogPage(Answer):
     """
@@ -113,6 +114,7 @@ class StreamInfo:
     topic: str
 
 
+@content('streams')
 @value
 class StreamList(Answer):
     """

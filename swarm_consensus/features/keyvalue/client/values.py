@@ -5,7 +5,7 @@ from __future__ import annotations
 from enum import IntEnum
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.client.answers import Answer, Outcome
+from swarm_consensus.core.client.answers import Answer, Outcome, content
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.ros.same_fields import from_message
 from swarm_consensus.features.keyvalue.messages import KeyValueResponse, RangeResponse
@@ -62,6 +62,7 @@ def key_change_of(response: KeyValueResponse) -> KeyChange:
     )
 
 
+@content('items')
 @value
 class KeyRange(Answer):
     """
@@ -83,12 +84,12 @@ class KeyRange(Answer):
 
     @property
     def item(self) -> Item | None:
-        """Return the first item, or None if there are no items."""
+        """The first item, or None if there is none; raises `NoAnswerError` if not served."""
         return self.items[0] if self.items else None
 
     @property
     def value(self) -> bytes | None:
-        """Return the value of the first item, or None if there are no items."""
+        """The value of `item`, or None if there is none; raises `NoAnswerError` if not served."""
         return self.items[0].value if self.items else None
 
 

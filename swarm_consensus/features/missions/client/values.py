@@ -6,7 +6,8 @@ import json
 
 from swarm_consensus.action import RunMission
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.client.answers import Answer, Outcome
+from swarm_consensus.core.client.answers import Answer, Outcome, content
+from swarm_consensus.core.client.errors import NoAnswerError
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.ros.same_fields import from_message
 from swarm_consensus.features.missions.messages import (
@@ -76,6 +77,7 @@ class MissionReport:
     history_length: int
 
 
+@content('missions', 'history')
 @value
 class MissionList(Answer):
     """
@@ -94,6 +96,7 @@ class MissionList(Answer):
     more: bool = False
 
 
+@content('answer')
 @value
 class MissionAnswer:
     """
@@ -104,6 +107,13 @@ class MissionAnswer:
 
     answer: object
     reason: str
+
+    def __bool__(self) -> bool:
+        return not self.reason
+
+    def _require_content(self) -> None:
+        if not self:
+            raise NoAnswerError('the mission', Status.UNKNOWN, self.reason)
 
 
 @value
@@ -127,6 +137,9 @@ class MissionRun(Answer):
     begun: bool = False
     mission: MissionReport | None = None
     result: MissionResultStatus | None = None
+
+    def __bool__(self) -> bool:
+        return self.completed
 
     @property
     def completed(self) -> bool:

@@ -140,6 +140,10 @@ class RolloutServices(NodePart):
         """Serve `list_models`."""
         answer = await self._ask(messages.ModelListRequest)
         found = answer.listing if answer else messages.ModelListing(Status.REFUSED, INACTIVE)
+        if not found.has_content:
+            response.status = int(found.status)
+            response.reason = found.reason
+            return response
         return to_message(
             response,
             found,

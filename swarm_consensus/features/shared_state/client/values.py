@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.client.answers import Answer, Outcome
+from swarm_consensus.core.client.answers import Answer, Outcome, content
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.shared_state.messages import SharedResponse
 from swarm_consensus.features.shared_state.node.convert import item_from_message
@@ -79,6 +79,7 @@ class _Items:
         return 0 if item is None else item.count
 
 
+@content('items')
 @value
 class SharedReading(_Items, Answer):
     """

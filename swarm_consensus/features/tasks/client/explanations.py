@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Iterable
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.client.answers import Answer
+from swarm_consensus.core.client.answers import Answer, content
 from swarm_consensus.core.client.errors import SwarmClientError
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.tasks.protocol.explanations import (
@@ -25,6 +25,7 @@ _IMPOSSIBLE = (
 )
 
 
+@content('tasks', 'workers', 'itineraries')
 @value
 class WorkExplanation(Answer):
     """
@@ -59,7 +60,8 @@ async def if_available(asked: Awaitable[WorkExplanation]) -> WorkExplanation:
 
 def obstacle(found: WorkExplanation) -> str:
     """Return why no known robot is equipped for an explained task, or ''."""
-    return next((each.text for each in found.tasks if each.code in _IMPOSSIBLE), '')
+    tasks = found.tasks if found else ()
+    return next((each.text for each in tasks if each.code in _IMPOSSIBLE), '')
 
 
 @value

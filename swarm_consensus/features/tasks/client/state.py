@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.client.answers import Answer
+from swarm_consensus.core.client.answers import Answer, content
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.tasks.protocol.record import TaskStatus
 
@@ -26,6 +26,7 @@ class TaskState:
     z: float = 0.0
 
 
+@content('tasks')
 @value
 class TaskList(Answer):
     """

@@ -34,6 +34,9 @@ class TaskRun(Answer):
     reason: str
     task: TaskState | None = None
 
+    def __bool__(self) -> bool:
+        return self.done
+
     @property
     def done(self) -> bool:
         """Whether the task has ended DONE."""
@@ -52,13 +55,15 @@ async def wait_for_task(calls: Any, loop: Loop, task: str, timeout: float) -> Ta
         last = not deadline.remaining_s
         try:
             # An end is final on any robot. Everything else may be stale without a quorum read.
-            read = await calls.data(task) if last or not page.tasks else None
+            read = await calls.data(task) if last or not (page and page.tasks) else None
             page = await calls.list(task)
         except RobotNotFoundError as error:
             if last:
                 run = watch.unknown(str(error))
         else:
-            run = watch.note(page) or watch.without_end(read, page, last=last)
+            run = watch.note(page)
+            if run is None:
+                run = watch.without_end(read, page, last=last)
         if run is None:
             await loop.sleep(min(POLL_S, deadline.remaining_s))
     return run
@@ -75,7 +80,7 @@ class _TaskWatch:
 
     def note(self, page: TaskList) -> TaskRun | None:
         """Record the task's state from a read; return the result if the task has ended."""
-        if page.tasks:
+        if page and page.tasks:
             self._state = page.tasks[0]
             if self._state.status.ended:
                 return TaskRun(Status.DECIDED, self._state.reason, self._state)

@@ -23,7 +23,8 @@ class SchedulesPanel(Panel):
         if scene := self.context.scene:
             return json_response({'reason': scene.schedules[0], 'schedules': scene.schedules[1]})
         _, found = await self.context.ask('', lambda client: client.schedules.list(timeout=5.0))
-        return json_response({'reason': found.reason, 'schedules': found.schedules})
+        schedules = found.schedules if found.has_content else ()
+        return json_response({'reason': found.reason, 'schedules': schedules})
 
     async def _change(self, request: web.Request) -> web.StreamResponse:
         fields = {'name': ''} | await self.context.change_fields(request, [], name=str)

@@ -58,7 +58,8 @@ class SearchesPanel(Panel):
         _, found = await self.context.ask(
             '', lambda client: client.search.list(name, images=True, timeout=ANSWER_S)
         )
-        return json_response({'reason': found.reason, 'images': found.images})
+        images = found.images if found.has_content else ()
+        return json_response({'reason': found.reason, 'images': images})
 
     async def _answer(self, request: web.Request) -> web.StreamResponse:
         await self.context.authorize(request)

@@ -58,7 +58,8 @@ async def list_locations(call: ApiCall, stale: AllowStale = False) -> LocationPa
         lambda client: client.site.locations(timeout=SWARM_TIMEOUT_S),
         is_usable=lambda answer: answer.reason == NO_SITE,
     )
-    items = msgspec.convert(found.locations, list[LocationDocument], from_attributes=True)
+    locations = found.locations if found else ()
+    items = msgspec.convert(locations, list[LocationDocument], from_attributes=True)
     return LocationPage(items, stale)
 
 

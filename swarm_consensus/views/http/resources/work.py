@@ -99,7 +99,8 @@ async def get_task(
             lambda client: client.tasks.data(name, linearizable=not stale, timeout=SWARM_TIMEOUT_S),
             is_usable=lambda answer: answer.status is Status.REFUSED,
         )
-        task.data = None if found.value is None else found.value.decode(errors='replace')
+        data = found.value if found else None
+        task.data = None if data is None else data.decode(errors='replace')
     return task
 
 

@@ -79,7 +79,8 @@ class Load:
     async def _all_done(self, swarm: AsyncioSwarmClient) -> None:
         while True:
             found = await swarm.tasks.list(ended=True)
-            done = {each.task for each in found.tasks if each.status is TaskStatus.DONE}
+            tasks = found.tasks if found else ()
+            done = {each.task for each in tasks if each.status is TaskStatus.DONE}
             if done >= set(self.added):
                 return
             await asyncio.sleep(0.5)

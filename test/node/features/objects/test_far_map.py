@@ -76,7 +76,9 @@ def test_utm_positions_of_objects_and_tasks_are_exact_to_the_millimetre(processe
                     break
                 lefts.append(1.5 * len(lefts))
             near = (EAST + AHEAD, NORTH)
-            while not (found := await client.memory.recall(near=near, within=0.001)).memories:
+            while not (
+                (found := await client.memory.recall(near=near, within=0.001)) and found.memories
+            ):
                 await asyncio.sleep(0.2)
             assert found.memories[0].place == pytest.approx(near, abs=1e-3, rel=0)
 

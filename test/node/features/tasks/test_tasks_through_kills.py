@@ -165,7 +165,7 @@ async def carried_out(killer: Killer, hands: Grippers) -> dict[str, TaskState]:
         deadline = time.monotonic() + 3 * WAIT_S
         while True:
             answer = await swarm.tasks.list(ended=True, timeout=WAIT_S)
-            tasks = {task.task: task for task in answer.tasks}
+            tasks = {task.task: task for task in answer.tasks} if answer else {}
             done = 0
             for name, task in tasks.items():
                 done += task.status.ended
