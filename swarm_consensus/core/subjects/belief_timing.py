@@ -6,6 +6,7 @@ from collections import OrderedDict, deque
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 import math
+from typing import NamedTuple
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.policy import Policy
@@ -23,6 +24,13 @@ MISSES_MIN = 10
 PAUSE_NS = 30 * SECOND
 # The suggested value leaves room for jitter and one retransmission.
 MARGIN = 1.25
+
+
+class _Arrival(NamedTuple):
+    """The times of a belief's image, and of the step that took the belief."""
+
+    born_ns: int
+    arrived_ns: int
 
 
 @dataclass(slots=True)
@@ -47,7 +55,7 @@ class BeliefTiming:
 
     def __init__(self, subjects_max: int) -> None:
         self._subjects_max = subjects_max
-        self._born_ns: OrderedDict[str, int] = OrderedDict()
+        self._newest: OrderedDict[str, _Arrival] = OrderedDict()
         self._timings: dict[str, _Timing] = {}
 
     def record(self, belief: BeliefSeen, policy: Policy, now_ns: int, *, is_final: bool) -> None:
@@ -59,17 +67,18 @@ class BeliefTiming:
         timing.policy = policy
         timing.last_ns = now_ns
         timing.latency_ns = belief.age_ns
-        previous_ns = self._born_ns.pop(belief.subject, None)
-        if previous_ns is None:
+        previous = self._newest.pop(belief.subject, None)
+        if previous is None:
             has_missed = is_final and belief.age_ns > policy.settle_ns
             timing.misses = timing.misses + 1 if has_missed else 0
         elif is_final:
             timing.ages_ns.clear()
-        elif now_ns - previous_ns <= PAUSE_NS:
-            timing.ages_ns.append(now_ns - previous_ns)
-        self._born_ns[belief.subject] = now_ns - belief.age_ns
-        if len(self._born_ns) > self._subjects_max:
-            self._born_ns.popitem(last=False)
+        # Beliefs that arrive in one step have waited for the loop, which is no fault of the camera.
+        elif previous.arrived_ns < now_ns <= previous.born_ns + PAUSE_NS:
+            timing.ages_ns.append(now_ns - previous.born_ns)
+        self._newest[belief.subject] = _Arrival(born_ns=now_ns - belief.age_ns, arrived_ns=now_ns)
+        if len(self._newest) > self._subjects_max:
+            self._newest.popitem(last=False)
 
     def findings(self, now_ns: int, *, is_throttled: bool) -> Iterator[Finding]:
         """

@@ -269,6 +269,16 @@ def test_long_period_gives_a_finding_that_names_the_settings():
     assert not site.findings('robot_1')
 
 
+def test_beliefs_that_waited_for_a_hung_loop_do_not_blame_the_camera():
+    site = Site(EXPIRES).cameras((0.5, 0.1), (0.5, 0.1), (1.0, 0.1))
+    site.show(2, door(0.99))
+    site.swarm.world.stall('robot_3')
+    site.show(8, door(0.99))
+    site.swarm.world.resume('robot_3')
+    site.show(1, door(0.99))
+    assert 'belief-period-too-long' not in site.findings('robot_3')
+
+
 @produces('model-too-slow')
 def test_model_that_misses_every_final_decision_gives_a_finding():
     site = Site('revise: never')
