@@ -46,14 +46,14 @@ class _Kind:
     failure_text: Callable[..., str]
     command: Callable[..., str]
 
-    def on_wifi(self) -> _Kind:
-        """Return the same simulation on the radio like Wi-Fi."""
+    def having(self, **options: bool) -> _Kind:
+        """Return the same simulation with options that all its functions of a seed take."""
         return _Kind(
-            partial(self.run_seed, wifi=True),
-            partial(self.outcome_of, wifi=True),
+            partial(self.run_seed, **options),
+            partial(self.outcome_of, **options),
             self.description,
-            partial(self.failure_text, wifi=True),
-            partial(self.command, wifi=True),
+            partial(self.failure_text, **options),
+            partial(self.command, **options),
         )
 
 
@@ -92,6 +92,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         '--cameras', action='store_true', help='test decisions on live cameras, at all levels'
     )
     parser.add_argument(
+        '--smallest-file',
+        action='store_true',
+        help='with --cameras: use a file without policy keys, and robots that hang',
+    )
+    parser.add_argument(
         '--disks', action='store_true', help='test emptied disks, and robots that never start'
     )
     parser.add_argument(
@@ -118,14 +123,17 @@ def run(arguments: argparse.Namespace) -> int:
         if arguments.agreed or arguments.wifi:
             print('--cameras cannot be combined with --agreed or --wifi', file=sys.stderr)
             return 2
-        kind = _CAMERAS
+        kind = _CAMERAS.having(smallest=arguments.smallest_file)
+    elif arguments.smallest_file:
+        print('--smallest-file needs --cameras', file=sys.stderr)
+        return 2
     if arguments.disks:
         if arguments.agreed or arguments.wifi or arguments.cameras:
             print('--disks cannot be combined with --agreed, --cameras or --wifi', file=sys.stderr)
             return 2
         kind = _DISKS
     if arguments.wifi:
-        kind = kind.on_wifi()
+        kind = kind.having(wifi=True)
     if arguments.seed is None:
         return _many(kind, arguments.base, arguments.seeds, arguments.jobs)
     report, error, trace = kind.run_seed(arguments.seed, TRACE_LINES_MAX if arguments.trace else 0)

@@ -83,6 +83,8 @@ class Host:
         self.write_ns = 0
         self.writes_until_ns = 0
         self.stands_in = False
+        # No write completes before this time.
+        self.disk_paused_until_ns = 0
         # Next due time and currently scheduled wake-up, in world time.
         self.due_ns = 0
         self.planned_ns = -1
@@ -133,6 +135,7 @@ class Host:
         booted = self.runtime is not None
         if booted and persist is not None and point is DurabilityPoint.AFTER_WRITE:
             self._world.observer.wrote(self._world.now_ns, self.place, persist)
-        if booted and self.write_ns and point is DurabilityPoint.AFTER_WRITE:
-            self.writes_until_ns = max(self.writes_until_ns, self._world.now_ns) + self.write_ns
+        if booted and point is DurabilityPoint.AFTER_WRITE:
+            begin_ns = max(self.writes_until_ns, self.disk_paused_until_ns, self._world.now_ns)
+            self.writes_until_ns = begin_ns + self.write_ns
         return self.fuse is not None and self.fuse.blows(CrashPoint(point.value))

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ProcessPoolExecutor, as_completed
 from contextlib import contextmanager
 from dataclasses import field
+from functools import partial
 import multiprocessing
 
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
@@ -63,9 +64,9 @@ def agreed_outcome_of(seed: int, wifi: bool = False) -> SeedOutcome:
     return SeedOutcome(seed, '', totals)
 
 
-def cameras_outcome_of(seed: int) -> SeedOutcome:
+def cameras_outcome_of(seed: int, smallest: bool = False) -> SeedOutcome:
     """Run a seed with live cameras."""
-    return _outcome_of_run(seed, CameraRun)
+    return _outcome_of_run(seed, partial(CameraRun, smallest=smallest))
 
 
 def disks_outcome_of(seed: int) -> SeedOutcome:
@@ -73,7 +74,7 @@ def disks_outcome_of(seed: int) -> SeedOutcome:
     return _outcome_of_run(seed, DiskRun)
 
 
-def _outcome_of_run(seed: int, kind: type[CameraRun | DiskRun]) -> SeedOutcome:
+def _outcome_of_run(seed: int, kind: Callable[[int], CameraRun | DiskRun]) -> SeedOutcome:
     try:
         report = kind(seed).run()
     except Exception as error:  # noqa: BLE001 - any exception is a failure of the seed

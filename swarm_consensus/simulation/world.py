@@ -85,7 +85,7 @@ class World:
         self.observer = observer or Observer()
         self._random = Random(seed)
         self.network = Network(Random(self._random.getrandbits(64)), faults)
-        self._listener = listener
+        self._listeners = [] if listener is None else [listener]
         self._overhear = overhear
         self._keys = dict(keys or {})
         self._models = tuple(models)
@@ -106,6 +106,10 @@ class World:
     def robots(self) -> tuple[str, ...]:
         """Return the names of all robots, up or down."""
         return tuple(self._hosts)
+
+    def listen(self, listener: Callable[[int, str, Output], None]) -> None:
+        """Add a listener; see the class's parameter."""
+        self._listeners.append(listener)
 
     def add(self, config: RuntimeConfig, place: str = '') -> None:
         """
@@ -246,6 +250,14 @@ class World:
     def slow_disk(self, robot: str, write_ns: int) -> None:
         """Set the duration of each write to a robot's disk."""
         self._hosts[robot].write_ns = write_ns
+
+    def pause_disk(self, robot: str, until_ns: int) -> None:
+        """Let no write to a robot's disk complete before a time."""
+        self._hosts[robot].disk_paused_until_ns = until_ns
+
+    def writes_until_ns(self, robot: str) -> int:
+        """Return when a robot's last write completes; a real one publishes only after that."""
+        return self._hosts[robot].writes_until_ns
 
     def stall(self, robot: str) -> None:
         """Stall a robot; its inputs are queued."""
@@ -422,9 +434,10 @@ class World:
             self.crash(host.place, str(crash))
             return
         self.observer.stepped(self.now_ns, host.place, outputs)
-        if self._listener is not None:
+        if self._listeners:
             for output in outputs:
-                self._listener(self.now_ns, host.place, output)
+                for listener in self._listeners:
+                    listener(self.now_ns, host.place, output)
                 if isinstance(output, RestartRequired):
                     self.crash(host.place, 'begins again')
                     self.start(host.place, output)

@@ -20,8 +20,11 @@ from swarm_consensus.core.decisions.fusion import RULES, fuse
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.rule_names import ANY
 from swarm_consensus.core.decisions.types import Decision
+from swarm_consensus.core.loop.answer_repeater import AnswerRepeater
 from swarm_consensus.core.subjects.belief_timing import BeliefTiming
 from swarm_consensus.core.subjects.coordinator import DecisionCoordinator
+from swarm_consensus.core.subjects.held_answers import HeldAnswers
+from swarm_consensus.core.subjects.objections import Objections
 from swarm_consensus.core.subjects.support import DecisionSupport, Support
 from swarm_consensus.features.tuning.runtime import TuningFeature
 from swarm_consensus.simulation.cameras.expectation import confidence_range
@@ -160,6 +163,36 @@ def majority_speaks_for_silent_robots(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(CameraPlan, 'configs', configs)
 
 
+def contrary_evidence_withdraws_nothing(patch: pytest.MonkeyPatch) -> None:
+    """Let an answer stand until it expires."""
+    patch.setattr(Objections, 'update', lambda *_: None)
+
+
+def client_expires_nothing(patch: pytest.MonkeyPatch) -> None:
+    """Rely on the robot to tell of an expiry."""
+    patch.setattr(HeldAnswers, 'expire', lambda *_: [])
+
+
+def robot_repeats_nothing(patch: pytest.MonkeyPatch) -> None:
+    """Tell each answer only once, so that the client expires it in a steady scene."""
+    patch.setattr(AnswerRepeater, '_due_repeats', lambda *_: ())
+
+
+def queued_belief_looks_new(patch: pytest.MonkeyPatch) -> None:
+    """Leave the time in a robot's queue out of the ages."""
+    patch.setattr('swarm_consensus.simulation.world.input_after_wait', lambda item, _: item)
+
+
+def first_answer_stays_for_ever(patch: pytest.MonkeyPatch) -> None:
+    """Give the smallest file a final decision."""
+    original = CameraPlan.configs
+
+    def configs(plan: CameraPlan) -> object:
+        return original(replace(plan, file=plan.file.replace('sign: {', 'sign: {revise: never, ')))
+
+    patch.setattr(CameraPlan, 'configs', configs)
+
+
 # For each bug, a seed and the rule that it breaks there.
 RECORDED: dict[Bug, tuple[int, str]] = {
     slower_robot_is_never_counted: (4229, 'steady answer'),
@@ -180,6 +213,15 @@ RECORDED: dict[Bug, tuple[int, str]] = {
     angles_do_not_wrap: (39, 'age'),
     majority_speaks_for_silent_robots: (21, 'age'),
 }
+# The same for runs with the smallest file.
+RECORDED_SMALLEST: dict[Bug, tuple[int, str]] = {
+    contrary_evidence_withdraws_nothing: (13, 'program ignores evidence'),
+    client_expires_nothing: (2148, 'program outlives robot'),
+    robot_repeats_nothing: (38, 'program lacks answer'),
+    queued_belief_looks_new: (2148, 'age'),
+    first_answer_stays_for_ever: (38, 'expiry'),
+}
+BUGS = RECORDED | RECORDED_SMALLEST
 
 
 def broken_rule(seed: int, bug: Bug) -> str:
@@ -187,15 +229,15 @@ def broken_rule(seed: int, bug: Bug) -> str:
     with pytest.MonkeyPatch.context() as patch:
         bug(patch)
         try:
-            CameraRun(seed).run()
+            CameraRun(seed, smallest=bug in RECORDED_SMALLEST).run()
         except InvariantBroken as error:
             return error.rule
     return ''
 
 
-@pytest.mark.parametrize('bug', RECORDED)
+@pytest.mark.parametrize('bug', BUGS)
 def test_recorded_seed_breaks_its_rule_with_the_bug(bug: Bug) -> None:
-    seed, rule = RECORDED[bug]
+    seed, rule = BUGS[bug]
     assert broken_rule(seed, bug) == rule
 
 
@@ -212,6 +254,13 @@ def test_recorded_seed_passes_without_the_bug(seed: int) -> None:
 @pytest.mark.parametrize('seed', [*range(1, 10), 34, 83, 287, 10, 12, 16, 44, 430, 803])
 def test_seed_passes(seed: int) -> None:
     CameraRun(seed).run()
+
+
+@pytest.mark.slow
+@pytest.mark.rotate(3)
+@pytest.mark.parametrize('seed', sorted({*range(12), *(x for x, _ in RECORDED_SMALLEST.values())}))
+def test_programs_hold_right_answers_with_the_smallest_file(seed: int) -> None:
+    CameraRun(seed, smallest=True).run()
 
 
 @pytest.mark.slow
@@ -244,5 +293,5 @@ def test_confidence_range_contains_the_fusion_of_every_possible_table(rule: str)
 
 
 if __name__ == '__main__':
-    wanted = {bug.__name__: bug for bug in RECORDED}[sys.argv[1]]
-    print(next(seed for seed in range(10_000) if broken_rule(seed, wanted) == RECORDED[wanted][1]))
+    wanted = {bug.__name__: bug for bug in BUGS}[sys.argv[1]]
+    print(next(seed for seed in range(10_000) if broken_rule(seed, wanted) == BUGS[wanted][1]))

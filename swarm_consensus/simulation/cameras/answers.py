@@ -17,7 +17,9 @@ from swarm_consensus.simulation.cameras.expectation import (
     SURER_MAX,
     EvidenceStrength,
     ExpectedAnswer,
+    contradicts,
     expect,
+    may_miss_policy,
 )
 from swarm_consensus.simulation.cameras.history import BeliefHistory
 from swarm_consensus.simulation.cameras.plan import CameraPlan, CameraScene, ModelOutputs
@@ -35,6 +37,9 @@ REPUBLISH_STEP = 0.01
 # Below this confidence, a guess returns to an earlier label only after this many deadlines.
 RETURN_CONFIDENCE = 2 / 3
 RETURN_DEADLINES = 10
+# Within this factor of the required odds, a status changes only after this many deadlines.
+MARGINAL_ODDS_RATIO = 2
+MARGINAL_DEADLINES = 3
 
 
 class AnswerChecker:
@@ -43,6 +48,7 @@ class AnswerChecker:
 
     :param totals: counters of the checks that were made.
     :ivar history: must be given every belief.
+    :ivar transit_ns: time by which an answer's age may be too low.
     """
 
     def __init__(self, plan: CameraPlan, subject: str, totals: Counter[str]) -> None:
@@ -54,11 +60,13 @@ class AnswerChecker:
         self._is_fused = plan.policy.level is Level.FUSED
         self._surer_max = SURER_MAX + (REPUBLISH_STEP if self._is_fused else 0.0)
         loses_pieces = plan.loss > 0 and len(plan.policy.labels) > PACKET_LABELS_MAX
-        self._transit_ns = TROUBLED_TRANSIT_NS if plan.troubled or loses_pieces else TRANSIT_NS
+        self.transit_ns = TROUBLED_TRANSIT_NS if plan.troubled or loses_pieces else TRANSIT_NS
         self._scene = plan.scenes[0]
         self._expected: dict[str, ExpectedAnswer] = {}
         # By robot, the last decision or expiry on its topic since it booted.
         self._published: dict[str, Decision] = {}
+        # The same without the expiries.
+        self._answered: dict[str, Decision] = {}
         self._is_firm: dict[str, bool] = {}
         # Robots whose last read differed from their topic.
         self._lagging: set[str] = set()
@@ -82,6 +90,7 @@ class AnswerChecker:
     def reset(self, robot: str) -> None:
         """Discard what a robot has published, because it crashed."""
         self._published.pop(robot, None)
+        self._answered.pop(robot, None)
         self._lagging.discard(robot)
 
     def is_steady(self, now_ns: int, robot: str) -> bool:
@@ -93,7 +102,17 @@ class AnswerChecker:
         is_close = expected.confidence_min - LESS_SURE_MAX < RETURN_CONFIDENCE
         if is_weak and is_close and expected.label in self._guesses[:-1]:
             return now_ns >= self._scene.steady_ns + RETURN_DEADLINES * self._policy.deadline_ns
+        if self._is_marginal(expected):
+            wait_ns = (MARGINAL_DEADLINES - 1) * self._policy.deadline_ns
+            return now_ns >= self._scene.steady_ns + wait_ns
         return expected.strength is not EvidenceStrength.BORDERLINE
+
+    def _is_marginal(self, expected: ExpectedAnswer) -> bool:
+        required = _odds(self._policy.confidence)
+        if expected.strength is EvidenceStrength.MEETS:
+            return _odds(expected.confidence_min - LESS_SURE_MAX) < required * MARGINAL_ODDS_RATIO
+        is_weak = expected.strength is EvidenceStrength.WEAK
+        return is_weak and _odds(expected.confidence_max) > required / MARGINAL_ODDS_RATIO
 
     def is_firm(self, robot: str) -> bool:
         """Return whether a robot's last read had the status DECIDED."""
@@ -105,6 +124,8 @@ class AnswerChecker:
             return
         before = self._published.get(robot)
         self._published[robot] = answer
+        if not answer.expired:
+            self._answered[robot] = answer
         self._check_claims(now_ns, robot, answer)
         if before is not None:
             self._check_succession(robot, before, answer)
@@ -125,6 +146,32 @@ class AnswerChecker:
             self._check_steady(now_ns, robot, answer)
         self._check_topic(now_ns, robot, answer)
 
+    # -- for the checker of programs ---------------------------------------------------------------
+
+    def must_be_decided(self, now_ns: int, robot: str) -> bool:
+        """Return whether a robot's partition has steadily met a policy that follows the sensors."""
+        if not self._policy.is_revisable or not self.is_steady(now_ns, robot):
+            return False
+        meets = self._expected[robot].strength is EvidenceStrength.MEETS
+        return meets and self._plan.can_decide(self._scene.group_of(robot))
+
+    def is_the_fusion(self, robot: str, answer: Decision) -> bool:
+        """Return whether an answer is DECIDED, and the fusion of the robot's partition."""
+        is_expected = self._has_choice_of(self._expected[robot], answer)
+        return is_expected and answer.status is Status.DECIDED
+
+    def may_be_supported(self, answer: Decision, since_ns: int) -> bool:
+        """Return whether the images since a time can give an answer's choice and status."""
+        is_firm = answer.status is Status.DECIDED
+        possible = self.history.confidence_max(answer.choice, since_ns, is_firm=is_firm)
+        return possible + self._surer_max >= self._policy.confidence if is_firm else possible > 0
+
+    def is_contradicted(
+        self, answer: Decision, held: list[ModelOutputs], optional: list[ModelOutputs]
+    ) -> bool:
+        """Return whether all tables with the beliefs in `held` are against a DECIDED answer."""
+        return contradicts(self._policy, self._policy.labels.index(answer.choice), held, optional)
+
     # -- at all times ------------------------------------------------------------------------------
 
     def _check_claims(self, now_ns: int, robot: str, answer: Decision) -> None:
@@ -132,15 +179,30 @@ class AnswerChecker:
         limit_ns = self._policy.expires_after_ns
         age_ns = _age_ns(answer)
         if answer.expired:
-            if not limit_ns or 0 <= age_ns < limit_ns - MILLISECOND:
-                self._fail('expiry', robot, answer, 'it has expired early')
+            is_early = not limit_ns or 0 <= age_ns < limit_ns - MILLISECOND
+            if is_early and not self._may_be_withdrawn(now_ns, robot, age_ns):
+                self._fail('expiry', robot, answer, 'it is early, and no belief is against it')
             if answer.confidence or answer.voters or not answer.reason:
                 self._fail('expiry', robot, answer, 'it must have a reason, and no support')
             return
         if limit_ns and not 0 <= age_ns <= limit_ns + TRANSIT_NS:
             self._fail('expiry', robot, answer, 'it must have expired')
-        since_ns = now_ns - age_ns - self._transit_ns if age_ns >= 0 else 0
+        since_ns = now_ns - age_ns - self.transit_ns if age_ns >= 0 else 0
         self._check_certainty(robot, answer, since_ns)
+
+    def _may_be_withdrawn(self, now_ns: int, robot: str, age_ns: int) -> bool:
+        """Return whether a table since the last support may have been against a robot's answer."""
+        if not self._policy.is_revisable:
+            return False
+        supported_ns = now_ns - age_ns if age_ns >= 0 else 0
+        # Marginal evidence may have supported it since the objection.
+        tables_ns = supported_ns - MARGINAL_DEADLINES * self._policy.deadline_ns
+        robots = self.history.outputs_since(tables_ns - self._policy.evidence_age_max_ns)
+        held = self._answered.get(robot)
+        return held is None or self._may_miss_policy(held, robots)
+
+    def _may_miss_policy(self, answer: Decision, robots: list[ModelOutputs]) -> bool:
+        return may_miss_policy(self._policy, self._policy.labels.index(answer.choice), robots)
 
     def _check_certainty(self, robot: str, answer: Decision, since_ns: int) -> None:
         """Check that the images since a time can give an answer that has not expired."""
@@ -163,7 +225,7 @@ class AnswerChecker:
             self._totals['returns'] += 1
         is_final = not self._policy.is_revisable and before.status is Status.DECIDED
         if is_final and answer.revision > before.revision and not self._policy.keep_ns:
-            self._fail('finality', robot, answer, f'it replaces {_text(before)}')
+            self._fail('finality', robot, answer, f'it replaces {answer_text(before)}')
 
     def _check_topic(self, now_ns: int, robot: str, answer: Decision | None) -> None:
         """Check that subscribers get what a read gives, at the latest by the next read."""
@@ -173,7 +235,7 @@ class AnswerChecker:
         if is_forgotten or self._is_same(published, answer) or now_ns < self._scene.steady_ns:
             self._lagging.discard(robot)
         elif robot in self._lagging:
-            self._fail('topic', robot, answer, f'its topic still has {_text(published)}')
+            self._fail('topic', robot, answer, f'its topic still has {answer_text(published)}')
         else:
             self._lagging.add(robot)
 
@@ -186,7 +248,9 @@ class AnswerChecker:
         expected = self._expected[robot]
         varies = self._is_fused and expected.confidence_max - expected.confidence_min > 1e-9
         if not answer.expired and not (varies and _gist(before) == _gist(answer)):
-            self._fail('no flips', robot, answer, f'it follows {_text(before)} in a steady scene')
+            self._fail(
+                'no flips', robot, answer, f'it follows {answer_text(before)} in a steady scene'
+            )
 
     def _check_steady(self, now_ns: int, robot: str, answer: Decision | None) -> None:
         expected = self._expected[robot]
@@ -199,7 +263,7 @@ class AnswerChecker:
         is_expected = self._has_choice_of(expected, answer)
         if answer is not None and is_expected and answer.status is status:
             self._check_supported(now_ns, robot, answer, must_decide)
-        elif must_decide and not self._may_stay(expected, answer):
+        elif must_decide and not self._is_withdrawn_by(expected, answer):
             self._fail('steady answer', robot, answer, 'it is not the fusion of the beliefs')
         elif answer is not None and not (is_expected and answer.status is Status.LOW_CONFIDENCE):
             self._check_unsupported(now_ns, robot, answer)
@@ -215,11 +279,11 @@ class AnswerChecker:
             return Status.LOW_CONFIDENCE
         return None
 
-    def _may_stay(self, expected: ExpectedAnswer, answer: Decision | None) -> bool:
-        """Return whether this may be a firm decision, which weak beliefs in its label leave."""
+    def _is_withdrawn_by(self, expected: ExpectedAnswer, answer: Decision | None) -> bool:
+        """Return whether this may be a firm decision, which weak beliefs in its label withdraw."""
         if answer is None or self._is_fused or expected.strength is not EvidenceStrength.WEAK:
             return False
-        return answer.expired or self._has_choice_of(expected, answer)
+        return answer.expired
 
     def _check_final(self, robot: str, answer: Decision | None) -> None:
         """Check a subject with `revise: never`, whose decision may be from an earlier scene."""
@@ -248,7 +312,7 @@ class AnswerChecker:
             self._fail('age', robot, answer, 'its support is younger')
         counted = self._counted(self._scene.group_of(robot))
         true_age_ns = now_ns - min(map(self.history.newest_image_ns, counted))
-        if age_ns < true_age_ns - self._transit_ns:
+        if age_ns < true_age_ns - self.transit_ns:
             self._fail('age', robot, answer, f'a belief is {true_age_ns / SECOND:.3f} s old')
         self._check_steady_certainty(robot, answer, counted)
 
@@ -274,7 +338,7 @@ class AnswerChecker:
         return [robot for robot in group if robot in outputs and not self._plan.is_too_slow(robot)]
 
     def _fail(self, rule: str, robot: str, answer: Decision | None, problem: str) -> NoReturn:
-        text = f'{robot} has {_text(answer)} on {self._subject}, but {problem}'
+        text = f'{robot} has {answer_text(answer)} on {self._subject}, but {problem}'
         if robot in self._expected:
             text += f'; {self._expected[robot]}'
         raise InvariantBroken(rule, text)
@@ -285,12 +349,17 @@ def _age_ns(answer: Decision) -> int:
     return round(answer.oldest_age_s * SECOND)
 
 
+def _odds(probability: float) -> float:
+    return probability / (1 - probability)
+
+
 def _gist(answer: Decision | None) -> tuple[str, Status] | None:
     """Return the label and status on which a user would act, if any."""
     return None if answer is None or answer.expired else (answer.choice, answer.status)
 
 
-def _text(answer: Decision | None) -> str:
+def answer_text(answer: Decision | None) -> str:
+    """Describe an answer for a failure report."""
     if answer is None:
         return 'no decision'
     return (

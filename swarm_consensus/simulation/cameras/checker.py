@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Sequence
 
 from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.decisions.types import Decision
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.health.finding_kinds import BELIEF_PERIOD_TOO_LONG
 from swarm_consensus.core.loop.robot import RobotRuntime
@@ -17,7 +18,8 @@ from swarm_consensus.core.subjects.messages import DecisionMade, DecisionReadRes
 from swarm_consensus.features.tuning.protocol import TuningCommand
 from swarm_consensus.simulation.cameras.answers import AnswerChecker
 from swarm_consensus.simulation.cameras.number_answers import NumberChecker
-from swarm_consensus.simulation.cameras.plan import CONNECT_NS, CameraPlan, CameraScene
+from swarm_consensus.simulation.cameras.plan import CONNECT_NS, CameraPlan
+from swarm_consensus.simulation.cameras.programs import ProgramChecker
 from swarm_consensus.simulation.cameras.retention import RetentionChecker
 from swarm_consensus.simulation.cameras.tuning import check_policy
 from swarm_consensus.simulation.checks.facts import InvariantBroken
@@ -42,23 +44,40 @@ class CameraChecker(Observer):
         checker = NumberChecker if plan.policy.numbers else AnswerChecker
         self._answers = {name: checker(plan, name, self.totals) for name in plan.subjects}
         self._kept = {name: RetentionChecker(plan, name, self.totals) for name in plan.subjects}
+        self._programs = {
+            name: ProgramChecker(plan, name, answers, self.totals)
+            for name, answers in self._answers.items()
+        }
+        # By robot, the time of its last step.
+        self._stepped_ns = dict.fromkeys(plan.cameras, 0)
         self._probes: dict[str, Probe] = {}
         # By robot, the sum of the epochs in this steady scene.
         self._epochs: dict[str, int] = {}
         # By robot, the time since which it has run and seen the first subject without a break.
         self._sees_since_ns: dict[str, int] = {}
 
-    def begin(self, scene: CameraScene) -> None:
-        """Begin a scene."""
-        self._scene = scene
+    def begin(self, scene: int) -> None:
+        """Begin the scene with the given number."""
+        self._scene = self._plan.scenes[scene]
         self._epochs.clear()
-        for answers in self._answers.values():
-            answers.begin(scene)
+        for subject in self._plan.subjects:
+            self._answers[subject].begin(self._scene)
+            self._programs[subject].begin(scene)
+
+    def connect(self, now_ns: int, groups: Sequence[Sequence[str]]) -> None:
+        """Record the partitions of the robots that certainly run from now on."""
+        for programs in self._programs.values():
+            programs.connect(now_ns, groups)
+
+    def holds(self, now_ns: int, robot: str, subject: str, answer: Decision | None) -> None:
+        """Check what the program on a robot holds; None if it has no answer."""
+        self._programs[subject].check(now_ns, robot, answer, self._stepped_ns[robot])
 
     def believed(self, now_ns: int, robot: str, subject: str, scene: int, image_ns: int) -> None:
         """Record a belief from an image of the scene with the given number."""
         self._answers[subject].history.add(robot, scene, image_ns)
         self._kept[subject].believed(now_ns, self._scene, robot)
+        self._programs[subject].believed(now_ns, robot, scene)
 
     def booted(self, now_ns: int, robot: str, runtime: RobotRuntime, restored: Restored) -> None:
         """Attach a probe to the robot."""
@@ -73,6 +92,7 @@ class CameraChecker(Observer):
 
     def stepped(self, now_ns: int, robot: str, outputs: Sequence[Output]) -> None:
         """Check the outputs of a robot."""
+        self._stepped_ns[robot] = now_ns
         for output in outputs:
             if isinstance(output, DecisionMade):
                 self._answers[output.decision.subject].published(now_ns, robot, output.decision)

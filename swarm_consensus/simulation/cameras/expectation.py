@@ -99,6 +99,37 @@ def _expect_guess(
     return expect(replace(policy, fusion='linear', confidence=np.inf), held, optional)
 
 
+def contradicts(
+    policy: Policy, label: int, held: Sequence[ModelOutputs], optional: Sequence[ModelOutputs]
+) -> bool:
+    """
+    Return whether every table is against a DECIDED label; see `confidence_range` for the arguments.
+
+    A table is if it misses `confidence`, and a robot is sure of another label or a quorum
+    finds this one less likely than not.
+    """
+    others = [np.delete(np.exp(outputs), label, axis=1).max(axis=1).min() for outputs in held]
+    is_one_sure = bool(max(others) - LESS_SURE_MAX >= policy.confidence)
+    # With ANY, a robot that sees nothing does not contradict a sighting.
+    if is_one_sure and not (policy.fusion == ANY and label == 1):
+        _, high = confidence_range(replace(policy, quorum=1), label, held, optional)
+        return high + SURER_MAX < policy.confidence
+    if len(held) < policy.quorum:
+        return False
+    _, high = confidence_range(policy, label, held, optional)
+    return high + LESS_SURE_MAX < min(policy.confidence, 0.5)
+
+
+def may_miss_policy(policy: Policy, label: int, robots: Sequence[ModelOutputs]) -> bool:
+    """Return whether the beliefs of some of these robots may fail to give a DECIDED label."""
+    if not robots:
+        return False
+    any_table = replace(policy, quorum=1)
+    low, _ = confidence_range(any_table, label, (), robots)
+    backing_min, _ = backing_range(any_table, label, (), robots)
+    return low - LESS_SURE_MAX < policy.confidence or backing_min < 0
+
+
 def backing_range(
     policy: Policy, label: int, held: Sequence[ModelOutputs], optional: Sequence[ModelOutputs]
 ) -> tuple[float, float]:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Container
+
 import numpy as np
 
 from swarm_consensus.core.base.values import replace
@@ -28,9 +30,10 @@ class BeliefHistory:
         """Return the time of the image of a robot's newest belief; it must have had one."""
         return max(self._images_ns[robot].values())
 
-    def outputs_since(self, since_ns: int) -> list[ModelOutputs]:
+    def outputs_since(self, since_ns: int, without: Container[str] = ()) -> list[ModelOutputs]:
         """Return the possible outputs for images since a time, of each robot that has some."""
-        return self._outputs_of(self._scenes_since(since_ns))
+        robots = zip(self._plan.cameras, self._scenes_since(since_ns), strict=True)
+        return self._outputs_of(tuple(() if robot in without else seen for robot, seen in robots))
 
     def confidence_max(self, label: str, since_ns: int, *, is_firm: bool) -> float:
         """Return a bound on a label's confidence from images since a time; 0 without a quorum."""

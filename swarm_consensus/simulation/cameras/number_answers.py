@@ -15,6 +15,7 @@ from swarm_consensus.core.decisions.types import Decision, Status
 from swarm_consensus.simulation.cameras.answers import AnswerChecker
 from swarm_consensus.simulation.cameras.expectation import EvidenceStrength, ExpectedAnswer
 from swarm_consensus.simulation.cameras.number_expectation import (
+    QUANTILE,
     SLACK,
     ExpectedNumbers,
     Numbers,
@@ -65,20 +66,52 @@ class NumberChecker(AnswerChecker):
             if (_margins(answer) < needed).any():
                 self._fail('interval', robot, answer, 'it does not include that of the fusion')
 
+    def is_the_fusion(self, robot: str, answer: Decision) -> bool:
+        """Return whether an answer is DECIDED, and its interval contains the fused values."""
+        expected = self._expected[robot]
+        assert isinstance(expected, ExpectedNumbers)
+        contains = (self._offsets(expected, answer) <= _margins(answer)).all()
+        return bool(contains) and super().is_the_fusion(robot, answer)
+
+    def may_be_supported(self, answer: Decision, since_ns: int) -> bool:
+        """Return whether a quorum has measurements since a time, and some are near the answer."""
+        robots = self.history.outputs_since(since_ns)
+        if len(robots) < self._policy.quorum:
+            return False
+        measured, _ = split(self._policy, np.vstack(robots))
+        reach = tolerances_of(self._policy) + SLACK * _margins(answer)
+        return not self._is_outside(answer, measured, reach)
+
+    def is_contradicted(
+        self, answer: Decision, held: list[ModelOutputs], optional: list[ModelOutputs]
+    ) -> bool:
+        """Return whether all measurements lie on one side of an answer's interval."""
+        if len(held) < self._policy.quorum:
+            return False
+        measured, _ = split(self._policy, np.vstack([*held, *optional]))
+        return self._is_outside(answer, measured, _margins(answer) * (1 + SLACK))
+
+    def _is_outside(self, answer: Decision, measured: Numbers, reach: Numbers) -> bool:
+        """Return whether a value is further than `reach` from the range of its measurements."""
+        values = self._values(answer)
+        is_below = values < measured.min(axis=0) - reach
+        is_above = values > measured.max(axis=0) + reach
+        return bool((is_below | is_above).any())
+
+    def _may_miss_policy(self, answer: Decision, robots: list[ModelOutputs]) -> bool:
+        """Return whether a single measurement may be too far from an answer, or too vague."""
+        if not robots:
+            return False
+        values, deviations = split(self._policy, np.vstack(robots))
+        reach = np.abs(values - self._values(answer)) + QUANTILE * deviations
+        return bool((reach * (1 + SLACK) > tolerances_of(self._policy)).any())
+
     def _expect(self, held: list[ModelOutputs], slow: list[ModelOutputs]) -> ExpectedAnswer:
         return expect_numbers(self._policy, held, slow)
 
     def _check_certainty(self, robot: str, answer: Decision, since_ns: int) -> None:
-        robots = self.history.outputs_since(since_ns)
-        if len(robots) < self._policy.quorum:
-            self._fail('age', robot, answer, 'too few robots have measurements of that age')
-        measured, _ = split(self._policy, np.vstack(robots))
-        reach = tolerances_of(self._policy) + SLACK * _margins(answer)
-        values = self._values(answer)
-        if (
-            (values < measured.min(axis=0) - reach) | (values > measured.max(axis=0) + reach)
-        ).any():
-            self._fail('age', robot, answer, 'no measurement of that age is near it')
+        if not self.may_be_supported(answer, since_ns):
+            self._fail('age', robot, answer, 'too few measurements of that age, or none near it')
         # An answer keeps the margins of its own, perhaps older, measurements.
         possible = margins_min(self._policy, self.history.outputs_since(0))
         if (_margins(answer) < possible).any():

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import replace
+from enum import Enum
 import math
 from random import Random
 
@@ -24,8 +25,10 @@ from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.core.fusion.gathering import GATHER_ROBOTS_MIN
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.profile import Profile
+from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.core.transport.hashes import labels_hash, numbers_hash
 from swarm_consensus.features.agreed.settings import AgreedSettings
+from swarm_consensus.simulation.robot_settings import settings_of
 
 # The outputs of one model on an unchanged scene: log-probabilities, shape (outputs, labels).
 # For a subject of numbers, each output has their values and then their deviations.
@@ -41,6 +44,8 @@ TUNE_NS = 8 * SECOND
 TROUBLED_NS = SECOND
 # Time for a belief to reach all peers, also after a boot, a reconnection or a loss.
 CONNECT_NS = 1_200 * MILLISECOND
+# With the settings of a file, a robot that boots alone checks its name for this long.
+NAME_PROBE_NS = 4 * SECOND
 # Time to decide, including an election.
 DECIDE_NS = SECOND
 STEADY_NS = 1_500 * MILLISECOND
@@ -48,6 +53,8 @@ STEADY_NS = 1_500 * MILLISECOND
 FORGET_NS = 4 * SECOND
 # With more robots away, the choice of voters would determine which part of a swarm can decide.
 AWAY_MAX = 2
+# Larger swarms have learners, which get the support of an answer in reports.
+VOTERS_MAX = 5
 # These seeds of each period have so many robots that evidence is gathered, one for each level.
 CROWD_PERIOD = 60
 CROWD_SEEDS = (57, 58, 59)
@@ -76,18 +83,35 @@ class LiveCamera:
         return self.period_ns + self.model_ns
 
 
+class PauseCause(Enum):
+    """Why a robot's loop makes no step, while its inputs queue up."""
+
+    HANG = 'hang'
+    DISK = 'wait for the disk, from the next write on'
+
+
+@value
+class Pause:
+    """A time in which some robots are neither dead nor responsive."""
+
+    cause: PauseCause
+    robots: tuple[str, ...]
+    until_ns: int
+
+
 @value
 class CameraScene:
     """
     A time during which the cameras see the same, and the same robots are connected.
 
-    :param calm_ns: end of the random faults; equal to `begin_ns` if there are none.
+    :param calm_ns: end of the random faults or of a pause; equal to `begin_ns` if there are none.
     :param informed_ns: time by which each robot has a belief of this scene from its whole group.
     :param steady_ns: time from which the answers must be steady.
     :param outputs: by subject, the model outputs of each robot that sees it.
     :param groups: the running robots, by partition.
     :param restarted: robots that crash and boot at `calm_ns`.
     :param leaves: whether the robots that are in no group shut down; otherwise they crash.
+    :param pause: begins with this scene, and ends at `calm_ns` of the next.
     """
 
     begin_ns: int
@@ -99,6 +123,7 @@ class CameraScene:
     groups: tuple[tuple[str, ...], ...]
     restarted: tuple[str, ...]
     leaves: bool
+    pause: Pause | None = None
 
     def group_of(self, robot: str) -> tuple[str, ...]:
         """Return the robots in a robot's partition; () if it is down."""
@@ -114,6 +139,7 @@ class CameraPlan:
     :param troubled: whether scenes may begin with random faults.
     :param slow_ticks: whether ticks and heartbeats are rarer than by default, which saves CPU time.
     :param tuned: whether the robots' file has another policy, which the log replaces by `policy`.
+    :param file: the swarm.yaml that must give the robots `policy`; '' if they get it directly.
     """
 
     policy: Policy
@@ -124,11 +150,22 @@ class CameraPlan:
     slow_ticks: bool
     scenes: tuple[CameraScene, ...] = ()
     tuned: bool = False
+    file: str = ''
 
     @property
     def cycle_ns(self) -> int:
         """Return the longest cycle of a camera."""
         return max(camera.cycle_ns for camera in self.cameras.values())
+
+    @property
+    def boot_ns(self) -> int:
+        """Return the longest time for which a robot stays passive after a boot."""
+        return NAME_PROBE_NS if self.file else 0
+
+    @property
+    def has_learners(self) -> bool:
+        """Return whether some robots do not vote."""
+        return len(self.cameras) > VOTERS_MAX
 
     def is_too_slow(self, robot: str) -> bool:
         """Return whether each belief of a robot expires before its next one."""
@@ -140,6 +177,18 @@ class CameraPlan:
 
     def configs(self) -> list[RuntimeConfig]:
         """Return the configuration of each robot."""
+        configs = self._configs_of_file() if self.file else self._configs_of_policy()
+        if not self.slow_ticks:
+            return configs
+        tick_ns = 100 * MILLISECOND
+        return [replace(x, tick_ns=tick_ns, heartbeat_ticks=2, election_ticks=7) for x in configs]
+
+    def _configs_of_file(self) -> list[RuntimeConfig]:
+        # No robot is selected, so a model file need not exist.
+        swarm = parse_swarm(self.file, 'swarm.yaml', robots=())
+        return [robot.config for robot in settings_of(swarm)]
+
+    def _configs_of_policy(self) -> list[RuntimeConfig]:
         robots = tuple(self.cameras)
         common = RuntimeConfig(
             swarm='cameras',
@@ -153,8 +202,6 @@ class CameraPlan:
             # A tuning takes the keys that its request omits from the file.
             keys = Profile(settings={f'subjects.{self.policy.name}.fusion': self.policy.fusion})
             common = replace(common, profile=keys)
-        if self.slow_ticks:
-            common = replace(common, tick_ns=100 * MILLISECOND, heartbeat_ticks=2, election_ticks=7)
         if self.policy.level is Level.AGREED:
             common = common.having(AgreedSettings(faults=(len(robots) - 1) // 2))
         return [replace(common, robot=robot) for robot in robots]
@@ -162,7 +209,8 @@ class CameraPlan:
 
 def _loosened(policy: Policy) -> Policy:
     """Return a policy whose answers the checker of the given one rejects."""
-    return replace(policy, confidence=0.3, correlation=0.0, quorum=1)
+    confidence = policy.confidence if policy.numbers else 0.3
+    return replace(policy, confidence=confidence, correlation=0.0, quorum=1)
 
 
 def draw(seed: int) -> CameraPlan:
@@ -180,7 +228,7 @@ def draw(seed: int) -> CameraPlan:
     # Fast cameras cost too much CPU time if there are many robots and labels.
     is_costly = count > 5 or (count > 3 and len(policy.labels) > 10)
     rate_hz_max = 3 if is_costly else 30
-    cameras = {f'r{n + 1}': _draw_camera(random, cycle_ns_max, rate_hz_max) for n in range(count)}
+    cameras = {f'r{n + 1}': draw_camera(random, cycle_ns_max, rate_hz_max) for n in range(count)}
     if policy.is_revisable and policy.evidence_age_max_ns == 2 * SECOND and random.random() < 0.15:
         period_ms, model_ms = random.choice([(1_000, 1_500), (2_500, 100), (4_000, 500)])
         slow = LiveCamera(period_ms * MILLISECOND, model_ms * MILLISECOND)
@@ -200,7 +248,7 @@ def draw(seed: int) -> CameraPlan:
         wait_ns = plan.cycle_ns + SECOND
         plan = replace(plan, policy=replace(policy, settle_ns=wait_ns, deadline_ns=wait_ns))
     for _ in range(SCENES - 1 if count > 5 else SCENES):
-        plan = replace(plan, scenes=(*plan.scenes, _draw_scene(random, plan)))
+        plan = replace(plan, scenes=(*plan.scenes, draw_scene(random, plan)))
     return plan
 
 
@@ -243,7 +291,8 @@ def _with_kind_of_seed(seed: int, policy: Policy, robots: int) -> Policy:
     return policy
 
 
-def _draw_camera(random: Random, cycle_ns_max: int, rate_hz_max: int) -> LiveCamera:
+def draw_camera(random: Random, cycle_ns_max: int, rate_hz_max: int) -> LiveCamera:
+    """Draw a camera and its model."""
     cameras = [
         LiveCamera(round(SECOND / rate_hz), model_ms * MILLISECOND)
         for rate_hz in (0.25, 0.4, 0.6, 1, 1.5, 2, 3, 5, 10, 30)
@@ -253,7 +302,7 @@ def _draw_camera(random: Random, cycle_ns_max: int, rate_hz_max: int) -> LiveCam
     return random.choice([camera for camera in cameras if camera.cycle_ns <= cycle_ns_max])
 
 
-def _draw_scene(random: Random, plan: CameraPlan) -> CameraScene:
+def draw_scene(random: Random, plan: CameraPlan) -> CameraScene:
     """Draw the scene that follows those of the plan. The first one has no faults."""
     policy = plan.policy
     robots = tuple(plan.cameras)
@@ -263,10 +312,14 @@ def _draw_scene(random: Random, plan: CameraPlan) -> CameraScene:
     groups = {'cut': (others, victims), 'down': (others,)}.get(fault, (robots,))
     outputs = {subject: _draw_outputs(random, plan, subject) for subject in plan.subjects}
 
-    first_ns = FIRST_SCENE_NS + (TUNE_NS if plan.tuned else 0)
+    first_ns = FIRST_SCENE_NS + plan.boot_ns + (TUNE_NS if plan.tuned else 0)
     begin_ns = plan.scenes[-1].end_ns if plan.scenes else first_ns
     calm_ns = begin_ns + (TROUBLED_NS if plan.troubled and plan.scenes else 0)
-    informed_ns = calm_ns + CONNECT_NS + plan.cycle_ns
+    if plan.scenes and plan.scenes[-1].pause is not None:
+        calm_ns = plan.scenes[-1].pause.until_ns
+    was_down = bool(plan.scenes) and not all(map(plan.scenes[-1].group_of, robots))
+    boot_ns = plan.boot_ns if was_down or fault == 'restart' else 0
+    informed_ns = calm_ns + boot_ns + CONNECT_NS + plan.cycle_ns
     replaced_ns = max(informed_ns, calm_ns + policy.evidence_age_max_ns)
     steady_ns = replaced_ns + policy.deadline_ns + DECIDE_NS
     end_ns = max(steady_ns + STEADY_NS, informed_ns + policy.expires_after_ns + SECOND)

@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.simulation import failures
-from swarm_consensus.simulation.cameras.plan import CameraPlan, draw
-from swarm_consensus.simulation.cameras.run import CameraReport, run_seed
+from swarm_consensus.simulation.cameras.plan import CameraPlan
+from swarm_consensus.simulation.cameras.run import CameraReport, plan_of, run_seed
 
 
-def command(seed: int) -> str:
+def command(seed: int, smallest: bool = False) -> str:
     """Return the command that replays a seed."""
-    return f'swarm simulate --cameras --seed {seed} --trace'
+    flag = ' --smallest-file' if smallest else ''
+    return f'swarm simulate --cameras{flag} --seed {seed} --trace'
 
 
 def description(report: CameraReport) -> str:
@@ -22,10 +25,11 @@ def description(report: CameraReport) -> str:
     )
 
 
-def failure_text(seed: int, error: Exception) -> str:
+def failure_text(seed: int, error: Exception, smallest: bool = False) -> str:
     """Return the failure report for a seed."""
-    failure = failures.failure_text(seed, error, run_seed, command(seed))
-    return f'seed {seed}: {_settings(draw(seed))}\n{failure}'
+    run = partial(run_seed, smallest=smallest)
+    failure = failures.failure_text(seed, error, run, command(seed, smallest))
+    return f'seed {seed}: {_settings(plan_of(seed, smallest))}\n{failure}'
 
 
 def _settings(plan: CameraPlan) -> str:

@@ -55,5 +55,7 @@ def _request(policy: Policy) -> TuningRequest:
         'on_deadline': 'decide' if policy.decide_at_deadline else 'give_up',
         'evidence_age_max': policy.evidence_age_max_ns / SECOND,
     }
+    if policy.numbers:
+        del keys['confidence']
     subjects = json.dumps({policy.name: keys}).encode()
     return TuningRequest(0, TuningAction.TUNE, subjects, request_id='', timeout_ns=SECOND)

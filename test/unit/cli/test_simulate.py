@@ -111,6 +111,21 @@ def test_simulate_cameras_failure_prints_the_policy_and_the_replay_command(
     assert 'swarm simulate --cameras --seed 29 --trace' in said
 
 
+def test_simulate_smallest_file_failure_prints_its_replay_command(
+    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(BeliefHistory, 'confidence_max', lambda *_, **__: 0.0)
+    assert main(['simulate', '--cameras', '--smallest-file', '--seed', '8']) == 1
+    said = capsys.readouterr().err
+    assert 'robot_1' in said and 'ended differently' not in said
+    assert 'swarm simulate --cameras --smallest-file --seed 8 --trace' in said
+
+
+def test_simulate_smallest_file_needs_cameras(capsys: pytest.CaptureFixture[str]) -> None:
+    assert main(['simulate', '--smallest-file']) == 2
+    assert 'needs --cameras' in capsys.readouterr().err
+
+
 @pytest.mark.parametrize('flag', ['--agreed', '--wifi'])
 def test_simulate_cameras_refuses_other_modes(
     capsys: pytest.CaptureFixture[str], flag: str
