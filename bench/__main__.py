@@ -28,6 +28,7 @@ MODULES = {
     'shared_mistakes': 'bench.shared_mistakes',
     'decision': 'bench.decision',
     'live_decision': 'bench.live_decision',
+    'subscriber': 'bench.subscriber',
     'robot_cost': 'bench.robot_cost',
     'raft_dds': 'bench.raft_dds',
     'raft_disk': 'bench.raft_disk',

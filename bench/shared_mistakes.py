@@ -59,14 +59,19 @@ def rows() -> list[dict[str, Any]]:
     return [figure for file in files for figure in _file_rows(file)]
 
 
-def _file_rows(file: Path) -> Iterator[dict[str, Any]]:
+def recorded_beliefs(file: Path) -> tuple[Floats, NDArray[np.int64], tuple[str, ...]]:
+    """Return the beliefs and the truth of the things that are to be measured, and the labels."""
     with np.load(file) as data:
         measured = ~data['calibration'] | (data['truth'] < 0)
         logits = data['logits'][measured].astype(np.float64)
         truth = data['truth'][measured]
         labels = tuple(map(str, data['labels']))
     print(f'{file.name}: {len(truth)} things, {(truth < 0).sum()} unknown', file=sys.stderr)
-    beliefs = np.maximum(log_softmax(logits), LOG_LIKELIHOOD_MIN)
+    return np.maximum(log_softmax(logits), LOG_LIKELIHOOD_MIN), truth, labels
+
+
+def _file_rows(file: Path) -> Iterator[dict[str, Any]]:
+    beliefs, truth, labels = recorded_beliefs(file)
     for robots in (count for count in ROBOTS if count <= beliefs.shape[1]):
         policy = _initial_policy(labels, robots)
         independent = _figures(replace(policy, correlation=0.0), beliefs[:, :robots], truth)
