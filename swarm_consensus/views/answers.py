@@ -18,7 +18,7 @@ from swarm_consensus.core.client.decision_watch.changes import (
     may_be_forgotten,
 )
 from swarm_consensus.core.decisions.estimates import parse_estimates
-from swarm_consensus.core.decisions.revisions import fixed_choice
+from swarm_consensus.core.decisions.revisions import revision_choice
 from swarm_consensus.core.decisions.types import Decision, Level, is_proposed
 from swarm_consensus.views.values import RobotDecision
 
@@ -161,7 +161,7 @@ def _order(decision: Decision) -> tuple[int, int]:
 def _says_the_same(one: Decision, other: Decision) -> bool:
     """Return whether the evidence for one answer also supports the other."""
     is_same_revision = one.level is Level.FUSED or _order(one) == _order(other)
-    is_same_choice = fixed_choice(one.choice) == fixed_choice(other.choice)
+    is_same_choice = revision_choice(one) == revision_choice(other)
     return is_same_revision and is_same_choice and one.status == other.status
 
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 import re
 
 from swarm_consensus.core.client.decision_watch.changes import is_fresh_first
-from swarm_consensus.core.decisions.revisions import fixed_choice
+from swarm_consensus.core.decisions.revisions import has_numbers, revision_choice
 from swarm_consensus.core.decisions.types import Decision, Level
 from swarm_consensus.views.values import DecisionLine
 
@@ -48,16 +48,14 @@ class DecisionLog:
         elif committed:
             key = (decision.level, decision.index)
         elif decision.level is Level.AGREED and decision.status.answered:
-            key = (
-                decision.level,
-                decision.subject,
-                decision.revision,
-                fixed_choice(decision.choice),
-            )
+            key = (decision.level, decision.subject, decision.revision, revision_choice(decision))
             known = self._entries.get(key)
             if known is not None and robot in known.known_by and is_fresh_first(decision):
                 # The instance was forgotten, and is decided again.
                 del self._entries[key]
+        elif has_numbers(decision):
+            # The line of a fused revision keeps its time and numbers when they are updated.
+            key = (robot, decision.subject, decision.revision, revision_choice(decision))
         else:
             # Fused decisions and reports of no decision are specific to each robot.
             key = (robot, decision.level, decision.subject, decision.revision, decision.status)

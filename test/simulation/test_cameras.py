@@ -24,6 +24,7 @@ from swarm_consensus.core.loop.answer_repeater import AnswerRepeater
 from swarm_consensus.core.subjects.belief_timing import BeliefTiming
 from swarm_consensus.core.subjects.coordinator import DecisionCoordinator
 from swarm_consensus.core.subjects.held_answers import HeldAnswers
+from swarm_consensus.core.subjects.live_estimates import LiveEstimates
 from swarm_consensus.core.subjects.objections import Objections
 from swarm_consensus.core.subjects.support import DecisionSupport, Support
 from swarm_consensus.features.tuning.runtime import TuningFeature
@@ -139,7 +140,7 @@ def measurements_are_taken_as_independent(patch: pytest.MonkeyPatch) -> None:
 
 def read_keeps_the_narrow_interval(patch: pytest.MonkeyPatch) -> None:
     """Give the interval of the decision with the age of newer measurements."""
-    patch.setattr('swarm_consensus.core.subjects.support.widened', lambda _, choice, __: choice)
+    patch.setattr(LiveEstimates, 'follow', lambda _, decision, *rest: decision)
 
 
 def each_move_is_a_revision(patch: pytest.MonkeyPatch) -> None:

@@ -9,6 +9,7 @@ from swarm_consensus.core.client.answers import Answer, content
 from swarm_consensus.core.client.errors import NoAnswerError
 from swarm_consensus.core.decisions import types
 from swarm_consensus.core.decisions.estimates import NumberEstimate, parse_estimates
+from swarm_consensus.core.decisions.revisions import revision_choice
 from swarm_consensus.core.decisions.types import Status, is_proposed
 from swarm_consensus.core.ros.convert import decision_from_message, stamp_to_ns
 from swarm_consensus.core.ros.same_fields import from_message
@@ -45,6 +46,12 @@ class Decision(types.Decision):
     def numbers(self) -> dict[str, NumberEstimate]:
         """The estimates by name; empty for a label, a proposed value, and without an answer."""
         estimates = () if is_proposed(self) else parse_estimates(self.choice)
+        return {estimate.name: estimate for estimate in estimates}
+
+    @property
+    def revision_numbers(self) -> dict[str, NumberEstimate]:
+        """The estimates as they were decided; except at FUSED, all robots have the same."""
+        estimates = parse_estimates(revision_choice(self)) if self.numbers else ()
         return {estimate.name: estimate for estimate in estimates}
 
     def raise_for_status(self) -> Decision:

@@ -23,12 +23,14 @@ COVERAGE = 0.95
 # Within these limits no sum overflows, and an answer has a bounded length.
 MAGNITUDE_MAX = 1e12
 DEVIATION_MIN = 1e-9
+_MARGIN_MAX = 4 * MAGNITUDE_MAX
 
 _NAME = re.compile(r'[A-Za-z][A-Za-z0-9_]*')
 _ESTIMATE = re.compile(rf'({_NAME.pattern})=(-?[0-9]+(?:\.[0-9]+)?) ± ([0-9]+(?:\.[0-9]+)?)')
 _SEPARATOR = ', '
 # The longest text of one estimate with its separator, excluding the name.
 _ESTIMATE_CHARACTERS = 36
+QUANTITIES_MAX = TEXT_CHARACTERS_MAX // _ESTIMATE_CHARACTERS
 _MARGIN_DIGITS = 3
 _VALUE_DIGITS_MAX = 13
 # The thread's own context may have been changed by a user's code.
@@ -48,9 +50,27 @@ class Quantity:
     tolerance: float
     is_angle: bool = False
 
+    @property
+    def margin_max(self) -> float:
+        """The margin of an interval that includes every value."""
+        return math.pi if self.is_angle else _MARGIN_MAX
+
+    def difference(self, one: float, other: float) -> float:
+        """Return `one - other`; for angles, by the shorter way."""
+        return math.remainder(one - other, math.tau) if self.is_angle else one - other
+
     def distance(self, one: float, other: float) -> float:
         """Return how far two values are apart."""
-        return abs(math.remainder(one - other, math.tau) if self.is_angle else one - other)
+        return abs(self.difference(one, other))
+
+    def estimate(self, number: float, margin: float) -> NumberEstimate:
+        """Return an estimate of this quantity; an angle is brought within ±pi."""
+        wrapped = math.remainder(number, math.tau) if self.is_angle else number
+        return NumberEstimate(self.name, wrapped, min(margin, self.margin_max))
+
+    def describe_margin(self, margin: float) -> str:
+        """Describe a margin that exceeds the tolerance."""
+        return f'{self.name} is known to ± {margin:g}, and the tolerance is {self.tolerance:g}'
 
 
 @value
@@ -159,7 +179,7 @@ def format_estimates(estimates: Iterable[NumberEstimate]) -> str:
 
 def _format_estimate(estimate: NumberEstimate) -> str:
     exact = Decimal(estimate.value)
-    margin = Decimal(min(max(estimate.margin, DEVIATION_MIN), 4 * MAGNITUDE_MAX))
+    margin = Decimal(min(max(estimate.margin, DEVIATION_MIN), _MARGIN_MAX))
     exponent = max(margin.adjusted() - _MARGIN_DIGITS, exact.adjusted() - _VALUE_DIGITS_MAX) + 1
     step = Decimal(f'1e{exponent}')
     rounded = _DECIMAL.plus(_DECIMAL.quantize(exact, step))
@@ -196,17 +216,3 @@ def is_within_tolerance(
         quantity.distance(estimate.value, number) < quantity.tolerance
         for quantity, estimate, number in zip(quantities, estimates, values, strict=True)
     )
-
-
-def widened(quantities: Sequence[Quantity], choice: str, newer: str) -> str:
-    """Return an answer with intervals that include those of a newer one within the tolerance."""
-    parts = choice.split(_SEPARATOR)
-    pairs = zip(parse_estimates(choice), parse_estimates(newer), strict=True)
-    for index, (quantity, (held, new)) in enumerate(zip(quantities, pairs, strict=True)):
-        margin = quantity.distance(held.value, new.value) + new.margin
-        if margin > held.margin:
-            # The value keeps its digits, since it belongs to the revision.
-            value_text, _, margin_text = parts[index].partition(' ± ')
-            wider = Decimal(repr(margin)).quantize(Decimal(margin_text), ROUND_CEILING, _DECIMAL)
-            parts[index] = f'{value_text} ± {wider:f}'
-    return _SEPARATOR.join(parts)

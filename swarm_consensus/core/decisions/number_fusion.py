@@ -48,7 +48,7 @@ class WeightedRow(NamedTuple):
     weight: float
 
 
-class _Sample(NamedTuple):
+class Sample(NamedTuple):
     """One robot's measurement of one quantity."""
 
     value: float
@@ -64,28 +64,30 @@ def fuse_numbers(policy: Policy, evidence: Mapping[str, WeightedRow], liars: int
     :param liars: number of robots that may lie; the median allows for them.
     """
     robots = sorted(evidence)
-    rows = [_samples_of(evidence[robot]) for robot in robots]
+    rows = [samples_of(*evidence[robot]) for robot in robots]
     columns = list(zip(*rows, strict=True))
     estimates = []
     for quantity, column in zip(policy.numbers, columns, strict=True):
         samples = _unwrapped(column) if quantity.is_angle else column
-        number, margin = _estimate(samples, policy, liars)
-        if quantity.is_angle:
-            number = math.remainder(number, math.tau)
-            margin = min(margin, math.pi)
-        estimates.append(NumberEstimate(quantity.name, number, margin))
+        estimates.append(quantity.estimate(*_estimate(samples, policy, liars)))
     choice = format_estimates(estimates)
     reason = _imprecision(policy, parse_estimates(choice), robots, columns)
     return BestLabel(0, COVERAGE, reason, numbers=choice)
 
 
-def _samples_of(evidence: WeightedRow) -> list[_Sample]:
+def fused_value(samples: Sequence[Sample], policy: Policy) -> float:
+    """Return the value that a subject's rule gives for samples on a line."""
+    return _estimate(samples, policy, liars=0)[0]
+
+
+def samples_of(row: Sequence[float], weight: float) -> list[Sample]:
+    """Return each quantity of valid evidence; the weight divides its variance."""
     # The limit keeps the variances finite, whatever weight a peer sends.
-    root = math.sqrt(max(evidence.weight, 1e-30))
-    return [_Sample(number, deviation / root) for number, deviation in measured_pairs(evidence.row)]
+    root = math.sqrt(max(weight, 1e-30))
+    return [Sample(number, deviation / root) for number, deviation in measured_pairs(row)]
 
 
-def _estimate(samples: Sequence[_Sample], policy: Policy, liars: int) -> tuple[float, float]:
+def _estimate(samples: Sequence[Sample], policy: Policy, liars: int) -> tuple[float, float]:
     if policy.fusion == 'median':
         return _median(samples, policy.correlation, liars)
     if policy.fusion == 'linear':
@@ -93,7 +95,7 @@ def _estimate(samples: Sequence[_Sample], policy: Policy, liars: int) -> tuple[f
     return _product(samples, policy.correlation)
 
 
-def _product(samples: Sequence[_Sample], correlation: float) -> tuple[float, float]:
+def _product(samples: Sequence[Sample], correlation: float) -> tuple[float, float]:
     precisions = [1.0 / _square(sample.deviation) for sample in samples]
     pairs = list(zip(precisions, samples, strict=True))
     total = math.fsum(precisions)
@@ -106,13 +108,13 @@ def _product(samples: Sequence[_Sample], correlation: float) -> tuple[float, flo
     return mean, _QUANTILE * math.sqrt(variance)
 
 
-def _mixture(samples: Sequence[_Sample]) -> tuple[float, float]:
+def _mixture(samples: Sequence[Sample]) -> tuple[float, float]:
     mean = math.fsum([sample.value for sample in samples]) / len(samples)
     squares = [_square(sample.deviation) + _square(sample.value - mean) for sample in samples]
     return mean, _QUANTILE * math.sqrt(math.fsum(squares) / len(samples))
 
 
-def _median(samples: Sequence[_Sample], correlation: float, liars: int) -> tuple[float, float]:
+def _median(samples: Sequence[Sample], correlation: float, liars: int) -> tuple[float, float]:
     count = len(samples)
     middle = median(sorted([sample.value for sample in samples]))
     distances = sorted([abs(sample.value - middle) for sample in samples])
@@ -137,29 +139,26 @@ def _standard_deviation(values: Sequence[float]) -> float:
     return math.sqrt(squares / max(1, len(values) - 1))
 
 
-def _unwrapped(samples: Sequence[_Sample]) -> list[_Sample]:
+def _unwrapped(samples: Sequence[Sample]) -> list[Sample]:
     """Return angles on a line, by cutting the circle in the largest gap between them."""
-    ordered = sorted(_Sample(math.remainder(angle, math.tau), error) for angle, error in samples)
+    ordered = sorted(Sample(math.remainder(angle, math.tau), error) for angle, error in samples)
     gaps = [sample.value - ordered[index - 1].value for index, sample in enumerate(ordered)]
     gaps[0] += math.tau
     first = gaps.index(max(gaps))
-    return ordered[first:] + [_Sample(angle + math.tau, error) for angle, error in ordered[:first]]
+    return ordered[first:] + [Sample(angle + math.tau, error) for angle, error in ordered[:first]]
 
 
 def _imprecision(
     policy: Policy,
     estimates: Sequence[NumberEstimate],
     robots: Sequence[str],
-    columns: Sequence[Sequence[_Sample]],
+    columns: Sequence[Sequence[Sample]],
 ) -> str:
     """Describe the first interval that exceeds its tolerance, and the robots outside it."""
     for quantity, estimate, column in zip(policy.numbers, estimates, columns, strict=True):
         if estimate.margin <= quantity.tolerance:
             continue
-        reason = (
-            f'{quantity.name} is known to ± {estimate.margin:g}, and the tolerance is '
-            f'{quantity.tolerance:g}'
-        )
+        reason = quantity.describe_margin(estimate.margin)
         offsets = [
             quantity.distance(each.value, estimate.value) / each.deviation for each in column
         ]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from swarm_consensus.core.decisions.estimates import parse_estimates
-from swarm_consensus.core.decisions.types import Decision, Level
+from swarm_consensus.core.decisions.types import Decision, Level, is_proposed
 
 
 def position(decision: Decision) -> int:
@@ -11,6 +11,12 @@ def position(decision: Decision) -> int:
     return decision.index if decision.level is Level.COMMITTED else decision.revision
 
 
-def fixed_choice(choice: str) -> str | tuple[float, ...]:
-    """Return the part of a choice that belongs to its revision; a read may widen intervals."""
-    return tuple(estimate.value for estimate in parse_estimates(choice)) or choice
+def has_numbers(decision: Decision) -> bool:
+    """Return whether an answer has estimates, which may change within its revision."""
+    return not is_proposed(decision) and bool(parse_estimates(decision.choice))
+
+
+def revision_choice(decision: Decision) -> str:
+    """Return the choice as it was decided (core/subjects/live_estimates.py)."""
+    is_followed = bool(decision.value) and has_numbers(decision)
+    return decision.value.decode(errors='replace') if is_followed else decision.choice

@@ -291,7 +291,8 @@ class Subjects:
         assert configured is not None
         policy, rule = self.policy_and_rule(configured)
         observers = self._observers.get(subject, ())
-        self._open[subject] = _OpenSubject(policy, BeliefTable(rule), observers)
+        table = BeliefTable(rule, has_numbers=bool(policy.numbers))
+        self._open[subject] = _OpenSubject(policy, table, observers)
         return self._open[subject]
 
     # -- states ------------------------------------------------------------------------------------

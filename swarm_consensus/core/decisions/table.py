@@ -18,6 +18,7 @@ import numpy as np
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.contest import Contest, contest_of
 from swarm_consensus.core.decisions.contradiction import BestLabel, unless_rejected
+from swarm_consensus.core.decisions.drift import Drift, TimedRow, Track, drift_of, with_newest
 from swarm_consensus.core.decisions.fusion import (
     LOG_RATIO_MIN,
     Floats,
@@ -55,6 +56,7 @@ class Fused:
     :param disagreement: the label of each robot, if `best` is only a guess (contradiction.py).
         For numbers, why an interval exceeds the tolerance.
     :param numbers: the answer of a subject of numbers, which has no label (estimates.py).
+    :param drifts: how each of these numbers changes.
     """
 
     best: int
@@ -66,6 +68,7 @@ class Fused:
     doubt: str = ''
     disagreement: str = ''
     numbers: str = ''
+    drifts: tuple[Drift, ...] = ()
 
     def choice(self, policy: Policy) -> str:
         """Return the best label, or the text of the numbers."""
@@ -84,11 +87,13 @@ class HeldBelief:
 
     :ivar born_ns: when the sensor took the data.
     :ivar known_bounds: set from the start for a summary, whose `evidence` is only an estimate.
+    :ivar track: of a measurement in a table: the robot's last few, with this one (drift.py).
     """
 
     evidence: RobotEvidence
     born_ns: int
     known_bounds: BeliefBounds | None = None
+    track: tuple[TimedRow, ...] = ()
 
     @property
     def bounds(self) -> BeliefBounds:
@@ -119,6 +124,7 @@ class _FusionCache:
     is_fused: bool = False
     leading: BestLabel | None = None
     spread: float = -1.0
+    drifts: tuple[Drift, ...] = ()
     contest: Contest | None = None
 
 
@@ -127,9 +133,11 @@ class BeliefTable:
     The beliefs on one subject. Queries take a policy, because voters may have different ones.
 
     :param rule: replaces the policy's fusion rule, if given.
+    :param has_numbers: whether the beliefs are measurements, of which a few earlier ones are kept.
     """
 
-    def __init__(self, rule: AgreedRule | None = None) -> None:
+    def __init__(self, rule: AgreedRule | None = None, *, has_numbers: bool = False) -> None:
+        self._has_numbers = has_numbers
         self._rule = rule
         self._beliefs: dict[str, HeldBelief] = {}
         self._caches: dict[tuple[str, float, int, int], _FusionCache] = {}
@@ -139,6 +147,9 @@ class BeliefTable:
         before = self._beliefs.get(belief.evidence.robot)
         if before is not None and _version(belief.evidence) <= _version(before.evidence):
             return False
+        if self._has_numbers:
+            newest = TimedRow(belief.born_ns, belief.evidence.log_likelihood)
+            belief.track = with_newest(() if before is None else before.track, newest)
         self._beliefs[belief.evidence.robot] = belief
         self._caches.clear()
         return True
@@ -159,6 +170,7 @@ class BeliefTable:
             spread=cached.spread,
             disagreement=cached.leading.disagreement,
             numbers=cached.leading.numbers,
+            drifts=cached.drifts,
         )
 
     def set_rule(self, rule: AgreedRule | None) -> None:
@@ -227,6 +239,10 @@ class BeliefTable:
             cached.leading = fuse_numbers(policy, evidence)
         else:
             cached.leading = self._best_label(cached, weights, policy, now_ns)
+        if self._has_numbers:
+            beliefs = cached.beliefs.values()
+            tracks = [Track(belief.track, belief.weight(policy, now_ns)) for belief in beliefs]
+            cached.drifts = drift_of(policy, tracks, now_ns)
         # The other levels have no field for the spread, and it costs as much as the fusion.
         if policy.level is Level.FUSED and policy.labels:
             cached.spread = spread(_rows(cached), weights)

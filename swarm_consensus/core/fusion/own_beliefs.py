@@ -49,9 +49,10 @@ RENEWALS_PER_LIFE = 3
 PROBABILITY_STEP = 0.2
 # The summary of one image is sent again at most this often, to list new contenders.
 REFINEMENTS_MAX = 4
-# A measurement matters if a value has changed by more than both so many of its deviations and this
-# part of its tolerance, or a deviation by this factor.
-NOISE_DEVIATIONS = 3.0
+# A measurement matters if a value has changed by this part of its tolerance, but by at least and at
+# most so many of its deviations; or if a deviation has changed by this factor.
+NOISE_DEVIATIONS_MIN = 3.0
+NOISE_DEVIATIONS_MAX = 5.0
 TOLERANCE_PART = 0.25
 DEVIATION_FACTOR = 1.5
 
@@ -308,7 +309,8 @@ def _changes_numbers(new: RobotEvidence, sent: RobotEvidence, policy: Policy) ->
     for quantity, (number, deviation), (before, before_deviation) in zip(
         policy.numbers, *pairs, strict=True
     ):
-        noise = max(NOISE_DEVIATIONS * deviation, TOLERANCE_PART * quantity.tolerance)
+        noise = max(NOISE_DEVIATIONS_MIN * deviation, TOLERANCE_PART * quantity.tolerance)
+        noise = min(noise, NOISE_DEVIATIONS_MAX * deviation)
         factor = max(deviation / before_deviation, before_deviation / deviation)
         if quantity.distance(number, before) > noise or factor > DEVIATION_FACTOR:
             return True

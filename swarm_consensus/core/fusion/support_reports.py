@@ -12,6 +12,7 @@ from dataclasses import dataclass
 
 from swarm_consensus.core.base.airtime import PAYLOAD_BYTES, airtime_ns
 from swarm_consensus.core.decisions.contest import CONFIDENCE_TOLERANCE, Contest
+from swarm_consensus.core.decisions.drift import Drift
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.timers import SubjectTimers
 from swarm_consensus.core.decisions.types import Level
@@ -23,6 +24,7 @@ from swarm_consensus.core.subjects.objections import Objection
 from swarm_consensus.core.subjects.support import Support
 from swarm_consensus.core.subjects.support_report import (
     REASON_CHARACTERS_MAX,
+    ReportedDrift,
     ReportedObjection,
     ReportedSupport,
     SupportReport,
@@ -70,9 +72,7 @@ class SupportReports:
             coordinator.dropped['MALFORMED'] += 1
             return
         for told in report.supports:
-            born_ns = now_ns - told.age_us * 1000
-            support = Support(told.label, told.is_firm, told.confidence, born_ns)
-            coordinator.support.record(report.subject, support)
+            coordinator.support.record(report.subject, _as_support(told, now_ns))
         objection = _as_objection(report.objection, now_ns)
         coordinator.support.objections.adopt(report.subject, objection, now_ns)
         if report.contest is not None and report.subject in coordinator.subjects.open:
@@ -199,8 +199,23 @@ class SupportReports:
 
 
 def _as_reported(support: Support, now_ns: int) -> ReportedSupport:
-    age_us = max(0, -(-(now_ns - support.born_ns) // 1000))
-    return ReportedSupport(support.label, support.is_firm, min(support.confidence, 1.0), age_us)
+    drifts = tuple(
+        ReportedDrift(drift.speed_per_s, _age_us(drift.measured_ns, now_ns))
+        for drift in support.drifts
+    )
+    confidence = min(support.confidence, 1.0)
+    age_us = _age_us(support.born_ns, now_ns)
+    return ReportedSupport(support.label, support.is_firm, confidence, age_us, drifts)
+
+
+def _as_support(told: ReportedSupport, now_ns: int) -> Support:
+    drifts = tuple(Drift(drift.speed_per_s, now_ns - drift.age_us * 1000) for drift in told.drifts)
+    born_ns = now_ns - told.age_us * 1000
+    return Support(told.label, told.is_firm, told.confidence, born_ns, drifts=drifts)
+
+
+def _age_us(born_ns: int, now_ns: int) -> int:
+    return max(0, -(-(now_ns - born_ns) // 1000))
 
 
 def _as_reported_objection(objection: Objection | None, now_ns: int) -> ReportedObjection | None:

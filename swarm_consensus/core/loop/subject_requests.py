@@ -38,6 +38,7 @@ from swarm_consensus.core.subjects.messages import (
     DecisionReadRequest,
     DecisionReadResponse,
     DecisionsRestored,
+    DecisionUpdated,
     InferenceUpdate,
     ProposeRequest,
     ProposeResponse,
@@ -189,6 +190,7 @@ class SubjectRequests(Feature):
         if subjects or ticked:
             self._evidence.send_support_reports(subjects, now_ns)
         self._publish(coordinator.support.take_changes(now_ns), outputs)
+        outputs += map(DecisionUpdated, coordinator.support.take_updates())
 
     def publish_restored_decisions(self, now_ns: int, outputs: list[Output]) -> None:
         """Publish the decisions that were in force before this boot, once."""

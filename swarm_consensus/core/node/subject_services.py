@@ -32,6 +32,7 @@ from swarm_consensus.core.subjects.messages import (
     DecisionReadResponse,
     DecisionRepeated,
     DecisionsRestored,
+    DecisionUpdated,
     ProposeRequest,
     ProposeResponse,
     StampedProposal,
@@ -47,6 +48,7 @@ class SubjectServices(NodePart):
     outputs: ClassVar[tuple[type, ...]] = (
         DecisionMade,
         DecisionRepeated,
+        DecisionUpdated,
         DecisionsRestored,
         DecideProgress,
     )
@@ -89,7 +91,12 @@ class SubjectServices(NodePart):
 
     def deliver(self, output: DecisionMade | DecisionsRestored | DecideProgress) -> None:
         """Publish a decision, or send progress feedback to a goal."""
-        if isinstance(output, DecisionMade):
+        if isinstance(output, DecisionUpdated):
+            # The event log, recall and the metrics have the revision already.
+            stamp = self._current_stamp()
+            self._decisions.publish_untapped(convert.decision_to_message(output.decision, stamp))
+            self._publish_estimate(output.decision, stamp)
+        elif isinstance(output, DecisionMade):
             if self._driver is not None:
                 # The leader notifies its followers first, since they are waiting for the same
                 # decision.

@@ -271,6 +271,7 @@ class DecisionCoordinator:
             confidence=fused.confidence,
             born_ns=now_ns - fused.oldest_ns,
             disagreement=fused.disagreement,
+            drifts=fused.drifts,
         )
         if not self._lacks_evidence(policy.level):
             self.support.record(subject, support)
@@ -364,8 +365,12 @@ class DecisionCoordinator:
     ) -> bool:
         """Return whether a verdict must wait: it may be a mix of two scenes, or only noise."""
         current = self._fused.get(subject)
-        if current is None or policy.numbers:
+        if current is None:
             return False
+        if policy.numbers:
+            doubt = self.support.objections.against(subject, current.choice)
+            is_near = policy.is_same_answer(current.choice, verdict.choice)
+            return is_near and doubt is not None and now_ns < doubt.due_ns
         is_mix = is_unfavoured_change(self.subjects, current, verdict, policy, now_ns)
         if self._fused.waits_for_deadline(subject, is_mix, policy.deadline_ns, now_ns):
             return True

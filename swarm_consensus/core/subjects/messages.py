@@ -131,6 +131,11 @@ class DecisionRepeated(DecisionMade):
 
 
 @value
+class DecisionUpdated(DecisionMade):
+    """A published revision with newer numbers (live_estimates.py); it is no event to record."""
+
+
+@value
 class DecisionsRestored(FeatureOutput):
     """The newest decisions in force in the snapshot that the robot started from, in log order."""
 

@@ -7,7 +7,7 @@ decision, and `with_age_or_expired` for a read. The loop publishes the results o
 Evidence supports a decision if it has a quorum and the same best label. For the status DECIDED it
 must also be *firm*: it reaches the policy's confidence, the robots do not reject the label, and any
 requested robustness holds. Support is as old as the oldest belief in that evidence. Numbers have
-support within their tolerance, and a read widens their intervals to include it.
+support within their tolerance, and follow the newest table (live_estimates.py).
 
 An answer *expires* if its evidence is missing, and is *withdrawn* if fresh evidence is against it
 (objections.py). Both give subscribers the same kind of message.
@@ -24,11 +24,12 @@ from dataclasses import dataclass
 
 from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.decisions.contest import CONFIDENCE_TOLERANCE
-from swarm_consensus.core.decisions.estimates import widened
-from swarm_consensus.core.decisions.policy import Policies
+from swarm_consensus.core.decisions.drift import Drift
+from swarm_consensus.core.decisions.policy import Policies, Policy
 from swarm_consensus.core.decisions.timers import SubjectTimers
 from swarm_consensus.core.decisions.types import Decision, Status, is_proposed, no_answer
 from swarm_consensus.core.subjects.belief_health import seconds
+from swarm_consensus.core.subjects.live_estimates import LiveEstimates
 from swarm_consensus.core.subjects.objections import Objection, Objections
 
 # Number of subjects whose support is remembered. The age of the others' is unknown.
@@ -44,6 +45,7 @@ class Support:
 
     :param born_ns: sensor time of its oldest belief.
     :param disagreement: as in `Fused`.
+    :param drifts: as in `Fused`.
     """
 
     label: str
@@ -51,6 +53,7 @@ class Support:
     confidence: float
     born_ns: int
     disagreement: str = ''
+    drifts: tuple[Drift, ...] = ()
 
 
 @dataclass(slots=True)
@@ -98,6 +101,8 @@ class DecisionSupport:
         self.objections = Objections()
         # The subjects without `expires_after` whose last message was a withdrawal.
         self._withdrawn: set[str] = set()
+        self._estimates = LiveEstimates()
+        self._updates: list[Decision] = []
 
     def record(self, subject: str, support: Support) -> None:
         """Record the result of the evidence on a subject."""
@@ -117,9 +122,10 @@ class DecisionSupport:
             needed = None if decision is None else self._support_of(decision)
             supports.remove(next(other for other in supports if other is not needed))
         if len(self._supports) > SUBJECTS_MAX:
-            self._supports.popitem(last=False)
+            evicted, _ = self._supports.popitem(last=False)
+            self._estimates.forget(evicted)
         policy = self._policies.find(subject)
-        if policy is not None and policy.expires_after_ns:
+        if policy is not None and (policy.expires_after_ns or policy.numbers):
             self._renewed[subject] = None
 
     def recent_supports(self, subject: str) -> Sequence[Support]:
@@ -142,13 +148,12 @@ class DecisionSupport:
         if lifetime_ns and (support is None or now_ns - support.born_ns > lifetime_ns):
             return _withdrawn(decision, self._expiry_reason(decision, support, now_ns), age_s)
         policy = self._policies.find(decision.subject)
+        if support is not None and decision.status is Status.LOW_CONFIDENCE:
+            decision = replace(decision, reason=self._guess_reason(decision, support))
+        if policy is not None and policy.numbers:
+            return self._with_present_numbers(replace(decision, oldest_age_s=age_s), policy, now_ns)
         if support is None or policy is None:
             return replace(decision, oldest_age_s=age_s)
-        if decision.status is Status.LOW_CONFIDENCE:
-            decision = replace(decision, reason=self._guess_reason(decision, support))
-        if policy.numbers:
-            choice = widened(policy.numbers, decision.choice, support.label)
-            return replace(decision, choice=choice, oldest_age_s=age_s)
         # The age of weak evidence must not vouch for the confidence of other, stronger evidence.
         if policy.is_revisable:
             confidence = min(decision.confidence, support.confidence)
@@ -156,6 +161,22 @@ class DecisionSupport:
         if support.confidence < decision.confidence - CONFIDENCE_TOLERANCE:
             return decision
         return replace(decision, oldest_age_s=age_s)
+
+    def _with_present_numbers(self, decision: Decision, policy: Policy, now_ns: int) -> Decision:
+        supports = self.recent_supports(decision.subject)
+        is_final = decision.status is Status.DECIDED and not policy.is_revisable
+        if is_final or not supports:
+            return decision
+        newest = supports[-1]
+        answer = self._estimates.follow(decision, policy, newest.label, newest.drifts, now_ns)
+        if answer.status is decision.status:
+            return answer
+        if newest.disagreement:
+            answer = replace(answer, reason=newest.disagreement)
+        if policy.decide_at_deadline:
+            return answer
+        reason = f"'{decision.choice}' is withdrawn: {answer.reason}"
+        return _withdrawn(decision, reason, decision.oldest_age_s)
 
     def _support_of(self, decision: Decision) -> Support | None:
         needs_firm = decision.status is Status.DECIDED
@@ -214,26 +235,35 @@ class DecisionSupport:
             self._watch_published(decision)
         else:
             self._unwatch_expiry(decision.subject)
+        self._estimates.mark_published(answer)
         if answer.confidence >= decision.confidence - CONFIDENCE_TOLERANCE:
-            return replace(answer, choice=decision.choice, confidence=decision.confidence)
+            return replace(answer, confidence=decision.confidence)
         # This robot's evidence is weaker. Only a decision that can expire needs an age at once.
         return answer if self._lifetime_ns(decision) else replace(decision, reason=answer.reason)
 
     @property
     def due_ns(self) -> int | None:
         """Return when `take_changes` must be called next, if no support arrives."""
-        return self._timers.due_ns
+        times_ns = (self._timers.due_ns, self._estimates.timers.due_ns)
+        return min((time_ns for time_ns in times_ns if time_ns is not None), default=None)
 
     def take_changes(self, now_ns: int) -> list[Decision]:
         """Return the answers to publish, because a decision has expired or has support again."""
         self._renewed.update(self.objections.take_changed())
-        if not (self._renewed or self._forgotten or self._timers.due_ns is not None):
+        if not (self._renewed or self._forgotten or self.due_ns is not None):
             return []
-        subjects = dict.fromkeys([*self._renewed, *self._timers.take_due(now_ns)])
+        due = [*self._timers.take_due(now_ns), *self._estimates.timers.take_due(now_ns)]
+        subjects = dict.fromkeys([*self._renewed, *due])
         self._renewed.clear()
-        answers = [*self._forgotten, *[self._check_expiry(subject, now_ns) for subject in subjects]]
+        answers = [*self._forgotten, *[self._check(subject, now_ns) for subject in subjects]]
         self._forgotten.clear()
         return [answer for answer in answers if answer is not None]
+
+    def take_updates(self) -> list[Decision]:
+        """Return the answers with new numbers in the same revision, found by `take_changes`."""
+        updates = self._updates
+        self._updates = []
+        return updates
 
     def has_pending_expiry(self, subject: str) -> bool:
         """Return whether a subject has a decision whose expiry is still to be published."""
@@ -246,18 +276,29 @@ class DecisionSupport:
             reason = f"'{watched.decision.choice}' was forgotten (keep)"
             self._forgotten.append(_withdrawn(watched.decision, reason, age_s))
         self._supports.pop(subject, None)
+        self._estimates.forget(subject)
         self.objections.remove(subject)
         self._withdrawn.discard(subject)
         self._unwatch_expiry(subject)
 
-    def _check_expiry(self, subject: str, now_ns: int) -> Decision | None:
+    def _check(self, subject: str, now_ns: int) -> Decision | None:
         watched = self._watched.get(subject)
         decision = self._decision(subject) if watched is None else watched.decision
         if decision is None:
             return None
         answer = self.with_age_or_expired(decision, now_ns)
-        if not self._lifetime_ns(decision):
-            return self._check_withdrawal(decision, answer)
+        if self._lifetime_ns(decision):
+            change = self._check_expiry(decision, answer, now_ns)
+        else:
+            change = self._check_withdrawal(decision, answer)
+        if self._estimates.mark_published(answer) and change is None:
+            self._updates.append(replace(answer, latency_s=0.0))
+        return change
+
+    def _check_expiry(self, decision: Decision, answer: Decision, now_ns: int) -> Decision | None:
+        """Return the answer of a decision that can expire, if it has ended or has support again."""
+        subject = decision.subject
+        watched = self._watched.get(subject)
         if answer.expired:
             if watched is None or (not watched.is_published and now_ns < watched.until_ns):
                 return None

@@ -7,10 +7,19 @@ from typing import Annotated
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.contest import Contest
+from swarm_consensus.core.decisions.estimates import MAGNITUDE_MAX, QUANTITIES_MAX
 from swarm_consensus.core.subjects.support import SUPPORTS_MAX
 
 # A report should fit into one packet.
 REASON_CHARACTERS_MAX = 512
+
+
+@value
+class ReportedDrift:
+    """A `Drift`, with the age of its measurements at the time of the report."""
+
+    speed_per_s: Annotated[float, Bounds(minimum=0, maximum=MAGNITUDE_MAX)]
+    age_us: int
 
 
 @value
@@ -21,6 +30,7 @@ class ReportedSupport:
     is_firm: bool
     confidence: Annotated[float, Bounds(minimum=0, maximum=1)]
     age_us: int
+    drifts: Annotated[tuple[ReportedDrift, ...], Bounds(length_max=QUANTITIES_MAX)] = ()
 
 
 @value

@@ -15,7 +15,7 @@ import msgspec
 
 from swarm_consensus.core.base.units import MS_PER_S, SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.revisions import fixed_choice
+from swarm_consensus.core.decisions.estimates import parse_estimates
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.features.event_log.protocol.evidence import EvidenceRecord
 from swarm_consensus.views.evidence.ids import DecisionId, decision_id
@@ -145,9 +145,12 @@ async def _search(
         record = msgspec.convert(found.value, EvidenceRecord)
     except msgspec.ValidationError as error:
         raise EventLogError(f'evidence record {found.offset} is invalid: {error}') from None
-    recorded = (record.subject, record.status.name, record.index, record.voters)
-    same = recorded == (line.subject, line.status, line.index, line.voters)
-    same &= fixed_choice(record.choice) == fixed_choice(line.choice)
+    same = (record.subject, record.index, record.voters) == (line.subject, line.index, line.voters)
+    if parse_estimates(line.choice):
+        # The numbers and the status of an answer change within its revision.
+        same &= record.revision == line.revision
+    else:
+        same &= (record.choice, record.status.name) == (line.choice, line.status)
     if not same or (record.revision != line.revision and line.level != 'fused'):
         raise NotRecordedError("the stream 'evidence' has no matching record")
     return record

@@ -1,8 +1,9 @@
 """
 Tells new decisions from the other messages of the topic `decision`.
 
-A robot publishes a decision again when it expires, when it returns, and after a reboot. It may
-hold one back until its evidence arrives, so log indexes increase only within a subject.
+A robot publishes a decision again when it expires, when it returns, when its numbers have moved,
+and after a reboot. It may hold one back until its evidence arrives, so log indexes increase only
+within a subject.
 """
 
 from __future__ import annotations
@@ -24,6 +25,7 @@ class DecisionChange(Enum):
     NEW = auto()
     EXPIRED = auto()
     RETURNED = auto()
+    UPDATED = auto()
     REPEATED = auto()
 
 
@@ -53,6 +55,7 @@ class _Last:
     index: int
     expired: bool
     may_expire: bool
+    choice: str
 
 
 class DecisionChanges:
@@ -81,8 +84,12 @@ class DecisionChanges:
             if decision.expired and last.may_expire and not last.expired:
                 # A lower index counts too: a lagging robot does not support the newer decision.
                 return DecisionChange.EXPIRED
-            returns = last.expired and not decision.expired and decision.index == last.index
-            return DecisionChange.RETURNED if returns else DecisionChange.REPEATED
+            if decision.expired or decision.index < last.index:
+                return DecisionChange.REPEATED
+            if last.expired:
+                return DecisionChange.RETURNED
+            has_new_numbers = has_support_age(decision) and decision.choice != last.choice
+            return DecisionChange.UPDATED if has_new_numbers else DecisionChange.REPEATED
         if decision.expired:
             return DecisionChange.EXPIRED
         if decision.index <= self._highest_index and not has_support_age(decision):
@@ -98,6 +105,7 @@ class DecisionChanges:
             index=max(decision.index, last.index if last else 0),
             expired=decision.expired,
             may_expire=has_support_age(decision),
+            choice=decision.choice,
         )
         self._last.move_to_end(decision.subject)
         if len(self._last) > TRACKED_SUBJECTS_MAX:

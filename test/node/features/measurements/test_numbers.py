@@ -30,6 +30,7 @@ from swarm_testing.swarm_processes import shared_processes
 from swarm_consensus.client import AsyncioSwarmClient, Status
 from swarm_consensus.core.ros.convert import stamp_to_ns
 from swarm_consensus.core.ros.qos import latched_qos
+from swarm_consensus.core.subjects.live_estimates import NOISE_ROOM
 from swarm_consensus.msg import Decision, Estimate, FlowControl, Measurement
 
 ROBOTS = names(3)
@@ -176,7 +177,7 @@ def test_quaternion_gives_a_heading_with_the_variance_of_its_message(site):
     with publishing(site.probe, {'/robot_3/imu': imu}):
         answer = json.loads(run_command('swarm decide heading --json --robot robot_1'))
     yaw = answer['numbers']['yaw']
-    assert (yaw['value'], yaw['margin']) == pytest.approx((3.0, 0.196), abs=0.002)
+    assert (yaw['value'], yaw['margin']) == pytest.approx((3.0, NOISE_ROOM * 0.196), abs=0.002)
 
 
 @pytest.mark.parametrize('level', LEVELS)
@@ -196,7 +197,11 @@ def test_programs_measure_and_get_floats(site, level):
 
     for decision in asyncio.run(scenario()):
         assert decision.status is Status.DECIDED, decision
-        x, y = decision.numbers['x'], decision.numbers['y']
+        x, y = decision.revision_numbers.values()
+        assert all(
+            now.low < then.value < now.high
+            for now, then in zip(decision.numbers.values(), (x, y), strict=True)
+        )
         assert (x.value, y.value) == pytest.approx((-3.0, 2.0))
         assert (x.margin, y.margin) == pytest.approx((0.113, 0.226), abs=0.003)
     why = run_command(f'swarm decide {subject} --why --robot robot_1')

@@ -20,7 +20,6 @@ from swarm_consensus.core.decisions.estimates import (
     measurement_row,
     parse_estimates,
     quantities_of,
-    widened,
 )
 from swarm_consensus.core.decisions.number_fusion import WeightedRow, fuse_numbers
 from swarm_consensus.core.decisions.rule_names import NUMBER_RULES
@@ -117,13 +116,6 @@ def test_any_valid_evidence_gives_an_answer_that_fits_into_a_command(rows, fusio
 def test_rounding_only_widens_an_interval(number, margin):
     (rounded,) = parse_estimates(format_estimates([NumberEstimate('x', number, margin)]))
     assert abs(rounded.value - number) + margin <= rounded.margin * 1.001
-
-
-def test_widened_answer_keeps_its_values_and_includes_the_newer_intervals():
-    numbers = (HEIGHT, HEADING)
-    held = 'height=1.0000 ± 0.0200, heading=3.1400 ± 0.0300'
-    newer = 'height=1.0000 ± 0.0100, heading=-3.1400 ± 0.0300'
-    assert widened(numbers, held, newer) == 'height=1.0000 ± 0.0200, heading=3.1400 ± 0.0332'
 
 
 @pytest.mark.parametrize('choice', ['', 'stop', 'x=1', 'x=nan ± 1', 'x=1 ± 1, stop'])

@@ -11,6 +11,7 @@ from swarm_testing.virtual_swarm import VirtualSwarm, names
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.estimates import measurement_row, parse_estimates
+from swarm_consensus.core.decisions.revisions import revision_choice
 from swarm_consensus.core.decisions.settings import SubjectSettings
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.node.consensus_settings import policy_from
@@ -70,8 +71,8 @@ def test_answer_is_revised_only_when_it_has_moved_by_the_tolerance_and_expires(l
     measure_for(swarm, 3, 1.02, 1.02, 1.02)
     measure_for(swarm, 3, 1.04, 1.04, 1.04)
     held = answer(swarm)
-    assert (held.revision, height(held).value) == (first.revision, 1.0)
-    assert height(held).high > 1.05
+    assert (held.revision, revision_choice(held)) == (first.revision, revision_choice(first))
+    assert 1.0 < height(held).low < 1.04 < height(held).high
     measure_for(swarm, 1, 1.06, 1.06, 1.06)
     assert all(height(answer(swarm, robot)).value > 1.05 for robot in swarm.robots)
     swarm.run(2.1)
@@ -107,7 +108,9 @@ def test_imprecise_answer_follows_a_value_that_keeps_moving(level):
 @pytest.mark.parametrize('correlation', [0.0, 0.8])
 @pytest.mark.parametrize('level', LEVELS)
 def test_decisions_hold_the_truth_and_are_about_as_exact_as_a_central_estimate(level, correlation):
-    swarm = swarm_of(5, level, tolerance=(10.0,), correlation=correlation)
+    # Short lives keep few of the instances open.
+    lives = {'evidence_age_max_ns': SECOND // 2, 'expires_after_ns': SECOND // 2}
+    swarm = swarm_of(5, level, tolerance=(10.0,), correlation=correlation, **lives)
     random = Random(1)
     errors, central_errors, holds = [], [], []
     for number in range(400):
@@ -117,7 +120,7 @@ def test_decisions_hold_the_truth_and_are_about_as_exact_as_a_central_estimate(l
         for robot, value, deviation in zip(swarm.robots, values, deviations, strict=True):
             measure(swarm, robot, float(value), float(deviation), f'level/{number}')
         swarm.run(0.15)
-        estimate = height(answer(swarm, subject=f'level/{number}'))
+        (estimate,) = parse_estimates(revision_choice(answer(swarm, subject=f'level/{number}')))
         errors.append(estimate.value)
         central_errors.append(np.average(values, weights=deviations**-2))
         holds.append(estimate.low <= 0 <= estimate.high)
