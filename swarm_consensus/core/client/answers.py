@@ -43,7 +43,7 @@ class Answer:
         self.raise_for_status()
 
 
-class Listing(Answer):
+class LocalAnswer(Answer):
     """Answer that a robot also gives without a quorum, when it may be out of date."""
 
     __slots__ = ()

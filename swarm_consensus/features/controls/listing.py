@@ -5,7 +5,7 @@ from __future__ import annotations
 from enum import StrEnum
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.client.answers import Listing, content
+from swarm_consensus.core.client.answers import LocalAnswer, content
 from swarm_consensus.core.decisions.types import Status
 
 
@@ -66,7 +66,7 @@ class AwaitedSignals:
 
 @content('parked', 'robots', 'tasks', 'missions', 'mission_names', 'parking_locations')
 @value
-class FleetListing(Listing):
+class FleetListing(LocalAnswer):
     """The fleet according to one robot; see srv/ListFleet.srv."""
 
     status: Status

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from swarm_consensus.core.base.blobs import Blob
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.client.answers import Listing, content
+from swarm_consensus.core.client.answers import LocalAnswer, content
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.features.rollout.protocol.values import (
@@ -80,7 +80,7 @@ class ModelChoice:
 
 @content('models', 'runners')
 @value
-class ModelListing(Listing):
+class ModelListing(LocalAnswer):
     """The model files of the swarm, according to one robot; see srv/ListModels.srv."""
 
     status: Status

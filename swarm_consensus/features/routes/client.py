@@ -14,7 +14,7 @@ from rclpy.clock import Clock, ClockType
 from swarm_consensus import msg
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.client.answers import Listing, Outcome, content
+from swarm_consensus.core.client.answers import LocalAnswer, Outcome, content
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.given import checked_text
 from swarm_consensus.core.client.methods import ClientMethods
@@ -36,7 +36,7 @@ _FINAL_PHASES = RoutePhase.ARRIVED, RoutePhase.PARKED, RoutePhase.UNREACHABLE
 
 @content('routes', 'areas', 'manual')
 @value
-class RouteList(Listing):
+class RouteList(LocalAnswer):
     """Routes and closed areas at a log index. With the status NO_QUORUM they may be out of date."""
 
     status: Status

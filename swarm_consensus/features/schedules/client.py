@@ -7,7 +7,7 @@ from dataclasses import dataclass
 import json
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.client.answers import Listing, Outcome, content
+from swarm_consensus.core.client.answers import LocalAnswer, Outcome, content
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.given import checked_text
 from swarm_consensus.core.client.methods import ClientMethods
@@ -21,7 +21,7 @@ from swarm_consensus.srv import ChangeSchedule, ListSchedules
 
 @content('schedules')
 @value
-class ScheduleList(Listing):
+class ScheduleList(LocalAnswer):
     """The schedules, by name. With the status NO_QUORUM they may be out of date."""
 
     status: Status

@@ -10,7 +10,7 @@ import os
 from typing import Any
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.client.answers import Answer, Listing, Outcome, content
+from swarm_consensus.core.client.answers import Answer, LocalAnswer, Outcome, content
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.core.client.given import checked_text
@@ -34,7 +34,7 @@ LAG_S = 3.0
 
 @content('searches', 'questions', 'images')
 @value
-class SearchList(Listing):
+class SearchList(LocalAnswer):
     """Searches and questions, oldest first. With the status NO_QUORUM they may be out of date."""
 
     status: Status

@@ -6,7 +6,7 @@ from dataclasses import field
 from typing import Any
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.client.answers import Listing, content
+from swarm_consensus.core.client.answers import LocalAnswer, content
 from swarm_consensus.core.decisions.types import Status
 
 
@@ -35,7 +35,7 @@ class SubjectPolicy:
 
 @content('subjects')
 @value
-class PolicyListing(Listing):
+class PolicyListing(LocalAnswer):
     """
     The policies in force on one robot.
 
