@@ -80,7 +80,8 @@ def test_simulated_robots_decide_and_shut_down_cleanly(
     # The interrupt stops seven processes.
     assert process.interrupt() == 0
     assert 'all ended' in process.output
-    assert [each.name for each in (swarm_file.parent / 'state').iterdir()] == ['_simulation']
+    storage = swarm_file.parent / 'state'
+    assert list(storage.glob('_simulation/*/robot_1')) and not list(storage.glob('*/robot_1'))
 
 
 @pytest.mark.parametrize(
