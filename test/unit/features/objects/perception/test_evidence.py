@@ -80,9 +80,9 @@ def test_only_a_new_viewpoint_adds_evidence():
 
 
 @pytest.mark.slow
-def test_other_robots_add_evidence():
+def test_other_robots_with_the_same_doubt_decide_nothing():
     one, two, three = (Robots(count).look({'cup': 0.65}).mapped() for count in (1, 2, 3))
-    assert one + 0.1 < two < three and three > 0.8
+    assert one < two < three < 0.7
 
 
 @pytest.mark.slow

@@ -260,10 +260,10 @@ def test_objects_that_one_robot_maps_again_are_uncertain_until_another_robot_see
     copy, new, far = (ROOM[0][0], (7.0, 1.0)), ('dog', (7.0, 3.0)), (ROOM[0][0], (20.0, 0.0))
     pair = Pair()
     pair.see([ROOM, [*ROOM, copy, new, far]], 50)
-    assert certainty() == [[0.5, 0.9, 0.9, *[1.0] * len(ROOM)]] * 2
+    assert certainty() == [[0.5, *[0.9] * (len(ROOM) + 2)]] * 2
     assert [len(robot.map.objects().duplicates) for robot in pair.robots] == [1, 1]
     pair.see([[*ROOM, copy], ROOM], 50)
-    assert certainty() == [[0.9, 0.9, *[1.0] * (len(ROOM) + 1)]] * 2
+    assert certainty() == [[0.9] * (len(ROOM) + 3)] * 2
     assert not any(robot.map.objects().duplicates for robot in pair.robots)
 
 
