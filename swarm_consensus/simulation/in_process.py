@@ -15,6 +15,7 @@ from random import Random
 from typing import Any, Protocol
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
+from swarm_consensus.core.decisions.revisions import revision_choice
 from swarm_consensus.core.runtime.wire import MESSAGE_KINDS
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import Input, Output, StatusReport
@@ -276,6 +277,6 @@ class Decisions:
         decision = output.decision
         self.first.setdefault(decision.subject, (now_ns, output))
         self.told.setdefault(decision.subject, {})[robot] = output
-        choice = self._choices.setdefault((decision.subject, decision.revision), decision.choice)
-        if choice != decision.choice:
+        choice = revision_choice(decision)
+        if self._choices.setdefault((decision.subject, decision.revision), choice) != choice:
             self.contradictions.add(decision.subject)

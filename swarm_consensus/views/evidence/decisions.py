@@ -124,6 +124,10 @@ def with_evidence(line: DecisionLine, found: FoundEvidence) -> Explanation:
         if line.level == 'agreed' and line.proposer:
             note = f'The value was proposed, and proposals leave no record. {note}'
         return _base(line, sentence, EvidenceQuality.UNAVAILABLE, note)
+    present_choice = line.choice
+    if line.numbers:
+        # The record explains the revision, not what newer measurements have made of it.
+        line = replace(line, choice=record.choice, status=record.status.name)
     # A ballot of the level agreed may hold a belief that did not count.
     votes = [each for each in record.votes if each.robot in line.voters or not line.voters]
     quantities = () if record.policy is None else record.policy.numbers
@@ -143,6 +147,8 @@ def with_evidence(line: DecisionLine, found: FoundEvidence) -> Explanation:
     note = ' '.join(doubts) or (
         f'These are the {_evidence_word(line)} that counted, recorded by {record.robot}.'
     )
+    if present_choice != line.choice:
+        note += f' Programs got {present_choice}, which also allows for changes since.'
     base = _base(line, sentence, quality, note)
     absent = names_text(record.missing, record.missing_count, LISTED_MAX)
     return replace(
@@ -191,12 +197,7 @@ def _doubts(
         )
         if line.proposer in problems:
             yield f'Only {line.proposer} has the exact ones, but {problems[line.proposer]}.'
-    if line.numbers and (record.choice, record.revision) != (line.choice, line.revision):
-        yield (
-            f'These are the measurements of revision {record.revision}, which gave '
-            f'{record.choice}. The interval shown also covers newer ones.'
-        )
-    elif record.revision != line.revision:
+    if record.revision != line.revision:
         yield (
             f'These are the beliefs of revision {record.revision}, which was '
             f'{format_confidence_percent(record.confidence)} sure. A fused answer is recorded '

@@ -177,7 +177,7 @@ def test_quaternion_gives_a_heading_with_the_variance_of_its_message(site):
     with publishing(site.probe, {'/robot_3/imu': imu}):
         answer = json.loads(run_command('swarm decide heading --json --robot robot_1'))
     yaw = answer['numbers']['yaw']
-    assert (yaw['value'], yaw['margin']) == pytest.approx((3.0, NOISE_ROOM * 0.196), abs=0.002)
+    assert (yaw['value'], yaw['margin']) == pytest.approx((3.0, NOISE_ROOM * 0.197), abs=0.002)
 
 
 @pytest.mark.parametrize('level', LEVELS)
