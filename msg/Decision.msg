@@ -19,7 +19,8 @@ string subject
 uint32 revision             # 1 for the first decision on the subject, then increasing; 0: none
 string choice               # the winning label, the proposed text, or numbers such as 'x=1.20 +- 0.03'
                             # with a plus-minus sign; Estimate has them as floats
-uint8[] value               # payload of a proposed value; empty for beliefs
+uint8[] value               # payload of a proposed value; empty for labels; for numbers that follow
+                            # the measurements, the `choice` of the revision, in UTF-8
 float32 confidence          # probability of the choice after fusion, 0..1; 1 for proposed values;
                             # for numbers 0.95, the probability that an interval holds the true value
 uint8 level

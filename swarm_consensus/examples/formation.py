@@ -32,7 +32,7 @@ RADIUS_M = 2.0
 DEVIATION_M = 0.05  # of the sensor's noise
 GAIN_PER_S = 2.0
 SPEED_MAX_MPS = 1.0
-# A dead consensus_node cannot report an expiry, so each read is valid only for this long.
+# Each read is valid for this long, so the robot stops soon after its consensus_node dies.
 READ_VALID_S = 0.5
 
 
