@@ -198,7 +198,8 @@ def _is_repeat_of(answer: PresentAnswer, held: HeldAnswer) -> bool:
     ):
         return False
     # The revisions of a fused subject restart with its robot, and those of an instance with `keep`.
-    return theirs.level is Level.COMMITTED or not answer.is_new
+    # A return has no latency.
+    return theirs.level is Level.COMMITTED or not (answer.is_new and theirs.latency_s)
 
 
 def _lags_behind(answer: PresentAnswer, offered: HeldAnswer, held: HeldAnswer) -> bool:

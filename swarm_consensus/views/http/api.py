@@ -34,6 +34,7 @@ from swarm_consensus.views.http.polling import EventPolls
 from swarm_consensus.views.http.problems import ProblemCode, ProblemError
 from swarm_consensus.views.http.public_address import public_address
 from swarm_consensus.views.http.resources import (
+    answers,
     decisions,
     events,
     fleet,
@@ -47,10 +48,11 @@ from swarm_consensus.views.live.access import RoleToken
 
 OPERATIONS = tuple(
     each
-    for module in (work, events, history, robots, fleet, locations, decisions)
+    for module in (work, events, history, robots, fleet, locations, decisions, answers)
     for each in vars(module).values()
     if isinstance(each, ApiOperation)
 )
+_STREAMS = (events.stream_events, answers.stream_answers)
 DOCUMENT_PATH = f'{PREFIX}/openapi.json'
 
 
@@ -113,7 +115,7 @@ class HttpApi:
         try:
             return await self._serve_within_limits(operation, request)
         except ProblemError as error:
-            if operation is events.stream_events and events.must_retry_in_stream(request, error):
+            if operation in _STREAMS and events.must_retry_in_stream(request, error):
                 return events.retry_response(error)
             raise
 
@@ -123,7 +125,7 @@ class HttpApi:
         token = self._access.token_in(request.headers.get('Authorization', ''))
         limits = self._limits[token, token is not None and operation is fleet.stop_robots]
         limits.count_request()
-        stays_open = operation is events.stream_events or _waits(request)
+        stays_open = operation in _STREAMS or _waits(request)
         with limits.streams if stays_open else limits.requests:
             rights = await self._rights(token, operation, request)
             arguments = await operation.arguments(request)

@@ -16,6 +16,7 @@ import msgspec
 from swarm_consensus.views.http.call import KEY_HEADER
 from swarm_consensus.views.http.operation import JSON_TYPE, ApiOperation
 from swarm_consensus.views.http.problems import PROBLEM_TYPE, ProblemCode, ProblemDocument
+from swarm_consensus.views.http.resources.answers import stream_answers
 from swarm_consensus.views.http.resources.events import (
     LAST_EVENT_HEADER,
     STREAM_TYPE,
@@ -127,7 +128,7 @@ def _parameters(operation: ApiOperation, schemas: _Schemas) -> Iterator[dict[str
 
 
 def _successes(operation: ApiOperation, schemas: _Schemas) -> dict[str, Any]:
-    if operation is stream_events:
+    if operation in (stream_events, stream_answers):
         return {'200': {'description': 'The events.', 'content': schemas.content(STREAM_TYPE, Any)}}
     if operation is export_history:
         return {'200': {'description': 'The rows.', 'content': schemas.content(CSV_TYPE, str)}}

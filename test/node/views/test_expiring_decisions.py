@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from itertools import groupby
 import json
 import os
@@ -28,8 +28,11 @@ from swarm_testing.swarm_probe import SwarmProbe
 from swarm_testing.swarm_processes import shared_processes
 
 from swarm_consensus.client import AsyncioSwarmClient
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.processes.domains import reserve_domain_id
+from swarm_consensus.core.subjects.present_answers import REPEAT_PERIOD_NS
 from swarm_consensus.features.agents.assistant.tools import SwarmTools
+from swarm_consensus.msg import PresentAnswers
 
 LEVELS = ('agreed', 'committed', 'fused')
 ROBOTS = ['r1', 'r2']
@@ -131,6 +134,51 @@ def test_subscribers_and_records_follow_an_expiry_and_a_return(site):
         assert {name: after[name] - before[name] for name in counts} == counts
 
 
+def test_program_waits_while_its_robot_is_frozen_and_follows_again(site):
+    subjects = [f'{level}/frozen' for level in LEVELS]
+    held = {}
+
+    async def follow(client):
+        async for decision in client.decisions():
+            held[decision.subject] = decision.choice
+
+    async def all_end_on(choice):
+        await until(held.copy, lambda now: all(now.get(each) == choice for each in subjects))
+
+    async def scenario():
+        async with AsyncioSwarmClient('r1') as client:
+            await client.propose('mode', 'night', timeout=WAIT_S)
+            watch = asyncio.create_task(follow(client))
+            with cameras(site.probe, subjects):
+                await all_end_on('cat')
+                site.robots['r1'].suspend()
+                try:
+                    await all_end_on('')
+                finally:
+                    site.robots['r1'].resume()
+                await all_end_on('cat')
+            assert held['mode'] == 'night'
+            watch.cancel()
+
+    asyncio.run(scenario())
+
+
+def test_plain_subscriber_gets_repeats_that_say_how_long_they_are_valid(site):
+    messages = []
+    node = site.probe.node
+    subscription = node.create_subscription(PresentAnswers, '/r1/answers', messages.append, 100)
+
+    def repeats():
+        answers = [each for message in list(messages) for each in message.answers]
+        return [x for x in answers if x.decision.subject == 'fused/plain' and not x.is_new]
+
+    with cameras(site.probe, ['fused/plain']):
+        answer = wait_until(lambda: next((x for x in repeats() if x.decision.choice), None))
+    node.destroy_subscription(subscription)
+    assert answer.valid_for == pytest.approx(EXPIRY_S - answer.decision.oldest_age, abs=1e-3)
+    assert PresentAnswers.PERIOD * SECOND == REPEAT_PERIOD_NS
+
+
 @pytest.fixture
 def laptop(site, monkeypatch):
     """A process group that reaches the robots only through a station."""
@@ -144,6 +192,17 @@ def laptop(site, monkeypatch):
         group.end()
         print(group.report())
         assert station.interrupt() == 0
+
+
+@pytest.mark.every_third_run
+def test_http_stream_behind_a_station_follows_an_answer_and_its_expiry(site, laptop):
+    with Api(Served(laptop, None).url) as api:
+        api.wait_until_ready()
+        with closing(api.events(path='answers/committed%2Fstreamed')) as events:
+            answers = (event['data'] for event in events if event['event'] == 'answer')
+            with cameras(site.probe, ['committed/streamed']):
+                assert next(answers)['choice'] == 'cat'
+            assert next(answers)['expired']
 
 
 @pytest.mark.every_third_run

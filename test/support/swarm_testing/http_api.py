@@ -36,10 +36,10 @@ class Api(httpx.Client):
     def change(self, path, **body):
         return ok(self.post(path, json=body))
 
-    def events(self, last_id=''):
+    def events(self, last_id='', path='events'):
         """Yield the fields `event`, `data` and `id` of each server-sent event."""
         deadline_s = time.monotonic() + WAIT_S
-        with self.stream('GET', 'events', headers={'Last-Event-ID': last_id}) as response:
+        with self.stream('GET', path, headers={'Last-Event-ID': last_id}) as response:
             fields = {}
             for line in response.raise_for_status().iter_lines():
                 assert time.monotonic() < deadline_s, 'the expected event has not come'

@@ -127,6 +127,14 @@ async def propose(call: ApiCall, subject: LongName, body: ProposalInput) -> Deci
     return await _document(call, robot.robot, decision, stale=KEY_HEADER in call.request.headers)
 
 
+def estimates_of(decision: Decision) -> dict[str, EstimateDocument]:
+    """Return the numbers of a decision, by name."""
+    return {
+        name: EstimateDocument(number.value, number.margin, number.low, number.high)
+        for name, number in decision.numbers.items()
+    }
+
+
 async def _document(call: ApiCall, robot: str, decision: Decision, stale: bool) -> DecisionDocument:
     answered_s = time.monotonic()
     line = line_of(decision, decision.stamp_ns, {robot})
@@ -156,10 +164,7 @@ async def _document(call: ApiCall, robot: str, decision: Decision, stale: bool) 
         status=line.status,
         reason=line.reason,
         confidence=line.confidence,
-        numbers={
-            name: EstimateDocument(number.value, number.margin, number.low, number.high)
-            for name, number in decision.numbers.items()
-        },
+        numbers=estimates_of(decision),
         index=line.index,
         proposer=line.proposer,
         voters=line.voters,

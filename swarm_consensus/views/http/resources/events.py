@@ -64,8 +64,7 @@ async def stream_events(
     after = parsed(LAST_EVENT_HEADER, call.request.headers.get(LAST_EVENT_HEADER) or after, EventId)
     deadline_s = time.monotonic() + (duration or math.inf)
     page = await call.swarm.page(EventPage, after=after, count_max=PAGE_ITEMS_MAX)
-    # The second header keeps nginx from buffering the stream.
-    response = web.StreamResponse(headers={'Content-Type': STREAM_TYPE, 'X-Accel-Buffering': 'no'})
+    response = stream_response()
     stream = _Stream(response)
     try:
         await response.prepare(call.request)
@@ -88,6 +87,12 @@ async def stream_events(
     return response
 
 
+def stream_response() -> web.StreamResponse:
+    """Return a response for server-sent events."""
+    # The second header keeps nginx from buffering the stream.
+    return web.StreamResponse(headers={'Content-Type': STREAM_TYPE, 'X-Accel-Buffering': 'no'})
+
+
 def must_retry_in_stream(request: web.Request, error: ProblemError) -> bool:
     """Return whether an error is temporary, and the caller would give up on its status."""
     # An EventSource reconnects after the end of a stream, but after no status other than 200.
@@ -96,7 +101,7 @@ def must_retry_in_stream(request: web.Request, error: ProblemError) -> bool:
 
 def retry_response(error: ProblemError) -> web.Response:
     """Return a stream that reports an error, and ends so that the caller reconnects."""
-    body = f'retry: {RETRY_MS}\n'.encode() + _message('stale', error.document())
+    body = f'retry: {RETRY_MS}\n'.encode() + event_message('stale', error.document())
     return web.Response(body=body, content_type=STREAM_TYPE)
 
 
@@ -120,14 +125,14 @@ class _Stream:
         return self._state == 'stale'
 
     async def send_page(self, page: EventPage) -> None:
-        messages = [_message(each.kind, each, each.id) for each in page.items]
+        messages = [event_message(each.kind, each, each.id) for each in page.items]
         if not page.more and self._state != 'current':
-            messages.append(_message('current', {'kind': 'current'}, page.last_event_id))
+            messages.append(event_message('current', {'kind': 'current'}, page.last_event_id))
         self._state = 'behind' if page.more else 'current'
         await self._write(b''.join(messages))
 
     async def send_problem(self, error: ProblemError) -> None:
-        await self._write(b'' if self.is_stale else _message('stale', error.document()))
+        await self._write(b'' if self.is_stale else event_message('stale', error.document()))
         self._state = 'stale'
 
     async def _write(self, content: bytes) -> None:
@@ -137,6 +142,7 @@ class _Stream:
             self._written_s = time.monotonic()
 
 
-def _message(kind: str, data: object, event_id: str = '') -> bytes:
+def event_message(kind: str, data: object, event_id: str = '') -> bytes:
+    """Return one server-sent event."""
     id_line = f'id: {event_id}\n' if event_id else ''
     return f'{id_line}event: {kind}\ndata: '.encode() + msgspec.json.encode(data) + b'\n\n'
