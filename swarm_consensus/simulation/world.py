@@ -15,8 +15,8 @@ import heapq
 from random import Random
 from typing import TYPE_CHECKING, Any
 
+from swarm_consensus.core.loop.freshness.waited_inputs import input_after_wait
 from swarm_consensus.core.loop.robot import RobotRuntime
-from swarm_consensus.core.loop.waited_inputs import input_after_wait
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import FrameArrived, Input, Output, RestartRequired

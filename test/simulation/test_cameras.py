@@ -20,7 +20,7 @@ from swarm_consensus.core.decisions.fusion import RULES, fuse
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.rule_names import ANY
 from swarm_consensus.core.decisions.types import Decision
-from swarm_consensus.core.loop.answer_repeater import AnswerRepeater
+from swarm_consensus.core.loop.freshness.answer_repeater import AnswerRepeater
 from swarm_consensus.core.subjects.belief_timing import BeliefTiming
 from swarm_consensus.core.subjects.coordinator import DecisionCoordinator
 from swarm_consensus.core.subjects.held_answers import HeldAnswers

@@ -14,7 +14,6 @@ from swarm_consensus.core.fusion.evidence_exchange import EvidenceExchange
 from swarm_consensus.core.leadership.failure_detector import LeaderFailureDetector
 from swarm_consensus.core.leadership.placement import LeaderPlacement
 from swarm_consensus.core.loop.announcer import Announcer
-from swarm_consensus.core.loop.answer_repeater import AnswerRepeater
 from swarm_consensus.core.loop.core_builder import BootOptions, CoreBuilder
 from swarm_consensus.core.loop.departures import Departures
 from swarm_consensus.core.loop.differing_logs import DifferingLogs
@@ -22,6 +21,7 @@ from swarm_consensus.core.loop.disk_wait import WatchedStorage
 from swarm_consensus.core.loop.feature_loader import FeatureSet, request_types
 from swarm_consensus.core.loop.forgetting import Forgetting
 from swarm_consensus.core.loop.frame_receiver import FrameReceiver
+from swarm_consensus.core.loop.freshness.answer_repeater import AnswerRepeater
 from swarm_consensus.core.loop.leadership_transfers import LeadershipTransfers
 from swarm_consensus.core.loop.log_applier import LogApplier
 from swarm_consensus.core.loop.log_results import LogResults

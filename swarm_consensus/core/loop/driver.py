@@ -4,7 +4,7 @@ Runs a robot's runtime in its own thread, on a real clock.
 Middleware callbacks only enqueue inputs and return, so a slow disk sync never blocks the executor.
 Frames do not pass through other threads: the runtime thread waits for them directly. It sleeps
 until an input or frame arrives or a protocol timer is due. A standby thread takes over only during
-slow writes (disk_wait.py). Evidence grows older while it waits in any queue (waited_inputs.py).
+slow writes (disk_wait.py). Evidence grows older while it waits in any queue (freshness/).
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from typing import Protocol
 
 from swarm_consensus.core.base.backlog import Backlog
 from swarm_consensus.core.loop.disk_wait import WatchedStorage
-from swarm_consensus.core.loop.waited_inputs import input_after_wait
+from swarm_consensus.core.loop.freshness.waited_inputs import input_after_wait
 from swarm_consensus.core.processes.progress import PROGRESS
 from swarm_consensus.core.runtime.ports import Clock, Inbox
 from swarm_consensus.core.runtime_types.events import Input, Notice, Output

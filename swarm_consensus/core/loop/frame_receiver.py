@@ -15,9 +15,9 @@ from swarm_consensus.core.comparison.exchange import ProfileExchange
 from swarm_consensus.core.comparison.releases import OtherReleases
 from swarm_consensus.core.fusion.protocol.messages import Items
 from swarm_consensus.core.loop.feature_loader import FeatureSet
+from swarm_consensus.core.loop.freshness.waited_inputs import message_after_wait
 from swarm_consensus.core.loop.message_dispatcher import MessageDispatcher
 from swarm_consensus.core.loop.roaming import Roaming
-from swarm_consensus.core.loop.waited_inputs import message_after_wait
 from swarm_consensus.core.membership.admission import Admission
 from swarm_consensus.core.membership.name_claim import NameInUse, Presence
 from swarm_consensus.core.membership.past import BootHistory, history_report

@@ -23,7 +23,7 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.core.loop.builder import build_robot
 from swarm_consensus.core.loop.core_builder import BootOptions
-from swarm_consensus.core.loop.late_outputs import WITH_AGE, add_lateness
+from swarm_consensus.core.loop.freshness.late_outputs import WITH_AGE, add_lateness
 from swarm_consensus.core.runtime.features import Feature
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import (

@@ -15,6 +15,7 @@ from rclpy.event_handler import PublisherEventCallbacks, QoSPublisherMatchedInfo
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.policy import Policies
+from swarm_consensus.core.loop.driver import Driver
 from swarm_consensus.core.node.belief_topics import INPUTS_WAITING_MAX
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.answer_messages import ANSWERS_DEPTH, answers_to_message
@@ -52,6 +53,11 @@ class AnswerTopic(NodePart):
             event_callbacks=PublisherEventCallbacks(matched=self._on_matched),
         )
 
+    def begin(self, driver: Driver) -> None:
+        """Serve the subscribers that are already there, such as those from before a restart."""
+        super().begin(driver)
+        self._on_subscribers_changed(self._publisher.get_subscription_count())
+
     def deliver(self, output: AnswersRepeated) -> None:
         """Publish answers, if anybody still listens."""
         if self._has_subscriber:
@@ -61,8 +67,12 @@ class AnswerTopic(NodePart):
             self._publisher.publish(message)
 
     def _on_matched(self, info: QoSPublisherMatchedInfo) -> None:
-        self._has_subscriber = info.current_count > 0
-        if self._has_subscriber and info.total_count_change > 0:
+        # The changes in `info` leave out a subscriber that was there before the publisher.
+        self._on_subscribers_changed(info.current_count)
+
+    def _on_subscribers_changed(self, count: int) -> None:
+        self._has_subscriber = count > 0
+        if self._has_subscriber:
             self._has_new_subscriber = True
             self._timer.reset()
             self._request_repeat()

@@ -1,7 +1,7 @@
 """
 The values by which a robot tells its programs that an answer is still valid.
 
-core/loop/answer_repeater.py makes them, the topic `answers` carries them, and held_answers.py
+core/loop/freshness/ makes them, the topic `answers` carries them, and held_answers.py
 applies them.
 """
 

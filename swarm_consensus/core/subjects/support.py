@@ -27,7 +27,7 @@ from swarm_consensus.core.decisions.contest import CONFIDENCE_TOLERANCE
 from swarm_consensus.core.decisions.drift import Drift
 from swarm_consensus.core.decisions.policy import Policies, Policy
 from swarm_consensus.core.decisions.timers import SubjectTimers
-from swarm_consensus.core.decisions.types import Decision, Status, is_proposed, no_answer
+from swarm_consensus.core.decisions.types import Decision, Status, is_proposed, withdrawn
 from swarm_consensus.core.subjects.belief_health import seconds
 from swarm_consensus.core.subjects.live_estimates import LiveEstimates
 from swarm_consensus.core.subjects.objections import Objection, Objections
@@ -143,10 +143,10 @@ class DecisionSupport:
         objection = self._objection_to(decision)
         if objection is not None and objection.due_ns <= now_ns:
             reason = f"'{decision.choice}' is withdrawn: {objection.reason}"
-            return _withdrawn(decision, reason, age_s)
+            return withdrawn(decision, reason, age_s)
         lifetime_ns = self._lifetime_ns(decision)
         if lifetime_ns and (support is None or now_ns - support.born_ns > lifetime_ns):
-            return _withdrawn(decision, self._expiry_reason(decision, support, now_ns), age_s)
+            return withdrawn(decision, self._expiry_reason(decision, support, now_ns), age_s)
         policy = self._policies.find(decision.subject)
         if support is not None and decision.status is Status.LOW_CONFIDENCE:
             decision = replace(decision, reason=self._guess_reason(decision, support))
@@ -176,7 +176,7 @@ class DecisionSupport:
         if policy.decide_at_deadline:
             return answer
         reason = f"'{decision.choice}' is withdrawn: {answer.reason}"
-        return _withdrawn(decision, reason, decision.oldest_age_s)
+        return withdrawn(decision, reason, decision.oldest_age_s)
 
     def _support_of(self, decision: Decision) -> Support | None:
         needs_firm = decision.status is Status.DECIDED
@@ -274,7 +274,7 @@ class DecisionSupport:
         if (watched := self._watched.get(subject)) is not None:
             age_s = self.with_age_or_expired(watched.decision, now_ns).oldest_age_s
             reason = f"'{watched.decision.choice}' was forgotten (keep)"
-            self._forgotten.append(_withdrawn(watched.decision, reason, age_s))
+            self._forgotten.append(withdrawn(watched.decision, reason, age_s))
         self._supports.pop(subject, None)
         self._estimates.forget(subject)
         self.objections.remove(subject)
@@ -336,15 +336,3 @@ class DecisionSupport:
     def _unwatch_expiry(self, subject: str) -> None:
         self._watched.pop(subject, None)
         self._timers.cancel(subject)
-
-
-def _withdrawn(decision: Decision, reason: str, age_s: float) -> Decision:
-    """Return the answer without a choice that takes the place of an expired decision."""
-    return replace(
-        no_answer(decision.subject, decision.level, Status.UNDECIDED, reason),
-        revision=decision.revision,
-        index=decision.index,
-        term=decision.term,
-        proposer=decision.proposer,
-        oldest_age_s=age_s,
-    )

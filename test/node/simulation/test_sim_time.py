@@ -12,6 +12,8 @@ from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.sim_world import WorldTime, start_world
 from swarm_testing.swarm_probe import DECIDED, NO_QUORUM, SwarmProbe
 
+from swarm_consensus.msg import PresentAnswers
+
 pytestmark = pytest.mark.skipif(find_spec('mujoco') is None, reason='needs the extra `sim`')
 
 FACTOR = 3.0
@@ -75,6 +77,10 @@ def test_robots_follow_sim_time_and_hold_no_election_while_it_is_paused(
         # Requests that need no timer still work while time is paused.
         answer = probe.read_result(probe.read(left[0], 'map', linearizable=False))
         assert [decision.choice for decision in answer.decisions] == ['m1']
+        # A living robot goes on repeating its answers, so its programs keep them.
+        repeats = []
+        probe.node.create_subscription(PresentAnswers, f'/{left[0]}/answers', repeats.append, 10)
+        probe.wait_for(lambda: sum(bool(each.answers) for each in repeats) >= 4)
         world_time.go_on()
         probe.wait_for(lambda: probe.leader(left) in left)
         assert all(probe.statuses[robot].term > term for robot in left)

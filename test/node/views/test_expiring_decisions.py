@@ -134,7 +134,7 @@ def test_subscribers_and_records_follow_an_expiry_and_a_return(site):
         assert {name: after[name] - before[name] for name in counts} == counts
 
 
-def test_program_waits_while_its_robot_is_frozen_and_follows_again(site):
+def test_program_waits_while_its_robot_is_frozen_or_dead_and_follows_again(site):
     subjects = [f'{level}/frozen' for level in LEVELS]
     held = {}
 
@@ -157,6 +157,10 @@ def test_program_waits_while_its_robot_is_frozen_and_follows_again(site):
                 finally:
                     site.robots['r1'].resume()
                 await all_end_on('cat')
+                site.robots.kill(['r1'])
+                await all_end_on('')
+                await asyncio.to_thread(site.robots.start, 'r1')
+                await all_end_on('cat')
             assert held['mode'] == 'night'
             watch.cancel()
 
@@ -173,7 +177,9 @@ def test_plain_subscriber_gets_repeats_that_say_how_long_they_are_valid(site):
         return [x for x in answers if x.decision.subject == 'fused/plain' and not x.is_new]
 
     with cameras(site.probe, ['fused/plain']):
-        answer = wait_until(lambda: next((x for x in repeats() if x.decision.choice), None))
+        answer = site.probe.wait_for(
+            lambda: next((x for x in repeats() if x.decision.choice), None)
+        )
     node.destroy_subscription(subscription)
     assert answer.valid_for == pytest.approx(EXPIRY_S - answer.decision.oldest_age, abs=1e-3)
     assert PresentAnswers.PERIOD * SECOND == REPEAT_PERIOD_NS

@@ -6,7 +6,7 @@ import pytest
 from swarm_testing.watched_door import Site, door
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.loop import answer_repeater
+from swarm_consensus.core.loop.freshness import answer_repeater
 from swarm_consensus.core.subjects.held_answers import HeldAnswers
 from swarm_consensus.core.subjects.present_answers import (
     REPEAT_PERIOD_NS,

@@ -17,7 +17,7 @@ from swarm_consensus.core.base.backlog import Backlog
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decisions.policy import Policies
 from swarm_consensus.core.loop.driver import Driver
-from swarm_consensus.core.loop.late_outputs import add_lateness
+from swarm_consensus.core.loop.freshness.late_outputs import add_lateness
 from swarm_consensus.core.runtime_types.events import FrameArrived
 from swarm_consensus.core.subjects.messages import BeliefSeen, DecideResponse, DecisionMade
 

@@ -1,0 +1,1 @@
+"""The age of evidence in the queues of the loop, and the validity of its answers."""
