@@ -24,7 +24,6 @@ from swarm_consensus.core.decisions.rule_names import ANY
 from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.core.fusion.gathering import GATHER_ROBOTS_MIN
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.runtime_types.profile import Profile
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.core.transport.hashes import labels_hash, numbers_hash
 from swarm_consensus.features.agreed.settings import AgreedSettings
@@ -198,10 +197,6 @@ class CameraPlan:
             # A robot that boots alone would otherwise stay passive for most of a scene.
             name_probe_ns=0,
         )
-        if self.tuned:
-            # A tuning takes the keys that its request omits from the file.
-            keys = Profile(settings={f'subjects.{self.policy.name}.fusion': self.policy.fusion})
-            common = replace(common, profile=keys)
         if self.policy.level is Level.AGREED:
             common = common.having(AgreedSettings(faults=(len(robots) - 1) // 2))
         return [replace(common, robot=robot) for robot in robots]
