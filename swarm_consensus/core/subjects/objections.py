@@ -31,7 +31,7 @@ CLEAR_ODDS_RATIO = 2.0
 OBJECTIONS_MAX = 20_000
 
 
-class Stance(Enum):
+class TableStance(Enum):
     """The relation of a table to a DECIDED answer."""
 
     SUPPORTS = auto()
@@ -50,7 +50,7 @@ class Assessment:
     :param confidence: the probability of the answer; 0 if it is not in front.
     """
 
-    stance: Stance
+    stance: TableStance
     confidence: float
     reason: str = ''
 
@@ -76,7 +76,7 @@ class _Tracked:
 
     objection: Objection
     raised_ns: int
-    stance: Stance = Stance.DISPUTED
+    stance: TableStance = TableStance.DISPUTED
     lowest_confidence: float = 1.0
     contrary_ns: int | None = None
     supported_ns: int | None = None
@@ -88,7 +88,7 @@ def assess(
     """Return how the table relates to an answer; None if it is too small to tell."""
     fused = subjects.quorum_fusion(subject, now_ns)
     if fused is not None and _meets_policy(fused, choice, policy):
-        return Assessment(Stance.SUPPORTS, fused.confidence)
+        return Assessment(TableStance.SUPPORTS, fused.confidence)
     favourites = subjects.favourite_labels(subject, now_ns)
     dissenters = sum(label != choice for label in favourites.values())
     # Robots that look at other places do not contradict a sighting.
@@ -100,14 +100,16 @@ def assess(
         if dissenters <= policy.liars or (partial and _meets_policy(partial, choice, policy)):
             return None
         reason = objection_reason(choice, partial, favourites, policy)
-        return Assessment(Stance.DISPUTED, 0.0, reason)
+        return Assessment(TableStance.DISPUTED, 0.0, reason)
     reason = objection_reason(choice, fused, favourites, policy)
     if fused.disagreement or not policy.is_same_answer(choice, fused.choice(policy)):
-        return Assessment(Stance.DISPUTED, 0.0, reason)
+        return Assessment(TableStance.DISPUTED, 0.0, reason)
     if dissenters:
-        return Assessment(Stance.DISPUTED, fused.confidence, reason)
+        return Assessment(TableStance.DISPUTED, fused.confidence, reason)
     is_weak = _is_clearly_above(policy.confidence, fused.confidence)
-    return Assessment(Stance.WEAK if is_weak else Stance.MARGINAL, fused.confidence, reason)
+    return Assessment(
+        TableStance.WEAK if is_weak else TableStance.MARGINAL, fused.confidence, reason
+    )
 
 
 def _meets_policy(fused: Fused, choice: str, policy: Policy) -> bool:
@@ -138,7 +140,7 @@ class Objections:
 
     def is_disputed(self, subject: str) -> bool:
         """Return whether the objection on a subject comes from a robot that disagrees."""
-        return self._tracked[subject].stance is Stance.DISPUTED
+        return self._tracked[subject].stance is TableStance.DISPUTED
 
     def update(
         self, subject: str, choice: str, table: Assessment, deadline_ns: int, now_ns: int
@@ -148,7 +150,7 @@ class Objections:
             self.remove(subject)
         tracked = self._tracked.get(subject)
         patience_ns = MARGINAL_DEADLINES * deadline_ns
-        if table.stance is Stance.SUPPORTS:
+        if table.stance is TableStance.SUPPORTS:
             if tracked is not None:
                 self._on_support(subject, tracked, table.confidence, patience_ns, now_ns)
             return
@@ -158,7 +160,7 @@ class Objections:
         tracked.supported_ns = None
         tracked.lowest_confidence = min(tracked.lowest_confidence, table.confidence)
         due_ns = tracked.raised_ns + patience_ns
-        if table.stance is Stance.MARGINAL:
+        if table.stance is TableStance.MARGINAL:
             tracked.contrary_ns = None
         else:
             tracked.contrary_ns = now_ns if tracked.contrary_ns is None else tracked.contrary_ns

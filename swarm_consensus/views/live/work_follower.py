@@ -93,7 +93,8 @@ class _Feed(Generic[Line]):
 
     async def _refresh(self, client: SwarmClient, robot: str, applied_index: int) -> None:
         resyncs = self._resyncs
-        lines, problem = None, ''
+        lines = None
+        problem = ''
         self._copy.begin_read()
         try:
             lines = await self._read(client)

@@ -13,7 +13,8 @@ from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.features.objects.map.pages import MapPage, is_wide
 
 # Page body kinds: 32-bit coordinates and wider coordinates.
-PAGE_KIND, WIDE_PAGE_KIND = 1, 2
+PAGE_KIND = 1
+WIDE_PAGE_KIND = 2
 _NARROW: Codec[MapPage] = Codec({PAGE_KIND: MapPage})
 _WIDE: Codec[MapPage] = Codec({WIDE_PAGE_KIND: MapPage})
 
