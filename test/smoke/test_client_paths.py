@@ -33,8 +33,8 @@ VARYING = {
 }
 # The client sends the name of a requester beside a change, and awaits no response.
 AWAITED = set(channel_endpoints()) - {'name_requester'}
-# The numbers of boots and of leases.
-LONG_NUMBER = re.compile(r'\d{10,}')
+# The numbers of boots, of leases, and of the clients that own stops.
+LONG_NUMBER = re.compile(r'\d{10,}|(?<=/client-)[0-9a-f]+')
 
 
 @dataclass(frozen=True)
