@@ -19,7 +19,7 @@ from typing import NamedTuple
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.estimates import MAGNITUDE_MAX, Quantity, measured_pairs
-from swarm_consensus.core.decisions.number_fusion import Sample, fused_value, samples_of
+from swarm_consensus.core.decisions.number_fusion import NumberSample, fused_value, samples_of
 from swarm_consensus.core.decisions.policy import Policy
 
 CHANGES_MAX = 3
@@ -74,8 +74,8 @@ def drift_of(policy: Policy, tracks: Sequence[Track], now_ns: int) -> tuple[Drif
         ages_ns = []
         for track, samples in zip(tracks, newest, strict=True):
             deviation = samples[index].deviation
-            velocities.append(Sample(_velocity(track.rows, index, quantity), deviation))
-            ages_ns.append(Sample(now_ns - track.rows[-1].born_ns, deviation))
+            velocities.append(NumberSample(_velocity(track.rows, index, quantity), deviation))
+            ages_ns.append(NumberSample(now_ns - track.rows[-1].born_ns, deviation))
         speed_per_s = min(abs(fused_value(velocities, policy)), MAGNITUDE_MAX)
         drifts.append(Drift(speed_per_s, now_ns - round(fused_value(ages_ns, policy))))
     return tuple(drifts)

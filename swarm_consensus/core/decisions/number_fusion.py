@@ -48,7 +48,7 @@ class WeightedRow(NamedTuple):
     weight: float
 
 
-class Sample(NamedTuple):
+class NumberSample(NamedTuple):
     """One robot's measurement of one quantity."""
 
     value: float
@@ -75,19 +75,19 @@ def fuse_numbers(policy: Policy, evidence: Mapping[str, WeightedRow], liars: int
     return BestLabel(0, COVERAGE, reason, numbers=choice)
 
 
-def fused_value(samples: Sequence[Sample], policy: Policy) -> float:
+def fused_value(samples: Sequence[NumberSample], policy: Policy) -> float:
     """Return the value that a subject's rule gives for samples on a line."""
     return _estimate(samples, policy, liars=0)[0]
 
 
-def samples_of(row: Sequence[float], weight: float) -> list[Sample]:
+def samples_of(row: Sequence[float], weight: float) -> list[NumberSample]:
     """Return each quantity of valid evidence; the weight divides its variance."""
     # The limit keeps the variances finite, whatever weight a peer sends.
     root = math.sqrt(max(weight, 1e-30))
-    return [Sample(number, deviation / root) for number, deviation in measured_pairs(row)]
+    return [NumberSample(number, deviation / root) for number, deviation in measured_pairs(row)]
 
 
-def _estimate(samples: Sequence[Sample], policy: Policy, liars: int) -> tuple[float, float]:
+def _estimate(samples: Sequence[NumberSample], policy: Policy, liars: int) -> tuple[float, float]:
     if policy.fusion == 'median':
         return _median(samples, policy.correlation, liars)
     if policy.fusion == 'linear':
@@ -95,7 +95,7 @@ def _estimate(samples: Sequence[Sample], policy: Policy, liars: int) -> tuple[fl
     return _product(samples, policy.correlation)
 
 
-def _product(samples: Sequence[Sample], correlation: float) -> tuple[float, float]:
+def _product(samples: Sequence[NumberSample], correlation: float) -> tuple[float, float]:
     precisions = [1.0 / _square(sample.deviation) for sample in samples]
     pairs = list(zip(precisions, samples, strict=True))
     total = math.fsum(precisions)
@@ -108,13 +108,13 @@ def _product(samples: Sequence[Sample], correlation: float) -> tuple[float, floa
     return mean, _QUANTILE * math.sqrt(variance)
 
 
-def _mixture(samples: Sequence[Sample]) -> tuple[float, float]:
+def _mixture(samples: Sequence[NumberSample]) -> tuple[float, float]:
     mean = math.fsum([sample.value for sample in samples]) / len(samples)
     squares = [_square(sample.deviation) + _square(sample.value - mean) for sample in samples]
     return mean, _QUANTILE * math.sqrt(math.fsum(squares) / len(samples))
 
 
-def _median(samples: Sequence[Sample], correlation: float, liars: int) -> tuple[float, float]:
+def _median(samples: Sequence[NumberSample], correlation: float, liars: int) -> tuple[float, float]:
     count = len(samples)
     middle = median(sorted([sample.value for sample in samples]))
     distances = sorted([abs(sample.value - middle) for sample in samples])
@@ -139,20 +139,24 @@ def _standard_deviation(values: Sequence[float]) -> float:
     return math.sqrt(squares / max(1, len(values) - 1))
 
 
-def _unwrapped(samples: Sequence[Sample]) -> list[Sample]:
+def _unwrapped(samples: Sequence[NumberSample]) -> list[NumberSample]:
     """Return angles on a line, by cutting the circle in the largest gap between them."""
-    ordered = sorted(Sample(math.remainder(angle, math.tau), error) for angle, error in samples)
+    ordered = sorted(
+        NumberSample(math.remainder(angle, math.tau), error) for angle, error in samples
+    )
     gaps = [sample.value - ordered[index - 1].value for index, sample in enumerate(ordered)]
     gaps[0] += math.tau
     first = gaps.index(max(gaps))
-    return ordered[first:] + [Sample(angle + math.tau, error) for angle, error in ordered[:first]]
+    return ordered[first:] + [
+        NumberSample(angle + math.tau, error) for angle, error in ordered[:first]
+    ]
 
 
 def _imprecision(
     policy: Policy,
     estimates: Sequence[NumberEstimate],
     robots: Sequence[str],
-    columns: Sequence[Sequence[Sample]],
+    columns: Sequence[Sequence[NumberSample]],
 ) -> str:
     """Describe the first interval that exceeds its tolerance, and the robots outside it."""
     for quantity, estimate, column in zip(policy.numbers, estimates, columns, strict=True):
