@@ -28,6 +28,7 @@ from swarm_consensus.core.client.decision_watch.forwarded_answer import Forwarde
 from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.core.client.values import Decision, Reading
 from swarm_consensus.core.client.watches import BACKLOG_MAX
+from swarm_consensus.core.decisions import types
 from swarm_consensus.core.decisions.revisions import position
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.core.runtime_types.events import RobotStatus
@@ -104,7 +105,7 @@ class CurrentDecisionSelector:
             if request is not None:
                 request.cancel()
 
-    def is_after_start(self, decision: Decision) -> bool:
+    def is_after_start(self, decision: types.Decision) -> bool:
         """Return whether a decision is known to be newer than the watch."""
         return self._past_index is not None and decision.index > self._past_index
 

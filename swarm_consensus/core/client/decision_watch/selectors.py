@@ -11,6 +11,7 @@ from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
 from swarm_consensus.core.client.decision_watch.changes import DecisionChange, DecisionChanges
 from swarm_consensus.core.client.in_force import Reader
 from swarm_consensus.core.client.values import Decision, Reading
+from swarm_consensus.core.decisions import types
 from swarm_consensus.core.decisions.types import Level, Status
 
 
@@ -21,7 +22,7 @@ class DecisionSelector(Protocol):
     def is_waiting(self) -> bool:
         """Whether `step` must be called again."""
 
-    def is_after_start(self, decision: Decision) -> bool:
+    def is_after_start(self, decision: types.Decision) -> bool:
         """Return whether a decision is known to be newer than the watch."""
 
     def on_failover(self) -> None:
@@ -46,7 +47,7 @@ class PastDecisionSelector:
         self._changes = DecisionChanges()
         self._queued: list[Decision] = []
 
-    def is_after_start(self, decision: Decision) -> bool:
+    def is_after_start(self, decision: types.Decision) -> bool:
         """Return True: the watch begins before all decisions."""
         return True
 
@@ -87,7 +88,7 @@ class NewDecisionSelector(PastDecisionSelector):
         self._started_ns = 0
         self._timed_until = time.monotonic() + DISCOVERY_TIMEOUT_S
 
-    def is_after_start(self, decision: Decision) -> bool:
+    def is_after_start(self, decision: types.Decision) -> bool:
         """Return whether a decision is known to be newer than the watch."""
         return self._past_index is not None and decision.index > self._past_index
 
