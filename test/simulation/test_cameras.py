@@ -30,6 +30,7 @@ from swarm_consensus.core.subjects.support import DecisionSupport, Support
 from swarm_consensus.features.tuning.runtime import TuningFeature
 from swarm_consensus.simulation.cameras.expectation import confidence_range
 from swarm_consensus.simulation.cameras.plan import CameraPlan, draw
+from swarm_consensus.simulation.cameras.programs import ProgramChecker
 from swarm_consensus.simulation.cameras.run import CameraRun, run_seed
 from swarm_consensus.simulation.checks.facts import InvariantBroken
 
@@ -198,9 +199,9 @@ def first_answer_stays_for_ever(patch: pytest.MonkeyPatch) -> None:
 RECORDED: dict[Bug, tuple[int, str]] = {
     slower_robot_is_never_counted: (4229, 'steady answer'),
     steady_scene_flips_the_decision: (2474, 'no writes'),
-    decision_outlives_its_evidence: (2018, 'expiry'),
+    decision_outlives_its_evidence: (17, 'expiry'),
     expiry_is_not_published: (2018, 'topic'),
-    renewal_is_published: (2018, 'no flips'),
+    renewal_is_published: (45, 'no flips'),
     support_is_too_young: (2018, 'age'),
     instance_is_forgotten_early: (552, 'keep'),
     instance_is_never_forgotten: (2018, 'keep'),
@@ -229,6 +230,9 @@ def broken_rule(seed: int, bug: Bug) -> str:
     """Return the rule that a seed breaks with a planted bug, or ''."""
     with pytest.MonkeyPatch.context() as patch:
         bug(patch)
+        if bug in RECORDED:
+            # A program often notices first, which would leave the recorded rule untested.
+            patch.setattr(ProgramChecker, 'check', lambda *_: None)
         try:
             CameraRun(seed, smallest=bug in RECORDED_SMALLEST).run()
         except InvariantBroken as error:
