@@ -37,7 +37,8 @@ UPDATE_NS_MIN = 100 * MILLISECOND
 # lag. The second also allows for a speed that has grown since it was measured.
 NOISE_ROOM = 1.25
 LAG_ROOM = 2.0
-# An interval stays while it includes the lag, and this part of the table's interval.
+# An interval stays while it includes the lag, and this part of the table's interval. It also grows
+# with the table's, unless that alone would cost the status DECIDED.
 NOISE_PART_MIN = 0.7
 # It is too wide if a new one would be this many times narrower.
 WIDTH_RATIO_MAX = 2.0
@@ -197,6 +198,8 @@ def _due_ns(held: _Held, new: _Held, table: Sequence[_Measured], deadline_ns: in
         # Scatter beyond the tolerance may be chance. If it lasts, objections.py ends the answer.
         if held.reason or estimate.margin <= quantity.tolerance:
             room -= NOISE_PART_MIN * estimate.margin
+        if old.margin < estimate.margin and (held.reason or not new.reason):
+            return earliest_ns
         if room < 0.0:
             return earliest_ns
         if drift.speed_per_s:
