@@ -8,8 +8,8 @@ and up to 1,000 labels; some seeds have numbers with broken sensors, or `fusion:
    causes no new decision, log entry or epoch. Beliefs near a tie or near `confidence` are exempt.
 2. An answer is at most 0.01 surer than the beliefs, or 0.02 at level `fused`.
 3. Images as young as `oldest_age`, plus the time in transit, can give the answer.
-4. Numbers are DECIDED exactly within their tolerance, and revised only by that much. The interval
-   of a read includes that of the fusion.
+4. Numbers are DECIDED exactly within their tolerance, and revised only by that much. Given the
+   fusion, a steady interval holds the truth with a probability of at least 90 %.
 5. An answer expires at `expires_after`, or earlier if a belief is against it. Subscribers receive
    what a read returns.
 6. With `revise: never`, a DECIDED answer stays. At level `agreed`, epochs may repeat until then,

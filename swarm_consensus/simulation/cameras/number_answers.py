@@ -2,15 +2,19 @@
 The central observer of a subject of numbers. The rules on ages, expiry and topics are inherited.
 
 At all times, measurements as young as an answer claims must be able to give its values and margins.
-Once a scene is steady, each answer must be within the tolerance of its partition's fusion, and the
-interval of a read must include that of the fusion.
+Once a scene is steady, each answer must be within the tolerance of its partition's fusion, and its
+interval must cover nearly all of the fusion's distribution.
 """
 
 from __future__ import annotations
 
+from statistics import NormalDist
+
 import numpy as np
 
+from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.decisions.estimates import parse_estimates
+from swarm_consensus.core.decisions.revisions import revision_choice
 from swarm_consensus.core.decisions.types import Decision, Status
 from swarm_consensus.simulation.cameras.answers import AnswerChecker
 from swarm_consensus.simulation.cameras.expectation import EvidenceStrength, ExpectedAnswer
@@ -27,6 +31,9 @@ from swarm_consensus.simulation.cameras.number_expectation import (
 )
 from swarm_consensus.simulation.cameras.plan import ModelOutputs
 
+# An interval may stay while noise moves the fusion, so one moment may be below the mean of 95 %.
+COVERAGE_MIN = 0.9
+
 
 class NumberChecker(AnswerChecker):
     """Checker of the answers on one subject of numbers."""
@@ -38,6 +45,7 @@ class NumberChecker(AnswerChecker):
             return False
         held = self._published.get(robot)
         if expected.values and held is not None and not held.expired:
+            held = _as_decided(held)
             # Noise may move the fusion across the tolerance at any time.
             beyond = self._offsets(expected, held) - tolerances_of(self._policy)
             if (np.abs(beyond) < SLACK * np.array(expected.margins)).any():
@@ -46,9 +54,8 @@ class NumberChecker(AnswerChecker):
 
     def published(self, now_ns: int, robot: str, answer: Decision) -> None:
         """Check a message on a robot's topic `decision`."""
-        # A decision that returns after its expiry has no latency, and the margins of a read.
-        if answer.status.answered and answer.latency_s:
-            is_precise = (_margins(answer) <= tolerances_of(self._policy)).all()
+        if answer.status.answered:
+            is_precise = self._is_precise(answer) and self._is_precise(_as_decided(answer))
             if is_precise != (answer.status is Status.DECIDED):
                 self._fail('tolerance', robot, answer, 'its status does not suit its margins')
         super().published(now_ns, robot, answer)
@@ -62,16 +69,14 @@ class NumberChecker(AnswerChecker):
         is_current = 0 <= answer.oldest_age_s * 1e9 < now_ns - self._scene.informed_ns
         if is_current and self.is_steady(now_ns, robot) and isinstance(expected, ExpectedNumbers):
             self._totals['steady intervals'] += 1
-            needed = self._offsets(expected, answer) + np.array(expected.margins) * (1 - SLACK)
-            if (_margins(answer) < needed).any():
-                self._fail('interval', robot, answer, 'it does not include that of the fusion')
+            if not self._covers(expected, answer):
+                self._fail('interval', robot, answer, 'it misses too much of the fusion')
 
     def is_the_fusion(self, robot: str, answer: Decision) -> bool:
-        """Return whether an answer is DECIDED, and its interval contains the fused values."""
+        """Return whether an answer is DECIDED, and its intervals cover the fusion."""
         expected = self._expected[robot]
         assert isinstance(expected, ExpectedNumbers)
-        contains = (self._offsets(expected, answer) <= _margins(answer)).all()
-        return bool(contains) and super().is_the_fusion(robot, answer)
+        return super().is_the_fusion(robot, answer) and self._covers(expected, answer)
 
     def may_be_supported(self, answer: Decision, since_ns: int) -> bool:
         """Return whether a quorum has measurements since a time, and some are near the answer."""
@@ -120,11 +125,15 @@ class NumberChecker(AnswerChecker):
     def _check_succession(self, robot: str, before: Decision, answer: Decision) -> None:
         super()._check_succession(robot, before, answer)
         is_next = answer.revision == before.revision + 1
-        if is_next and not before.expired and answer.status is before.status:
+        if not is_next or before.expired or answer.expired:
+            return
+        old = _as_decided(before)
+        new = _as_decided(answer)
+        if self._is_precise(old) == self._is_precise(new):
             self._totals['moves'] += 1
-            moves = np.abs(self._values(answer) - self._values(before))
+            moves = np.abs(self._values(new) - self._values(old))
             if (moves < tolerances_of(self._policy) * (1 - 1e-9)).all():
-                self._fail('tolerance', robot, answer, f'it has hardly moved from {before.choice}')
+                self._fail('tolerance', robot, new, f'it has hardly moved from {old.choice}')
 
     def _is_same(self, published: Decision | None, answer: Decision | None) -> bool:
         if published is None or answer is None or published.expired or answer.expired:
@@ -145,12 +154,29 @@ class NumberChecker(AnswerChecker):
     def _check_steady_certainty(self, robot: str, answer: Decision, counted: list[str]) -> None:
         """Do nothing: `read` checks the interval, and a change of the voters revises nothing."""
 
+    def _is_precise(self, answer: Decision) -> bool:
+        return bool((_margins(answer) <= tolerances_of(self._policy)).all())
+
+    def _covers(self, expected: ExpectedNumbers, answer: Decision) -> bool:
+        """Return whether each interval is likely enough to hold the truth, given the fusion."""
+        offsets = self._offsets(expected, answer)
+        for offset, margin, fused in zip(offsets, _margins(answer), expected.margins, strict=True):
+            error = NormalDist(offset, fused / QUANTILE)
+            if error.cdf(margin) - error.cdf(-margin) < COVERAGE_MIN:
+                return False
+        return True
+
     def _values(self, answer: Decision) -> Numbers:
         values = [estimate.value for estimate in parse_estimates(answer.choice)]
         return on_line(self._policy, np.array(values))
 
     def _offsets(self, expected: ExpectedNumbers, answer: Decision) -> Numbers:
         return np.asarray(np.abs(self._values(answer) - np.array(expected.values)))
+
+
+def _as_decided(answer: Decision) -> Decision:
+    """Return an answer with the numbers of its revision, which its updates leave unchanged."""
+    return replace(answer, choice=revision_choice(answer))
 
 
 def _margins(answer: Decision) -> Numbers:
