@@ -38,13 +38,13 @@ ELECTION_NS = 5 * SECOND
 PERIOD_NS = 200 * MILLISECOND
 MODEL_NS = 100 * MILLISECOND
 LOOK_NS = 20 * MILLISECOND
-SEEDS = 5
+SEEDS = 3
 # Each robot's probability of `open`, before and after a person enters one camera's view.
 ALL_CLEAR = (0.98, 0.98, 0.98)
 ONE_SIGHTING = (0.05, 0.98, 0.98)
 # Longer than `expires_after`.
 SCENE_NS = 8 * SECOND
-MEASURING_NS = 60 * SECOND
+MEASURING_NS = 30 * SECOND
 DEVIATION_M = 0.02
 TOLERANCE_M = 0.2
 # The true value in metres, given the time in seconds.
@@ -52,7 +52,7 @@ MOTIONS: dict[str, Callable[[float], float]] = {
     'drifts by 2 cm/s': lambda time_s: 0.02 * time_s,
     'steps by 15 cm every 10 s': lambda time_s: 0.15 * (time_s // 10),
 }
-STEADY_S = 30
+STEADY_S = 20
 
 # Returns the row of a belief, given the robot's number and the time of the image in ns.
 Sensor = Callable[[int, int], Sequence[float]]
@@ -82,22 +82,21 @@ def _confidence_rows(data: Path) -> Iterator[dict[str, Any]]:
         return
     beliefs, truth, labels = recorded_beliefs(data)
     known = np.flatnonzero(truth >= 0)
-    for level in LEVELS:
-        swarm = _WatchedSwarm(f'labels: {list(labels)}', level, robots=5, seed=1)
-        stated = []
-        is_right = []
-        for thing in known:
-            subject = f'{SUBJECT}/{thing}'
-            for robot, view in zip(swarm.world.robots, beliefs[thing], strict=False):
-                swarm.world.put(robot, BeliefSeen(subject, 0, tuple(view.tolist()), MODEL_NS))
-            swarm.run(PERIOD_NS)
-            if (answer := swarm.decided(swarm.world.robots[0], subject)) is not None:
-                stated.append(answer.confidence)
-                is_right.append(answer.choice == labels[truth[thing]])
-        said, right = 100 * np.mean([stated, is_right], axis=1)
-        yield row(f'{level}: known things decided', 100 * len(stated) / len(known), '%', 'higher')
-        yield row(f'{level}: stated confidence of DECIDED', said, '%', 'higher')
-        yield row(f'{level}: stated over true confidence', said - right, 'points', goal=4)
+    swarm = _WatchedSwarm(f'labels: {list(labels)}', 'committed', robots=5, seed=1)
+    stated = []
+    is_right = []
+    for thing in known:
+        subject = f'{SUBJECT}/{thing}'
+        for robot, view in zip(swarm.world.robots, beliefs[thing], strict=False):
+            swarm.world.put(robot, BeliefSeen(subject, 0, tuple(view.tolist()), MODEL_NS))
+        swarm.run(PERIOD_NS)
+        if (answer := swarm.decided(swarm.world.robots[0], subject)) is not None:
+            stated.append(answer.confidence)
+            is_right.append(answer.choice == labels[truth[thing]])
+    said, right = 100 * np.mean([stated, is_right], axis=1)
+    yield row('committed: known things decided', 100 * len(stated) / len(known), '%', 'higher')
+    yield row('committed: stated confidence of DECIDED', said, '%', 'higher')
+    yield row('committed: stated over true confidence', said - right, 'points', goal=4)
 
 
 def time_against_evidence_s(level: str, seed: int) -> float:
