@@ -59,6 +59,11 @@ def steady_scene_flips_the_decision(patch: pytest.MonkeyPatch) -> None:
     _discard_at_verdicts(patch, bars_older_images=False)
 
 
+def same_answer_is_decided_again(patch: pytest.MonkeyPatch) -> None:
+    """Propose each verdict, also if it is the decision in force."""
+    patch.setattr('swarm_consensus.core.subjects.coordinator.is_challenged', lambda *_: True)
+
+
 def decision_outlives_its_evidence(patch: pytest.MonkeyPatch) -> None:
     """Keep a decision in force despite `expires_after`."""
     patch.setattr(DecisionSupport, '_lifetime_ns', lambda *_: 0)
@@ -198,7 +203,8 @@ def first_answer_stays_for_ever(patch: pytest.MonkeyPatch) -> None:
 # For each bug, a seed and the rule that it breaks there.
 RECORDED: dict[Bug, tuple[int, str]] = {
     slower_robot_is_never_counted: (4229, 'steady answer'),
-    steady_scene_flips_the_decision: (2474, 'no writes'),
+    steady_scene_flips_the_decision: (2474, 'steady answer'),
+    same_answer_is_decided_again: (65, 'no writes'),
     decision_outlives_its_evidence: (17, 'expiry'),
     expiry_is_not_published: (2018, 'topic'),
     renewal_is_published: (45, 'no flips'),

@@ -33,7 +33,7 @@ from swarm_consensus.simulation.world import World
 # Not a multiple of any period, so that reads fall on all phases.
 READ_PERIOD_NS = 470 * MILLISECOND
 LOOK_PERIOD_NS = 110 * MILLISECOND
-# The other fault sources change the voters, or delay inputs by a time that no age includes.
+# The other fault sources change the voters, or delay frames by a time that no age includes.
 TROUBLES = ('Weather', 'Cuts', 'Gaps', 'Transfers', 'Blackouts', 'Crashes')
 
 
