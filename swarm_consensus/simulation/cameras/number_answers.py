@@ -104,11 +104,11 @@ class NumberChecker(AnswerChecker):
         return bool((is_below | is_above).any())
 
     def _may_miss_policy(self, answer: Decision, robots: list[ModelOutputs]) -> bool:
-        """Return whether a single measurement may be too far from an answer, or too vague."""
+        """Return whether a single measurement may be too far from a revision, or too vague."""
         if not robots:
             return False
         values, deviations = split(self._policy, np.vstack(robots))
-        reach = np.abs(values - self._values(answer)) + QUANTILE * deviations
+        reach = np.abs(values - self._values(_as_decided(answer))) + QUANTILE * deviations
         return bool((reach * (1 + SLACK) > tolerances_of(self._policy)).any())
 
     def _expect(self, held: list[ModelOutputs], slow: list[ModelOutputs]) -> ExpectedAnswer:
