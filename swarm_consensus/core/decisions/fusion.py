@@ -8,7 +8,8 @@ prior if observations are independent and weights are 1 (Genest and Zidek, 1986)
 = sum of w_i p_i(x) / sum of w_i (Stone, 1961); it is more cautious, as one confidently wrong robot
 cannot veto. Median: the weighted median of p_i(x) per label, normalized to sum to 1; before
 normalization, robots with less than half the weight cannot move a label outside the range of the
-others. Any: the distribution of the robot that is surest of the second label.
+others. Any: the log-odds of the robots that favour the second label add up, and no other robot
+outweighs them.
 
 Robots with the same model make the same mistakes, so their observations are not independent. With a
 `correlation`, the log-linear pool divides all weights by the design effect (Kish, 1965). That keeps
@@ -100,21 +101,22 @@ def median(log_likelihood: Floats, weights: Floats) -> Floats:
     return np.asarray(middle / total, dtype=np.float64)
 
 
-def surest_sighting(log_likelihood: Floats, weights: Floats) -> Floats:
+def sightings(log_likelihood: Floats, weights: Floats) -> Floats:
     """
-    Return the distribution of the robot that is surest of the second of two labels.
+    Add the log-odds of the robots that favour the second of two labels.
 
-    The first label is thus only as probable as for the robot that doubts it most.
+    If there are none, the first label is only as probable as for the robot that doubts it most.
     """
-    probabilities = normalise(weights[:, np.newaxis] * log_likelihood)
-    return np.asarray(probabilities[probabilities[:, 1].argmax()], dtype=np.float64)
+    log_odds = weights * (log_likelihood[:, 1] - log_likelihood[:, 0])
+    surest = log_odds.max()
+    return normalise(np.array([0.0, log_odds[log_odds > 0].sum() if surest > 0 else surest]))
 
 
 RULES: dict[str, Callable[[Floats, Floats], Floats]] = {
     'log_linear': log_linear,
     'linear': linear,
     'median': median,
-    'any': surest_sighting,
+    'any': sightings,
 }
 
 

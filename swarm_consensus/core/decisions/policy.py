@@ -174,9 +174,7 @@ def quorum_of(rule: str, robots: int, fusion: str = '') -> int:
     return number
 
 
-def kind_problem(
-    *, labels: Sequence[str], has_numbers: bool, level: Level, fusion: str, gossip: Gossip
-) -> str:
+def kind_problem(*, labels: Sequence[str], has_numbers: bool, fusion: str, gossip: Gossip) -> str:
     """Return why keys of a subject do not suit its labels or numbers, or ''; it begins with one."""
     if has_numbers and labels:
         return 'numbers cannot be given together with `labels`; use two subjects'
@@ -184,7 +182,7 @@ def kind_problem(
         return f"fusion is '{fusion}', but `numbers` need one of {', '.join(NUMBER_RULES)}"
     if has_numbers and gossip is not Gossip.EXACT:
         return f"gossip is '{gossip.value}', but `numbers` need `exact`; leave it out"
-    if fusion == ANY and level is not Level.AGREED and len(labels) != 2:
+    if fusion == ANY and len(labels) != 2:
         return f"fusion is '{ANY}', which needs two labels, of which the second is the sighting"
     return ''
 

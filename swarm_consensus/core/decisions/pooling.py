@@ -21,6 +21,9 @@ Row = tuple[float, ...]
 Rows = Sequence[Row]
 Weights = Sequence[float]
 
+# Puts the second label in front, with even odds.
+_DOUBTED_SIGHTING_LOG_ODDS = 1e-6
+
 
 def bounded(log_likelihood: Sequence[float]) -> Row:
     """Convert evidence, which must be finite and non-empty, to a row."""
@@ -91,6 +94,15 @@ def _trimmed_mean(rows: Rows, weights: Weights, trim: int) -> list[float]:
     return scaled(middle(list(zip(*map(normalise, rows), strict=True)), 'trimmed_mean', trim))
 
 
+def _sightings(rows: Rows, weights: Weights, trim: int) -> list[float]:
+    """Like `fusion.sightings`. The `trim` surest may be lies: they only prevent the first label."""
+    log_odds = sorted(weight * (row[1] - row[0]) for row, weight in zip(rows, weights, strict=True))
+    if log_odds[-1] <= 0.0:
+        return normalise([0.0, log_odds[-1]])
+    trusted = [max(each, 0.0) for each in log_odds[: len(log_odds) - trim]]
+    return normalise([0.0, max(math.fsum(trusted), _DOUBTED_SIGHTING_LOG_ODDS)])
+
+
 POOLING: dict[str, Callable[[Rows, Weights, int], list[float]]] = {
     'log_linear': _log_linear,
     'linear': _linear,
@@ -98,6 +110,7 @@ POOLING: dict[str, Callable[[Rows, Weights, int], list[float]]] = {
     'weighted_plurality': _weighted_plurality,
     'median': _median,
     'trimmed_mean': _trimmed_mean,
+    'any': _sightings,
 }
 
 
@@ -110,7 +123,8 @@ def pool(
     :param rule: a key of POOLING.
     :param rows: one row per robot, at least one.
     :param weights: one weight per robot, > 0.
-    :param trim: number of robots that the trimmed mean drops on each side; less than half.
+    :param trim: number of robots that the trimmed mean drops on each side; less than half. With
+        'any', the number of robots that may lie.
     :param correlation: of the robots' errors, 0..1.
     :returns: a probability for each label.
     """

@@ -10,14 +10,14 @@ from swarm_consensus.core.decisions.types import Level
 POOLS = ('log_linear', 'linear')
 # Rules for subjects of numbers, at every level (number_fusion.py).
 NUMBER_RULES = (*POOLS, 'median')
-# The robots look at different places, so the surest sighting counts.
+# Sightings add up, and a robot that sees nothing does not outweigh them.
 ANY = 'any'
 # Rules for incremental fusion, at the fused and committed levels (fusion.py).
 FUSION_RULES = (*NUMBER_RULES, ANY)
 # Rules that require all robots to evaluate the same ballots.
 COUNTS = ('plurality', 'weighted_plurality')
 MIDDLES = ('median', 'trimmed_mean')
-AGREED_RULES = (*POOLS, *COUNTS, *MIDDLES)
+AGREED_RULES = (*POOLS, *COUNTS, *MIDDLES, ANY)
 
 _WORDS = r'[A-Za-z_]\w*(\.[A-Za-z_]\w*)*'
 _ENTRY_POINT = re.compile(rf'{_WORDS}:{_WORDS}', re.ASCII)
@@ -45,11 +45,6 @@ def rule_problem(rule: str, level: Level) -> str:
         return f"is '{rule}', must be one of {', '.join(FUSION_RULES)}"
     if rule in AGREED_RULES:
         return ''
-    if rule == ANY:
-        return (
-            f"is '{ANY}', which `level: agreed` lacks: it decides without some of the robots, and "
-            'trusts no single one; use `committed` or `fused`'
-        )
     if not is_entry_point(rule):
         return f"is '{rule}', must be one of {', '.join(AGREED_RULES)}, or package.module:function"
     if not _ENTRY_POINT.fullmatch(rule):

@@ -80,8 +80,8 @@ class SubjectSettings(SettingsGroup):
     NOT_ROBUST while the network is too sparse to tolerate that many."""
     fusion: str = 'log_linear'
     """How evidence is combined: `log_linear` (product of likelihoods), `linear` (mean, more
-    cautious), `median`, or `any` (one robot that is sure of the second of two labels is enough).
-    Level `agreed` lacks `any`, and for labels also has `plurality`, `weighted_plurality`,
+    cautious), `median`, or `any` (sightings of the second of two labels add up, and nothing
+    outweighs them). For labels, level `agreed` also has `plurality`, `weighted_plurality`,
     `trimmed_mean` and your own rules as `package.module:function`. For `numbers`, its default is
     `median`."""
     support: Annotated[int, Option(0, 256, 'robots')] = 0
@@ -152,8 +152,8 @@ class QuestionSettings(SettingsGroup):
     `present` if the robots see such an object, and otherwise `absent`. It changes the defaults of
     other keys, as docs/detectors.md lists."""
     same_place: bool = False
-    """With `detect`: the robots look at the same place, so their evidence is fused. False: one sure
-    sighting is enough, and `absent` needs every robot that has the detector."""
+    """With `detect`: the robots look at the same place, so `absent` needs evidence from only a
+    majority of those with the detector. False: from all. A sighting always prevents `absent`."""
     select: Annotated[tuple[str, ...], Option(may_be_single=True)] = ()
     """Only in swarm.yaml, instead of `labels`: some labels of a classifier, or a mapping from each
     answer to its labels. All remaining labels are the answer `other`."""

@@ -258,7 +258,7 @@ class DecisionCoordinator:
         if not is_claimed or is_proposed(current):
             objections.remove(subject)
         elif table := assess(self.subjects, subject, current.choice, policy, now_ns):
-            objections.update(subject, current.choice, table, policy.deadline_ns, now_ns)
+            objections.update(subject, current.choice, table, policy, now_ns)
 
     def _record_support(self, subject: str, policy: Policy, now_ns: int) -> Support | None:
         """Record and return what the evidence of a quorum says; None without a quorum."""

@@ -4,7 +4,8 @@ Withdraws a DECIDED answer when fresh evidence no longer meets the policy for it
 `DecisionCoordinator` calls `assess` and `Objections.update` for each new table. A table that misses
 the policy raises an *objection*, and `DecisionSupport` withdraws the answer when that is due:
 
-- after half a deadline, if a robot favours another label or the odds are half of those required;
+- after half a deadline, if a robot favours another label or the odds are half of those required,
+  with `fusion: any` after `settle`, since one robot's sighting is meant to be enough;
 - after MARGINAL_DEADLINES deadlines, if the confidence is only a little too low.
 
 A table that meets the policy ends an objection that is not yet due. A withdrawn answer returns if
@@ -116,6 +117,13 @@ def _meets_policy(fused: Fused, choice: str, policy: Policy) -> bool:
     return fused.is_sure(policy) and policy.is_same_answer(choice, fused.choice(policy))
 
 
+def _contrary_wait_ns(policy: Policy) -> int:
+    # The other half of the deadline is for the network.
+    wait_ns = policy.deadline_ns // 2
+    # A new decision usually arrives within `settle`, and then no withdrawal precedes it.
+    return min(wait_ns, policy.settle_ns) if policy.fusion == ANY else wait_ns
+
+
 def _is_clearly_above(probability: float, other: float) -> bool:
     return probability * (1.0 - other) >= CLEAR_ODDS_RATIO * other * (1.0 - probability)
 
@@ -143,13 +151,13 @@ class Objections:
         return self._tracked[subject].stance is TableStance.DISPUTED
 
     def update(
-        self, subject: str, choice: str, table: Assessment, deadline_ns: int, now_ns: int
+        self, subject: str, choice: str, table: Assessment, policy: Policy, now_ns: int
     ) -> None:
         """Raise, keep or end the objection to an answer."""
         if self.against(subject, choice) is None:
             self.remove(subject)
         tracked = self._tracked.get(subject)
-        patience_ns = MARGINAL_DEADLINES * deadline_ns
+        patience_ns = MARGINAL_DEADLINES * policy.deadline_ns
         if table.stance is TableStance.SUPPORTS:
             if tracked is not None:
                 self._on_support(subject, tracked, table.confidence, patience_ns, now_ns)
@@ -164,8 +172,7 @@ class Objections:
             tracked.contrary_ns = None
         else:
             tracked.contrary_ns = now_ns if tracked.contrary_ns is None else tracked.contrary_ns
-            # The other half of the deadline is for the network.
-            due_ns = min(due_ns, tracked.contrary_ns + deadline_ns // 2)
+            due_ns = min(due_ns, tracked.contrary_ns + _contrary_wait_ns(policy))
         if tracked.objection.due_ns <= now_ns:
             due_ns = tracked.objection.due_ns
         tracked.objection = Objection(choice, due_ns, table.reason)

@@ -51,7 +51,7 @@ FUSIONS = {
     'log_linear': 'log_linear: the product of the beliefs',
     'linear': 'linear: the mean of the beliefs',
     'median': 'median: the median of the beliefs',
-    ANY: 'any: the robots look at different places, and the surest sighting counts',
+    ANY: 'any: sightings add up, and a robot that sees nothing does not outweigh them',
     'trimmed_mean': 'trimmed_mean: the mean of the beliefs without the extreme ones',
     'plurality': 'plurality: one vote for each robot',
     'weighted_plurality': 'weighted_plurality: one vote for each robot, by its weight',

@@ -32,7 +32,7 @@ from swarm_consensus.core.decisions.entry_point import RuleError, call_rule
 from swarm_consensus.core.decisions.number_fusion import WeightedRow, fuse_numbers
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.pooling import Row, bounded, first_best, middle, one_hot, pool
-from swarm_consensus.core.decisions.rule_names import MIDDLES, POOLS, is_entry_point
+from swarm_consensus.core.decisions.rule_names import ANY, MIDDLES, POOLS, is_entry_point
 from swarm_consensus.core.decisions.types import ANY_REVISION, Status
 from swarm_consensus.features.agreed.protocol.ballots import (
     REASON_CHARACTERS_MAX,
@@ -292,9 +292,9 @@ def _pool_votes(policy: Policy, fault_model: FaultModel, votes: list[_Vote], lat
     """Pool votes over labels."""
     rows = [vote.row for vote in votes]
     weights = [vote.weight for vote in votes]
-    probabilities = pool(
-        policy.fusion, rows, weights, fault_model.trim_count(len(votes)), policy.correlation
-    )
+    is_any = policy.fusion == ANY
+    trim = fault_model.one_honest - 1 if is_any else fault_model.trim_count(len(votes))
+    probabilities = pool(policy.fusion, rows, weights, trim, policy.correlation)
     index = first_best(probabilities)
     best = BestLabel(index, probabilities[index])
     is_unanimous = not any(row[index] for row in rows)
@@ -302,7 +302,7 @@ def _pool_votes(policy: Policy, fault_model: FaultModel, votes: list[_Vote], lat
     is_proposed = (
         sum(vote.choice == policy.labels[index] for vote in votes) >= fault_model.one_honest
     )
-    if fault_model.checks_contradictions and not (is_unanimous or is_proposed):
+    if fault_model.checks_contradictions and not (is_unanimous or is_proposed or is_any):
         is_weighted = policy.fusion in (*POOLS, 'weighted_plurality')
         best = unless_rejected(
             best,

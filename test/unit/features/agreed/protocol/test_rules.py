@@ -619,7 +619,7 @@ def test_empty_ballot_is_an_abstention() -> None:
         ('plurality', Level.FUSED, 'only `level: agreed` has; use log_linear, linear, median or'),
         ('a.b:c', Level.FUSED, 'which only `level: agreed` has'),
         ('mediam', Level.COMMITTED, 'must be one of log_linear, linear'),
-        ('mediam', Level.AGREED, 'trimmed_mean, or package.module:function'),
+        ('mediam', Level.AGREED, 'any, or package.module:function'),
         ('a-b:c', Level.AGREED, 'which cannot name a function'),
         ('a:b:c', Level.AGREED, 'which cannot name a function'),
         ('a:', Level.AGREED, 'which cannot name a function'),
