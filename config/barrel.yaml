@@ -7,5 +7,4 @@ inference:
 subjects:
   barrel:
     detect: barrel               # the answer is `present` or `absent`
-    same_place: true             # all look at one place, so their evidence is fused
-    confidence: 0.9
+    same_place: true             # all look at one place, so a majority of them is enough

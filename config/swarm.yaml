@@ -735,6 +735,12 @@ inference:
   # The subject on which the model gives evidence. In swarm.yaml, a detector without one answers
   # each subject with `detect` that no other entry of the robot names.
   #subject: ""
+  # With `detect`: a box with this score is a sure sighting. One with half of it is doubtful, and
+  # below a third of it the image is a miss. Between 0.01 and 1. Can be changed while the node runs.
+  #sighting_score: 0.5
+  # With `detect`: how long the detector must miss an object before it is `absent`. Between 0.1 and
+  # 3600 s. Can be changed while the node runs.
+  #absent_after: 1.3
   # Standard deviation of a regression's error: one for all numbers, or one for each. Between 1e-09
   # and 1000000000000.
   #deviation: []
@@ -1300,8 +1306,8 @@ subjects:
     # `present` if the robots see such an object, and otherwise `absent`. It changes the defaults of
     # other keys, as docs/detectors.md lists.
     #detect: []
-    # With `detect`: the robots look at the same place, so their evidence is fused. False: one sure
-    # sighting is enough, and `absent` needs every robot that has the detector.
+    # With `detect`: the robots look at the same place, so `absent` needs evidence from only a
+    # majority of those with the detector. False: from all. A sighting always prevents `absent`.
     #same_place: false
     # Only in swarm.yaml, instead of `labels`: some labels of a classifier, or a mapping from each
     # answer to its labels. All remaining labels are the answer `other`.
@@ -1362,8 +1368,8 @@ subjects:
     # NOT_ROBUST while the network is too sparse to tolerate that many. Between 0 and 127 robots.
     #liars: 0
     # How evidence is combined: `log_linear` (product of likelihoods), `linear` (mean, more
-    # cautious), `median`, or `any` (one robot that is sure of the second of two labels is enough).
-    # Level `agreed` lacks `any`, and for labels also has `plurality`, `weighted_plurality`,
+    # cautious), `median`, or `any` (sightings of the second of two labels add up, and nothing
+    # outweighs them). For labels, level `agreed` also has `plurality`, `weighted_plurality`,
     # `trimmed_mean` and your own rules as `package.module:function`. For `numbers`, its default is
     # `median`.
     #fusion: log_linear

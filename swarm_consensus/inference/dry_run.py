@@ -19,12 +19,13 @@ from swarm_consensus.inference.compressed import decode_file
 from swarm_consensus.inference.detection.detector import Detector, Thresholds
 from swarm_consensus.inference.errors import InvalidOutputError, ModelError, NonFiniteOutputError
 from swarm_consensus.inference.exported import describe_assumption, find_metadata
-from swarm_consensus.inference.likelihood import SUM_TOLERANCE, as_logits, presence_logits, rule_for
+from swarm_consensus.inference.likelihood import SUM_TOLERANCE, as_logits, rule_for
 from swarm_consensus.inference.loading import Network
 from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.preprocess import ImagePreprocessor
 from swarm_consensus.inference.regression import Regressor
 from swarm_consensus.inference.spec import DetectorKind, OutputKind, Spec
+from swarm_consensus.inference.subjects.presence import steady_belief
 
 # Maximum number of classifier labels to show.
 LABELS_TOLD_MAX = 3
@@ -35,7 +36,11 @@ USUAL_STD_MIN = 0.1
 
 
 def describe_results(
-    network: Network, picture: bytes, temperature: float, thresholds: Thresholds
+    network: Network,
+    picture: bytes,
+    temperature: float,
+    thresholds: Thresholds,
+    sighting_score: float,
 ) -> list[str]:
     """
     Run a model on an image and return one line per result.
@@ -43,6 +48,7 @@ def describe_results(
     :param picture: contents of an image file.
     :param temperature: of the beliefs.
     :param thresholds: used only by a detector.
+    :param sighting_score: used only by a detector with `detect`.
     :raises FrameError: the image is invalid for this model.
     :raises NonFiniteOutputError: the output contains NaN or infinity.
     :raises InvalidOutputError: the output is not of the declared kind.
@@ -57,8 +63,8 @@ def describe_results(
         measured = network.measure(network.run())
         rows = zip(spec.numbers, measured.values, measured.deviations, strict=True)
         return [f'{name} = {number:g}, deviation {error:g}' for name, number, error in rows]
-    rule = rule_for(spec, temperature)
     if isinstance(network, LoadedModel):
+        rule = rule_for(spec, temperature)
         return _likeliest(rule.apply(network.run()), spec)[:LABELS_TOLD_MAX]
     answers = network.run()
     boxes = network.decode_boxes(answers, thresholds)
@@ -75,7 +81,7 @@ def describe_results(
     lines = lines or [f'nothing with a score above {thresholds.score_min:g}']
     fault = CameraCheck(needs_detail=True).check(pixels, now_s=0.0)
     for subject, score in network.best_scores(answers).items():
-        belief = _likeliest(rule.from_logits(presence_logits(score)), spec)[0]
+        belief = _likeliest(np.array(steady_belief(score, sighting_score)), spec)[0]
         doubt = f', but a camera that {fault.value} gives no evidence of absence' if fault else ''
         lines.append(f'{belief} for {subject}{doubt}')
     return lines

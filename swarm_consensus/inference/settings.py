@@ -23,6 +23,11 @@ class InferenceSettings(SettingsGroup):
     each subject with `detect` that no other entry of the robot names."""
     detect: tuple[str, ...] = ()
     """The subjects that a detector answers, as `<subject>=<label>` for each label that counts."""
+    sighting_score: Annotated[float, Option(0.01, 1.0, tunable=True)] = 0.5
+    """With `detect`: a box with this score is a sure sighting. One with half of it is doubtful, and
+    below a third of it the image is a miss."""
+    absent_after: Annotated[float, Option(0.1, 3600.0, 's', tunable=True)] = 1.3
+    """With `detect`: how long the detector must miss an object before it is `absent`."""
     select: tuple[str, ...] = ()
     """The answers of a classifier, as `<label>` or `<answer>=<label>`. The remaining labels are the
     answer `other`. Empty: each label is an answer."""

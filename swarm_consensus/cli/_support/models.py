@@ -94,7 +94,7 @@ def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> Model
         return False, '\n    '.join(filter(None, lines)), network
 
     @functools.cache
-    def told(spec: Spec, temperature: float, thresholds: Thresholds) -> str:
+    def told(spec: Spec, temperature: float, thresholds: Thresholds, sighting_score: float) -> str:
         """Describe a model and its results in several lines."""
         _, _, network = tried(spec)
         assert network is not None
@@ -108,7 +108,7 @@ def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> Model
             lines += [f'answers {subject} by {abridged(labels)}' for subject, labels in asked]
         if picture is not None:
             try:
-                seen = describe_results(network, picture, temperature, thresholds)
+                seen = describe_results(network, picture, temperature, thresholds, sighting_score)
                 lines += [f'sees {each}' for each in seen]
             except (FrameError, InvalidOutputError, NonFiniteOutputError) as error:
                 lines.append(f'sees nothing: {error}')
@@ -136,7 +136,9 @@ def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> Model
             continue
         if assumption := assumed_normalisation(network):
             assumed.setdefault(f'model {spec.model}: {assumption}', []).append(node.label)
-        about.setdefault(told(spec, values['temperature'], limits), []).append(node.label)
+        about.setdefault(
+            told(spec, values['temperature'], limits, values['sighting_score']), []
+        ).append(node.label)
         run_times_s[node.label] = network.info.run_time
     return ModelFindings(
         wrong=_listed(wrong),

@@ -13,16 +13,16 @@ from rclpy.qos_overriding_options import QoSOverridingOptions
 
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.transport.hashes import labels_hash
-from swarm_consensus.inference.likelihood import presence_logits, rule_for
+from swarm_consensus.inference.likelihood import rule_for
 from swarm_consensus.inference.loading import Network
 from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.node.output import ActiveModel, Arrival
+from swarm_consensus.inference.subjects.presence import PresenceFilter
+from swarm_consensus.inference.subjects.questions import grouped
 from swarm_consensus.msg import Belief
 
 # One image may show many objects.
 DEPTH = 100
-# A `prior` alone must not turn a blind image into a sighting.
-SIGHTING_SCORE_MIN = 0.5
 
 
 class BeliefOutput:
@@ -41,6 +41,7 @@ class BeliefOutput:
         self._numbers = numbers
         self._belief = Belief(robot=robot)
         self._assumption = ''
+        self._presence = {subject: PresenceFilter() for subject in grouped(model.spec.detect)}
         self.set_model(model)
         self._publisher = node.create_lifecycle_publisher(
             Belief,
@@ -79,10 +80,10 @@ class BeliefOutput:
         if arrival.is_repeat:
             return
         for subject, score in scores.items():
-            log_likelihood = self._rule.from_logits(presence_logits(score))
-            absent, present = log_likelihood
+            presence = self._presence[subject]
             # A blind image cannot show that nothing is there, but a sighting in it counts.
-            if not arrival.is_blind or (present > absent and score > SIGHTING_SCORE_MIN):
+            if not arrival.is_blind or score >= presence.sighting_score:
+                log_likelihood = np.array(presence.update(score, arrival.stamp_ns), np.float32)
                 self._publish(arrival, loaded, subject, log_likelihood)
 
     def _publish(
@@ -109,6 +110,9 @@ class BeliefOutput:
         """See InferenceOutput."""
         self._rule.temperature = values['temperature']
         self._rule.floor = values['log_likelihood_min']
+        for presence in self._presence.values():
+            presence.sighting_score = values['sighting_score']
+            presence.absent_after_s = values['absent_after']
         self._belief.labels = self._labels if values['send_labels'] else []
 
     def diagnostic_values(self) -> dict[str, str]:

@@ -34,8 +34,6 @@ from swarm_consensus.inference.subjects.questions import (
 _KEYS = tuple(parameter.name for parameter in QUESTION_PARAMETERS)
 # The keys that each determine the answers of a subject.
 _ANSWER_KEYS = ('detect', 'select', 'labels', 'numbers')
-# A belief is a detector's score, which seldom reaches the confidence of a classifier.
-PRESENCE_CONFIDENCE = 0.8
 
 _Subjects = Mapping[str, EntryDraft]
 
@@ -137,6 +135,9 @@ def _resolved(subject: EntryDraft, observers: int, robots: int, state: ReadingSt
     elif select := _asked(subject, 'select'):
         defaults = {'labels': list(selected_labels(select))}
     kept = {key: setting for key, setting in subject.settings.items() if key not in _KEYS}
+    if 'quorum' in defaults and _word(subject, 'quorum') == 'majority':
+        # With `fusion: any` alone, this word would mean all robots.
+        del kept['quorum']
     return replace(subject, settings=kept).with_defaults(defaults)
 
 
@@ -147,14 +148,11 @@ def _is_same_place(subject: EntryDraft) -> bool:
 
 
 def _presence_policy(subject: EntryDraft, observers: int, robots: int) -> dict[str, Value]:
-    policy: dict[str, Value] = {'labels': list(PRESENCE_LABELS), 'confidence': PRESENCE_CONFIDENCE}
     if _is_same_place(subject):
-        if 0 < observers < robots:
-            policy['quorum'] = str(observers // 2 + 1)
-    elif _word(subject, 'level') != 'agreed':
-        policy['fusion'] = ANY
-        policy['quorum'] = str(observers) if 0 < observers < robots else 'all'
-    return policy
+        quorum = str((observers or robots) // 2 + 1)
+    else:
+        quorum = str(observers) if 0 < observers < robots else 'all'
+    return {'labels': list(PRESENCE_LABELS), 'fusion': ANY, 'quorum': quorum}
 
 
 def _subject_problems(
@@ -177,10 +175,12 @@ def _subject_problems(
     if not observers:
         yield problem('detect', 'needs a detector under `inference`, with this `subject` or none')
     fusion = _word(subject, 'fusion')
-    if fusion and _is_same_place(subject) == (fusion == ANY):
+    if _is_same_place(subject):
+        return
+    if fusion not in ('', ANY):
         yield problem('same_place', f'contradicts `fusion: {fusion}`; leave one of them out')
-    elif not fusion and not _is_same_place(subject) and _word(subject, 'level') == 'agreed':
-        yield problem('level', 'is "agreed", which trusts no single robot; it needs `same_place`')
+    elif _word(subject, 'level') == 'agreed':
+        yield problem('level', 'is "agreed", which may omit robots; it needs `same_place`')
 
 
 def one_detector_a_subject(draft: SwarmDraft) -> Iterator[Problem]:

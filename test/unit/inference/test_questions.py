@@ -55,7 +55,6 @@ def test_detect_becomes_an_ordinary_policy_that_needs_every_robot_for_absence():
         'labels': ['absent', 'present'],
         'fusion': 'any',
         'quorum': 'all',
-        'confidence': 0.8,
     }
 
 
@@ -63,7 +62,8 @@ def test_detect_becomes_an_ordinary_policy_that_needs_every_robot_for_absence():
     ('keys', 'expected'),
     [
         ('', {'fusion': 'any', 'quorum': '3'}),
-        ('same_place: true', {'fusion': None, 'quorum': '2'}),
+        ('same_place: true', {'fusion': 'any', 'quorum': '2'}),
+        ('same_place: true, quorum: majority', {'fusion': 'any', 'quorum': '2'}),
         ('fusion: median, level: agreed', {'fusion': 'median', 'quorum': '2'}),
         ('quorum: 1, expires_after: 9', {'quorum': '1', 'expires_after': 9.0}),
         ('revise: never', {'revise': 'never', 'expires_after': None}),
@@ -91,7 +91,7 @@ def test_detector_without_a_subject_answers_those_that_no_other_entry_names():
         (DETECTOR, 'detect: persn', "'s' has 'persn', which is not a label of the model; did you"),
         (DETECTOR, 'detect: person, labels: [a, b]', 'detect cannot be given together with `lab'),
         (DETECTOR, 'detect: person, level: agreed', 'it needs `same_place`'),
-        (DETECTOR, 'detect: person, same_place: true, fusion: any', 'contradicts `fusion: any`'),
+        (DETECTOR, 'detect: person, same_place: false, fusion: linear', 'contradicts `fusion'),
         ('', 'detect: person', 'needs a detector under `inference`'),
         (f'{DETECTOR}, {{model: yolo.onnx, name: rear}}', 'detect: car', 'answers "s" already'),
         ('{model: yolo.onnx, subject_from: frame_id}', 'detect: car', 'subject_from is not for'),
@@ -178,7 +178,7 @@ def test_pushed_file_keeps_the_answers_and_must_have_the_asked_label(nodes, subj
 @pytest.mark.parametrize(
     ('options', 'seen'),
     [
-        ('--model yolo.onnx --detect person --subject intruder', '0.92 present for intruder'),
+        ('--model yolo.onnx --detect person --subject intruder', '0.98 present for intruder'),
         ('--model yolo.onnx --detect car', 'absent for thing'),
         ('--model pets.onnx --select pug,lynx', 'among pug, lynx, other'),
         ('--model pets.onnx --labels a,b,c,d,e --select e', 'among e, other'),
