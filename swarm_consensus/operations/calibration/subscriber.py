@@ -16,6 +16,7 @@ import numpy as np
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.fusion import Floats
+from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.subjects.messages import BeliefSeen
 from swarm_consensus.inference.subjects.presence import (
     ABSENT_AFTER_S,
@@ -90,7 +91,7 @@ def play_scores(
     """
     Return the answer that a program on the first robot holds at each moment.
 
-    An answer with LOW_CONFIDENCE counts as an answer. The radio loses nothing.
+    Like the programs of the manual, it acts only on DECIDED. The radio loses nothing.
 
     :param robots: from `settings_of`.
     :param moments_s: ascending, on the clock of the cameras.
@@ -108,7 +109,8 @@ def play_scores(
     answers = np.full(len(moments_s), NEITHER, np.intp)
     for index, moment_s in enumerate(moments_s):
         swarm.world.run(world_ns(moment_s))
-        if (decision := subscribers.answer(swarm.robots[0], subject)) is not None:
+        decision = subscribers.answer(swarm.robots[0], subject)
+        if decision is not None and decision.status is Status.DECIDED:
             answers[index] = PRESENCE_LABELS.index(decision.choice)
     return answers
 
