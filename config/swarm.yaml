@@ -818,11 +818,11 @@ inference:
   # model's metadata, or `probabilities` for a single Sigmoid, otherwise `logits`. One of auto,
   # logits, probabilities, log_probabilities, scores.
   #output_kind: auto
-  # Divisor of the logits. Set it above 1 if the model is overconfident. Between 0.01 and 100. Can
-  # be changed while the node runs.
+  # Divisor of a classifier's logits. Set it above 1 if the model is overconfident. Between 0.01 and
+  # 100. Can be changed while the node runs.
   #temperature: 1.0
-  # Frequency of each label in training; the output is divided by it. With `detect`, the labels are
-  # `absent` and `present`. Empty: uniform. At least 0.
+  # Frequency of each label in training; a classifier's output is divided by it. Empty: uniform. At
+  # least 0.
   #prior: []
   # Lower bound for the log-likelihood of a label, so that no robot can rule one out completely.
   # Between -1000 and -0.1 nats. Can be changed while the node runs.

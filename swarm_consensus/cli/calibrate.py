@@ -1,4 +1,4 @@
-"""Fit temperature, correlation and confidence to labelled images or beliefs."""
+"""Fit the settings of a subject and its models to labelled images, a video or beliefs."""
 
 from __future__ import annotations
 
@@ -17,6 +17,7 @@ from swarm_consensus.cli._feed.source import FeedError
 from swarm_consensus.cli._support.live_console import live_console
 from swarm_consensus.core.cli.arguments import file_name
 from swarm_consensus.core.settings.problems import SwarmFileError
+from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.inference.calibration import TEMPERATURE_MAX, TEMPERATURE_MIN
 from swarm_consensus.inference.errors import ModelError
@@ -26,9 +27,16 @@ from swarm_consensus.operations.calibration.examples import CalibrationError, Ex
 from swarm_consensus.operations.calibration.image_files import PhotographedThing, find_things
 from swarm_consensus.operations.calibration.label_names import OTHER_LABELS, LabelMatcher
 from swarm_consensus.operations.calibration.plot import draw_study
-from swarm_consensus.operations.calibration.settings_file import edits_of, write_edits, yaml_lines
+from swarm_consensus.operations.calibration.settings_file import (
+    Edits,
+    edits_of,
+    write_edits,
+    yaml_lines,
+)
 from swarm_consensus.operations.calibration.study import Requirement, calibrate
+from swarm_consensus.operations.calibration.tables import read_table
 from swarm_consensus.operations.calibration.target import CalibrationTarget, KeyValues, target_of
+from swarm_consensus.operations.calibration.visits import read_periods, true_visits
 
 GROUP = 'set up'
 MANUAL = 'calibration.md'
@@ -43,12 +51,18 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         'data',
         type=Path,
         help='directory with a directory of images for each label, and `unknown` for other '
-        'things; or beliefs in a recording, a .csv or a .npz file',
+        'things; a video or a recording of a camera, for a subject with `detect`; or beliefs in '
+        'a recording, a .csv or a .npz file',
     )
     parser.add_argument('--subject', help='the subject to calibrate, if there are several')
     parser.add_argument(
-        '--truth', type=Path, metavar='CSV', help='table with the true label of each file or thing'
+        '--truth',
+        type=Path,
+        metavar='CSV',
+        help='table with the true label of each file or thing; for a video, with the columns '
+        '`start,end` of each time at which the object was there',
     )
+    parser.add_argument('--topic', help='the camera of a recording that has several')
     parser.add_argument(
         '--right',
         type=_share,
@@ -133,6 +147,80 @@ def _calibrate(arguments: argparse.Namespace) -> int:
     plot = arguments.plot or Path(arguments.file).with_name('calibration.png')
     if plot.suffix.lower() != '.png' or not plot.parent.is_dir():
         raise CalibrationError(f'--plot must be a .png file in an existing directory, not {plot}')
+    if not arguments.data.exists():
+        raise CalibrationError(f'{arguments.data}: no such file or directory')
+    if _is_filmed(arguments, target):
+        return _calibrate_on_video(arguments, swarm, target, plot)
+    if arguments.topic:
+        raise CalibrationError('--topic is for the images of a recording; leave it out')
+    return _calibrate_on_things(arguments, swarm, target, plot)
+
+
+def _is_filmed(arguments: argparse.Namespace, target: CalibrationTarget) -> bool:
+    """Return whether to run a detector on a series of images. A recording may also have beliefs."""
+    data = arguments.data
+    found = format_of(data)
+    if found is not Format.RECORDING:
+        return found is Format.VIDEO and not data.is_dir()
+    if not target.detects or arguments.right is not None:
+        return False
+    if arguments.truth:
+        table = read_table(arguments.truth, ('start', 'end'), ('thing', 'label'))
+        if 'start' not in table.columns:
+            return False
+    require('mcap', 'reading a recording')
+    from swarm_consensus.cli._support.recorded_beliefs import has_images
+
+    return has_images(data)
+
+
+def _calibrate_on_video(
+    arguments: argparse.Namespace, swarm: Swarm, target: CalibrationTarget, plot: Path
+) -> int:
+    if not target.detects:
+        raise CalibrationError(
+            f'a video calibrates a subject with `detect`, which "{target.policy.name}" lacks; give '
+            'a directory of labelled images'
+        )
+    if arguments.truth is None:
+        raise CalibrationError(
+            f'{arguments.data} needs --truth, a CSV file with the columns `start,end` and a row '
+            'such as `0:07,0:19.5` for each time at which the object was there'
+        )
+    for option in ('right', 'known_only', 'single_views', 'recorded_temperature'):
+        if getattr(arguments, option):
+            raise CalibrationError(f'--{option.replace("_", "-")} is not for a video; leave it out')
+    # Imported late, because only these need onnxruntime and the messages of ROS.
+    from swarm_consensus.cli._support.filmed_images import FilmedImages
+    from swarm_consensus.operations.calibration import video_report
+    from swarm_consensus.operations.calibration.video_study import VideoRun
+
+    matcher = LabelMatcher(target.policy.labels, arguments.other_labels, _say)
+    periods = read_periods(arguments.truth, matcher, _say)
+    images = FilmedImages(arguments.data, arguments.topic)
+    if images.duration_s is not None:
+        # Finds the mistakes of the table before the model runs for minutes.
+        true_visits(periods, images.duration_s)
+    video = VideoRun(swarm, target, images.read, _say)
+    studies = []
+    for entry in target.classifiers:
+        study = video.study(entry, periods)
+        studies.append(study)
+        _say(video_report.video_summary(study))
+        print('', *video_report.video_table(study), '', sep='\n')
+        for paragraph in video_report.video_conclusion(study, arguments.risk):
+            _say(paragraph)
+    edits = {study.entry.path: study.fitted.keys for study in studies}
+    print('', *yaml_lines(target, edits), '', sep='\n')
+    video_report.draw_time_lines(studies).save(plot)
+    print(f'The time line is in {plot}.')
+    _offer_edits(arguments, swarm, target, edits)
+    return 0
+
+
+def _calibrate_on_things(
+    arguments: argparse.Namespace, swarm: Swarm, target: CalibrationTarget, plot: Path
+) -> int:
     target, examples, corrections = _read_data(arguments, target)
     _say(report.data_summary(examples))
     requirement = Requirement(arguments.right, arguments.risk, arguments.known_only)
@@ -147,15 +235,22 @@ def _calibrate(arguments: argparse.Namespace) -> int:
     if study.has_failed:
         _say(f'{swarm.file.name} was not changed. Without --right, --write adds the lines above.')
         return 1
+    _offer_edits(arguments, swarm, target, edits)
+    return 0
+
+
+def _offer_edits(
+    arguments: argparse.Namespace, swarm: Swarm, target: CalibrationTarget, edits: Edits
+) -> None:
     if not arguments.write:
         _say(f'Add the lines to {swarm.file.name}, or run this again with --write.')
-        return 0
+        return
     write_edits(swarm, target, edits)
     print(f'The lines are now in {swarm.file.name}. If the robots are already running:')
     if target.classifiers:
         print('  restart them with this file, for the lines under `inference`')
-    print(f'  run `swarm tune {shlex.quote(arguments.file)}`, for the lines under `subjects`')
-    return 0
+    if ('subjects', target.policy.name) in edits:
+        print(f'  run `swarm tune {shlex.quote(arguments.file)}`, for the lines under `subjects`')
 
 
 def _read_data(
@@ -163,8 +258,6 @@ def _read_data(
 ) -> tuple[CalibrationTarget, Examples, list[KeyValues]]:
     """Return the target for these data, the examples, and each classifier's corrections."""
     data = arguments.data
-    if not data.exists():
-        raise CalibrationError(f'{data}: no such file or directory')
     random = np.random.default_rng(abs(arguments.seed))
     matcher = LabelMatcher(target.policy.labels, arguments.other_labels, _say)
     if data.is_dir() and format_of(data) is not Format.RECORDING:
@@ -194,7 +287,7 @@ def _read_data(
         _say('No temperature is fitted, because the subject has no classifier under `inference`.')
     elif not fitted.classifiers:
         _say(
-            'No temperature is fitted, because this subject needs images for that. The result '
+            'No key of the model is fitted, because this subject needs images for that. The result '
             'holds only for the settings under `inference` with which the beliefs were made.'
         )
     return fitted, examples, [{} for _ in fitted.classifiers]

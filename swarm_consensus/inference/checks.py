@@ -310,6 +310,24 @@ def _observers(swarm: Swarm) -> Values:
     return {'observers': entries} if entries else {}
 
 
+def _keys_without_effect(swarm: Swarm) -> Iterator[str]:
+    """Warn of the keys of a classifier on a detector, for which earlier releases fitted them."""
+    detectors = (
+        node.parameters
+        for robot in swarm.robots
+        for node in robot.inference
+        if node.parameters.get('detect')
+    )
+    given = {key for parameters in detectors for key in parameters}
+    for key in ('temperature', 'prior'):
+        if key in given:
+            yield (
+                f'`{key}` has no effect on a detector with `detect`; remove it. Its keys are '
+                f'`sighting_score` and `absent_after`: `swarm calibrate {swarm.file.name} VIDEO '
+                '--truth TIMES.csv` fits them'
+            )
+
+
 def _weight_files(model: Path) -> tuple[str, ...]:
     try:
         return read_graph_file(model).weight_files
@@ -331,6 +349,7 @@ SCHEMA = YamlSchema(
     prepare=lambda tree, state: with_listed_groups(with_file_labels(tree, state), state),
     complete=lambda draft, state: with_model_labels(with_questions(draft, state), state),
     checks=(_classifiers_have_subjects, beliefs_have_subjects, one_detector_a_subject),
+    warnings=_keys_without_effect,
     consensus=lambda swarm, robot: {**_model_entries(swarm, robot), **_observers(swarm)},
     owned={
         'model_entries': 'inference.model',

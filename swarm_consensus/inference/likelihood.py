@@ -34,9 +34,6 @@ SUM_TOLERANCE = 0.02
 PROBABILITY_MIN = 1e-30
 # Scores are clamped this far from 0 and 1, the resolution of single precision near 1.
 SCORE_MARGIN = 1e-7
-# A detector misses small and hidden objects, so an image without a box is not proof of absence.
-PRESENCE_MIN = 0.05
-PRESENCE_MAX = 0.99
 
 
 def log_softmax(logits: NDArray[np.float64]) -> NDArray[np.float64]:
@@ -103,12 +100,6 @@ def for_two_labels(number: float, kind: OutputKind) -> NDArray[np.float64]:
         rest = -math.expm1(min(number, 0.0))
         return np.array([math.log(max(rest, SCORE_MARGIN)), number])
     return np.maximum([1.0 - number, number], SCORE_MARGIN)
-
-
-def presence_logits(score: float) -> NDArray[np.float64]:
-    """Return the logits of `absent` and `present`, given a detector's best score in an image."""
-    probability = min(max(score, PRESENCE_MIN), PRESENCE_MAX)
-    return np.array([0.0, math.log(probability / (1.0 - probability))])
 
 
 def _log_odds(scores: NDArray[np.float64]) -> NDArray[np.float64]:
@@ -185,11 +176,14 @@ class LikelihoodRule:
 
 
 def rule_for(spec: Spec, temperature: float = 1.0, floor: float = -30.0) -> LikelihoodRule:
-    """Return the rule that gives the beliefs of a loaded model, over `spec.answers`."""
+    """Return the rule that gives the beliefs of a classifier, over `spec.answers`."""
     membership = None
     if spec.select:
         membership = np.eye(len(spec.answers))[selected_answers(spec.labels, spec.select)]
-    kind = OutputKind.LOGITS if spec.detect else spec.output_kind
     return LikelihoodRule(
-        kind, temperature=temperature, prior=spec.prior, floor=floor, membership=membership
+        spec.output_kind,
+        temperature=temperature,
+        prior=spec.prior,
+        floor=floor,
+        membership=membership,
     )

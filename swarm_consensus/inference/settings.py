@@ -107,10 +107,10 @@ class InferenceSettings(SettingsGroup):
     label, as from a Sigmoid. A single output is about the second of two labels. `auto`: from the
     model's metadata, or `probabilities` for a single Sigmoid, otherwise `logits`."""
     temperature: Annotated[float, Option(0.01, 100.0, tunable=True)] = 1.0
-    """Divisor of the logits. Set it above 1 if the model is overconfident."""
+    """Divisor of a classifier's logits. Set it above 1 if the model is overconfident."""
     prior: Annotated[tuple[float, ...], Option(0.0)] = ()
-    """Frequency of each label in training; the output is divided by it. With `detect`, the labels
-    are `absent` and `present`. Empty: uniform."""
+    """Frequency of each label in training; a classifier's output is divided by it. Empty:
+    uniform."""
     log_likelihood_min: Annotated[float, Option(-1000.0, -0.1, 'nats', tunable=True)] = -30.0
     """Lower bound for the log-likelihood of a label, so that no robot can rule one out
     completely."""

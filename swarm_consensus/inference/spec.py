@@ -232,7 +232,7 @@ class Spec:
                 f'model_hash is {self.model_hash!r}: give the 64 hexadecimal digits that '
                 '`swarm check` prints, or leave it empty'
             )
-        if self.prior:
+        if self.prior and not self.detect:
             self._check_prior()
         if self.input.is_picture:
             self._check_picture()
@@ -292,7 +292,7 @@ class Spec:
             )
 
     def _check_prior(self) -> None:
-        labels = PRESENCE_LABELS if self.detect else self.labels
+        labels = self.labels
         if len(self.prior) != len(labels) and (labels or not self.select):
             raise ModelError(
                 f'prior has {len(self.prior)} values for {len(labels)} labels: give one '

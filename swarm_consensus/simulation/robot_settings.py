@@ -44,15 +44,18 @@ class RobotSettings:
     missions: Registry
 
 
-def settings_of(swarm: Swarm) -> tuple[RobotSettings, ...]:
+def settings_of(swarm: Swarm, *, with_missions: bool = True) -> tuple[RobotSettings, ...]:
     """
     Return the settings of all robots and guests of a swarm, in order.
 
+    :param with_missions: whether to import the code of their missions and activities.
     :raises ValueError: the settings are inconsistent or need ROS; the message explains the fix.
     :raises KeysError: the keys are unusable.
     """
     return tuple(
-        _robot(spec.parameters) for spec in compose(swarm) if spec.executable == CONSENSUS_NODE
+        _robot(spec.parameters, with_missions)
+        for spec in compose(swarm)
+        if spec.executable == CONSENSUS_NODE
     )
 
 
@@ -75,10 +78,10 @@ def resized(swarm: Swarm, robots: int) -> Swarm:
     return replace(swarm, robots=tuple(members))
 
 
-def _robot(given: Mapping[str, Any]) -> RobotSettings:
+def _robot(given: Mapping[str, Any], with_missions: bool) -> RobotSettings:
     values = with_defaults(given)
     config, keys = robot_from(values)
-    return RobotSettings(config, keys, _registry(values))
+    return RobotSettings(config, keys, _registry(values) if with_missions else Registry())
 
 
 def _registry(values: Mapping[str, Any]) -> Registry:

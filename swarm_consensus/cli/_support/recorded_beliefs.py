@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path, PurePosixPath
 
 from rclpy.serialization import deserialize_message
 
-from swarm_consensus.cli._feed.bag import open_bag
+from swarm_consensus.cli._feed.bag import BagReader, open_bag
+from swarm_consensus.cli._feed.source import COMPRESSED_IMAGE, IMAGE
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.msg import Belief
 from swarm_consensus.operations.calibration.belief_messages import TimedMessage
@@ -22,16 +24,29 @@ def belief_messages(path: Path) -> Iterator[TimedMessage]:
 
     :raises CalibrationError: the recording is damaged, or has none.
     """
+    with _opened(path) as bag:
+        topics = [(name, kind) for name, kind in bag.counts if kind == BELIEF_TYPE]
+        for (topic, _), logged_ns, data in bag.records(topics):
+            belief = deserialize_message(data, Belief)
+            # consensus_node ignores this field, so a user's node may leave it empty.
+            belief.robot = belief.robot or PurePosixPath(topic).parent.name
+            yield (logged_ns - bag.start_ns) / SECOND, belief
+    if not topics:
+        raise CalibrationError(f'{path} has no `belief` topic; record them with `swarm record`')
+
+
+def has_images(path: Path) -> bool:
+    """Return whether a recording has images; raise CalibrationError if it is damaged."""
+    with _opened(path) as bag:
+        kinds = {kind for (_, kind), count in bag.counts.items() if count}
+    return not kinds.isdisjoint((IMAGE, COMPRESSED_IMAGE))
+
+
+@contextmanager
+def _opened(path: Path) -> Iterator[BagReader]:
     try:
         with open_bag(path) as bag:
-            topics = [(name, kind) for name, kind in bag.counts if kind == BELIEF_TYPE]
-            for (topic, _), logged_ns, data in bag.records(topics):
-                belief = deserialize_message(data, Belief)
-                # consensus_node ignores this field, so a user's node may leave it empty.
-                belief.robot = belief.robot or PurePosixPath(topic).parent.name
-                yield (logged_ns - bag.start_ns) / SECOND, belief
+            yield bag
     except Exception as error:
         # The decompressors, SQLite and the CDR parser have no common error type.
         raise CalibrationError(f'{path} is damaged or not a ROS 2 recording: {error}') from error
-    if not topics:
-        raise CalibrationError(f'{path} has no `belief` topic; record them with `swarm record`')

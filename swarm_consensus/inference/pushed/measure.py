@@ -25,6 +25,7 @@ from swarm_consensus.inference.pushed.offers import describe_agreement
 from swarm_consensus.inference.pushed.preprocessing import spec_of
 from swarm_consensus.inference.regression import Regressor
 from swarm_consensus.inference.spec import OutputKind
+from swarm_consensus.inference.subjects.presence import SIGHTING_SCORE
 from swarm_consensus.inference.trial import HeldOut, load_held_out, rejection_reason, score
 
 # Without a limit from the user, a file may take this long, or SLOWER_MAX times as long as before.
@@ -90,9 +91,9 @@ def compare(
     has_same_labels = set(model.spec.labels) == set(old_model.spec.labels)
     found.append(describe_agreement(same, len(feeds), has_same_labels=has_same_labels))
     if model.spec.detect:
-        found.append(_temperature(new, running, stated))
+        found.append(_fitted_key('sighting_score', SIGHTING_SCORE, new, running, stated))
     if isinstance(model, LoadedModel) and isinstance(old_model, LoadedModel):
-        found.append(_temperature(new, running, stated))
+        found.append(_fitted_key('temperature', 1.0, new, running, stated))
         if 'output_kind' not in stated:
             found.append(_output_doubt(model, old_model))
     return ', '.join(filter(None, [*found, model.info.fallback, *model.info.warnings]))
@@ -107,11 +108,13 @@ def _timing(model: Network, old_s: float, time_max_s: float) -> str:
     return timing
 
 
-def _temperature(new: _Values, running: _Values, stated: Collection[str]) -> str:
-    """Name a temperature that was fitted to another file, or is no longer used."""
-    if 'temperature' in stated or new['temperature'] == running['temperature'] == 1.0:
+def _fitted_key(
+    key: str, default: float, new: _Values, running: _Values, stated: Collection[str]
+) -> str:
+    """Name a value that was fitted to another file, or is no longer used."""
+    if key in stated or new[key] == running[key] == default:
         return ''
-    return f'temperature {new["temperature"]:g} from swarm.yaml (now {running["temperature"]:g})'
+    return f'{key} {new[key]:g} from swarm.yaml (now {running[key]:g})'
 
 
 def _output_doubt(model: LoadedModel, old_model: LoadedModel) -> str:

@@ -22,6 +22,7 @@ FILE_SETTINGS = (
     'activation',
     'classes',
     'score_min',
+    'sighting_score',
     'overlap_max',
     'layout',
     'color',

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from dataclasses import replace
 
 import numpy as np
@@ -50,14 +49,12 @@ class TeamAnswers:
         return len(self.confidence)
 
 
-def beliefs_of(
-    target: CalibrationTarget, examples: Examples, temperatures: Sequence[float]
-) -> Floats:
+def beliefs_of(target: CalibrationTarget, examples: Examples) -> Floats:
     """Return the log-likelihoods that the robots publish, shape (things, views, labels)."""
     beliefs = examples.logits[..., : len(target.policy.labels)].copy()
-    for entry, temperature in zip(target.classifiers, temperatures, strict=True):
+    for entry in target.classifiers:
         is_own = np.isin(examples.robots, entry.robots)
-        beliefs[is_own] = entry.beliefs(examples.logits[is_own], temperature)
+        beliefs[is_own] = entry.beliefs(examples.logits[is_own])
     return beliefs
 
 

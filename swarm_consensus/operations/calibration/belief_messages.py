@@ -86,10 +86,7 @@ def _usable(
 def _periods(table: CsvTable, note: Note) -> list[_Period]:
     periods = []
     for row in table.labelled_rows(note):
-        start_s = row.number(table.columns['start'])
-        end_s = row.number(table.columns['end'])
-        if end_s <= start_s:
-            raise CalibrationError(f'{row.place}: the end must be after the start')
+        start_s, end_s = row.period_s(table.columns)
         name = f'{start_s} to {end_s} s'
         periods.append(_Period(start_s, end_s, name, row.cells[table.columns['label']]))
     periods.sort(key=lambda period: period.start_s)

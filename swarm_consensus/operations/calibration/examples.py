@@ -31,7 +31,8 @@ class Examples:
     What the robots' models say about each thing.
 
     :param logits: shape (things, views, labels), before temperature and prior. With `select`, they
-        are for the model's labels, and padded to the widest model or the subject.
+        are for the model's labels, and padded to the widest model or the subject. A detector
+        has its best score in place of each logit.
     :param robots: shape (things, views), the index of each view's robot. The order is random, so
         the first n views are those of a random team of n robots.
     :param truth: shape (things,), the index of the true label, or UNKNOWN.

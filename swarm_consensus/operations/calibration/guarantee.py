@@ -21,7 +21,6 @@ from scipy.special import bdtr, betaincinv
 from swarm_consensus.core.decisions.fusion import Floats
 from swarm_consensus.operations.calibration.answers import TeamAnswers
 
-# Below one half, an answer would be DECIDED that is more likely wrong than right.
 THRESHOLDS = (
     *(0.9999, 0.9998, 0.9995, 0.999, 0.998, 0.997, 0.995, 0.993, 0.99, 0.985),
     *(percent / 100 for percent in range(98, 49, -1)),
@@ -29,6 +28,11 @@ THRESHOLDS = (
 # Each sequence of tests starts at the threshold that decides this share of the things which the
 # lowest threshold decides. The sequences share the risk equally.
 START_SHARES = (0.3, 0.5, 0.7)
+
+
+def thresholds_from(lowest: float) -> tuple[float, ...]:
+    """Return the thresholds that may be chosen, the highest first."""
+    return tuple(threshold for threshold in THRESHOLDS if threshold >= lowest)
 
 
 def things_needed(right: float, risk: float) -> int:
@@ -50,7 +54,11 @@ def right_at_most(decided: TeamAnswers, risk: float) -> float:
 
 
 def choose_threshold(
-    fitting: Sequence[TeamAnswers], held_out: Sequence[TeamAnswers], right: float, risk: float
+    fitting: Sequence[TeamAnswers],
+    held_out: Sequence[TeamAnswers],
+    right: float,
+    risk: float,
+    thresholds: Sequence[float] = THRESHOLDS,
 ) -> float | None:
     """
     Return the lowest threshold that passes, or None.
@@ -58,10 +66,10 @@ def choose_threshold(
     :param fitting: answers for each team size, which only plan the tests.
     :param held_out: answers for each team size, on other things.
     """
-    shares = _risk_shares(fitting, len(held_out[0]), right, risk)
+    shares = _risk_shares(fitting, len(held_out[0]), right, risk, thresholds)
     chosen = None
     level = 0.0
-    for threshold, share in zip(THRESHOLDS, shares, strict=True):
+    for threshold, share in zip(thresholds, shares, strict=True):
         level += share * risk
         if max(_p_value(answers.decided(threshold), right) for answers in held_out) < level:
             chosen = threshold
@@ -75,15 +83,21 @@ def _p_value(decided: TeamAnswers, right: float) -> float:
     return float(bdtr(wrong, len(decided), 1.0 - right))
 
 
-def _risk_shares(fitting: Sequence[TeamAnswers], things: int, right: float, risk: float) -> Floats:
+def _risk_shares(
+    fitting: Sequence[TeamAnswers],
+    things: int,
+    right: float,
+    risk: float,
+    thresholds: Sequence[float],
+) -> Floats:
     """Divide the risk among thresholds that are expected to decide enough things to pass."""
     decided = np.array(
-        [min(len(answers.decided(threshold)) for answers in fitting) for threshold in THRESHOLDS]
+        [min(len(answers.decided(threshold)) for answers in fitting) for threshold in thresholds]
     )
     share_min = things_needed(right, risk / len(START_SHARES)) / things
-    shares = np.zeros(len(THRESHOLDS))
+    shares = np.zeros(len(thresholds))
     for decided_share in START_SHARES:
         wanted = max(decided_share * decided[-1], share_min * len(fitting[0]))
-        start = min(int(np.searchsorted(decided, wanted)), len(THRESHOLDS) - 1)
+        start = min(int(np.searchsorted(decided, wanted)), len(thresholds) - 1)
         shares[start] += 1 / len(START_SHARES)
     return shares

@@ -11,18 +11,13 @@ from pathlib import Path
 import numpy as np
 
 from swarm_consensus.core.decisions.fusion import Floats
-from swarm_consensus.core.decisions.settings import serving
 from swarm_consensus.inference.camera_check import CameraCheck
 from swarm_consensus.inference.compressed import decode_file
-from swarm_consensus.inference.detection.detector import Detector
-from swarm_consensus.inference.dry_run import assumed_normalisation, dry_run
+from swarm_consensus.inference.dry_run import dry_run
 from swarm_consensus.inference.errors import FrameError, InvalidOutputError, NonFiniteOutputError
 from swarm_consensus.inference.labels import abridged
-from swarm_consensus.inference.likelihood import presence_logits
 from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.pixels import Pixels, pixels_of
-from swarm_consensus.inference.spec import spec_from
-from swarm_consensus.inference.subjects.questions import answered_subjects
 from swarm_consensus.operations.calibration.examples import (
     UNKNOWN,
     CalibrationError,
@@ -36,6 +31,7 @@ from swarm_consensus.operations.calibration.preprocessing import (
     load_classifier,
     logits_of,
 )
+from swarm_consensus.operations.calibration.scoring import SubjectScorer
 from swarm_consensus.operations.calibration.target import (
     CalibrationTarget,
     ClassifierEntry,
@@ -80,7 +76,7 @@ class PhotographRun:
         self._random = random
         self._note = note
         self._progress = progress
-        self._detects = any(entry.values['detect'] for entry in target.classifiers)
+        self._detects = target.detects
         dropping = ('drop', 'report') if self._detects else ('drop',)
         self._drops_blind = all(
             entry.values['blind_camera'] in dropping for entry in target.classifiers
@@ -120,18 +116,9 @@ class PhotographRun:
         return Examples(logits, robots, truth, is_fitting).subset(is_usable)
 
     def _detector(self, entry: ClassifierEntry) -> _Model:
-        detector = Detector(spec_from({**entry.values, 'warm_up_runs': 1}))
-        for warning in filter(None, (assumed_normalisation(detector), *detector.info.warnings)):
-            self._note(f'{entry.name}: {warning}')
+        scorer = SubjectScorer(entry, self.target.policy.name, self._note)
         self.corrections.append({})
-        policy = {self.target.policy.name}
-        subject = next(name for name in answered_subjects(entry.values) if serving(policy, name))
-
-        def logits(pixels: Pixels) -> Floats:
-            detector.preprocessor.write(pixels)
-            return presence_logits(detector.best_scores(detector.run())[subject])
-
-        return logits
+        return lambda pixels: np.full(len(self.target.policy.labels), scorer.score(pixels))
 
     def _checked_model(
         self, entry: ClassifierEntry, fitting: Sequence[PhotographedThing]

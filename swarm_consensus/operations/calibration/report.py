@@ -9,9 +9,9 @@ from swarm_consensus.inference.subjects.questions import PRESENCE_LABELS
 from swarm_consensus.operations.calibration.answers import TeamAnswers
 from swarm_consensus.operations.calibration.examples import FITTING_SHARE, UNKNOWN, Examples
 from swarm_consensus.operations.calibration.guarantee import (
-    THRESHOLDS,
     right_at_least,
     things_needed,
+    thresholds_from,
 )
 from swarm_consensus.operations.calibration.study import Study
 
@@ -90,8 +90,14 @@ def _presence_mistakes(study: Study) -> list[str]:
     ]
     if study.target.is_single_look and (robots := len(study.target.observers)) > 1:
         paragraphs.append(
-            f'The robots look at different places, so all figures are for one robot. {robots} '
-            f'robots have up to {robots} times as many false sightings.'
+            f'One camera may be alone in seeing a thing, so all figures are for one robot. '
+            f'{robots} robots have up to {robots} times as many false sightings, and more if '
+            'their weak sightings add up.'
+        )
+    if study.target.detects:
+        paragraphs.append(
+            'Each image counts as a scene that stays. Images say nothing about `absent_after`, or '
+            'about how long a false all-clear lasts; a video with --truth does.'
         )
     return paragraphs
 
@@ -147,7 +153,8 @@ def _obstacle(study: Study, right: float) -> str:
         decided = (team.decided(threshold) for team in teams)
         return min(decided, key=lambda answers: right_at_least(answers, risk))
 
-    best = max(THRESHOLDS, key=lambda threshold: right_at_least(weakest_team(threshold), risk))
+    thresholds = thresholds_from(study.target.confidence_min)
+    best = max(thresholds, key=lambda threshold: right_at_least(weakest_team(threshold), risk))
     answers = weakest_team(best)
     if not answers.is_right.any():
         return 'The model is too poor: it decides nothing rightly. Check the order of the labels.'

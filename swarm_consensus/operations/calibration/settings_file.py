@@ -33,12 +33,9 @@ def edits_of(study: Study, corrections: Sequence[KeyValues]) -> Edits:
     :param corrections: changes to the pre-processing of each classifier.
     """
     target = study.target
-    classifiers = zip(
-        target.classifiers, corrections, study.temperatures, study.priors, strict=True
-    )
-    edits = {
-        entry.path: {**changes, 'temperature': temperature, **({'prior': prior} if prior else {})}
-        for entry, changes, temperature, prior in classifiers
+    classifiers = zip(target.classifiers, corrections, study.fits, strict=True)
+    edits: dict[KeyPath, KeyValues] = {
+        entry.path: {**changes, **fit} for entry, changes, fit in classifiers
     }
     policy = {'correlation': study.correlation, 'confidence': study.confidence}
     if fitted := {key: number for key, number in policy.items() if number is not None}:

@@ -2,7 +2,8 @@
 Fits the temperatures and the correlation, and measures them on the held-out things.
 
 Both minimise the negative log-likelihood of the true labels of known things. They are rounded
-before anything is measured, so the figures hold for the numbers that go into swarm.yaml.
+before anything is measured, so the figures hold for the numbers that go into swarm.yaml. A
+detector has no temperature; presence.py fits its key.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ from swarm_consensus.core.decisions.fusion import Floats, fuse
 from swarm_consensus.core.decisions.types import Gossip
 from swarm_consensus.inference.calibration import TEMPERATURE_MAX, TEMPERATURE_MIN, fit_temperature
 from swarm_consensus.inference.likelihood import PROBABILITY_MIN
-from swarm_consensus.inference.subjects.questions import PRESENCE_LABELS, answered_subjects
+from swarm_consensus.inference.subjects.questions import PRESENCE_LABELS
 from swarm_consensus.operations.calibration.answers import (
     TeamAnswers,
     beliefs_of,
@@ -32,8 +33,8 @@ from swarm_consensus.operations.calibration.examples import (
     Indices,
     Note,
 )
-from swarm_consensus.operations.calibration.guarantee import choose_threshold
-from swarm_consensus.operations.calibration.presence import fit_presence
+from swarm_consensus.operations.calibration.guarantee import choose_threshold, thresholds_from
+from swarm_consensus.operations.calibration.presence import fit_to_images
 from swarm_consensus.operations.calibration.target import (
     CalibrationTarget,
     ClassifierEntry,
@@ -70,24 +71,23 @@ class Study:
     """
     The result of a calibration. All answers are for the held-out things.
 
-    :param temperatures: one for each classifier of the target.
-    :param priors: likewise; empty unless one was fitted for a detector.
+    :param fits: the `temperature` of each classifier of the target, or a detector's
+        `sighting_score`.
     :param truth: the index of each thing's label.
     :param correlation: None if it has no effect or cannot be measured.
     :param confidence: None if none was asked for, or none can be guaranteed.
     :param teams: by the number of robots.
-    :param before: the largest team, with the temperatures and the correlation of swarm.yaml.
+    :param before: the largest team, with the settings of swarm.yaml.
     """
 
     target: CalibrationTarget
     requirement: Requirement
-    temperatures: tuple[float, ...]
+    fits: tuple[KeyValues, ...]
     correlation: float | None
     confidence: float | None
     single: TeamAnswers
     teams: Mapping[int, TeamAnswers]
     before: TeamAnswers
-    priors: tuple[Sequence[float], ...]
     truth: Indices
 
     @property
@@ -121,10 +121,9 @@ def calibrate(
     if policy.labels == PRESENCE_LABELS:
         _require_both_labels(fitting, examples.subset(is_held_out))
     sizes = range(min(policy.quorum, examples.views), examples.views + 1)
-    fits = [_fit(entry, fitting, note) for entry in target.classifiers]
-    temperatures = tuple(fit['temperature'] for fit in fits)
+    fits = tuple(_fit(entry, fitting, policy.confidence, note) for entry in target.classifiers)
     entries = tuple(map(ClassifierEntry.with_values, target.classifiers, fits))
-    beliefs = beliefs_of(replace(target, classifiers=entries), examples, temperatures)
+    beliefs = beliefs_of(replace(target, classifiers=entries), examples)
     fitted = _correlation(target, fitting, beliefs[examples.is_fitting & is_known], sizes, note)
     correlation = policy.correlation if fitted is None else fitted
     teams = {size: team_answers(target, examples, beliefs, size, correlation) for size in sizes}
@@ -135,48 +134,41 @@ def calibrate(
             [requirement.counted(team.subset(is_held_out)) for team in teams.values()],
             requirement.right,
             requirement.risk,
+            thresholds_from(target.confidence_min),
         )
     return Study(
         target=target,
         requirement=requirement,
-        temperatures=temperatures,
+        fits=fits,
         correlation=fitted,
         confidence=confidence,
         single=single_answers(examples, beliefs).subset(is_held_out),
         teams={size: team.subset(is_held_out) for size, team in teams.items()},
         before=_uncalibrated(target, examples.subset(is_held_out)),
-        priors=tuple(fit.get('prior', ()) for fit in fits),
         truth=examples.truth[is_held_out],
     )
 
 
 def _uncalibrated(target: CalibrationTarget, examples: Examples) -> TeamAnswers:
-    beliefs = beliefs_of(target, examples, [entry.temperature for entry in target.classifiers])
+    beliefs = beliefs_of(target, examples)
     return team_answers(target, examples, beliefs, examples.views, target.policy.correlation)
 
 
-def _fit(entry: ClassifierEntry, fitting: Examples, note: Note) -> KeyValues:
-    """Return the `temperature` of a model, and for a detector possibly its `prior`."""
+def _fit(entry: ClassifierEntry, fitting: Examples, confidence: float, note: Note) -> KeyValues:
+    """Return the `temperature` of a classifier, or the `sighting_score` of a detector."""
     things, views = np.nonzero(np.isin(fitting.robots, entry.robots))
     logits = fitting.logits[things, views]
     truth = fitting.truth[things]
-    unchanged = {'temperature': entry.temperature}
-    if len(answered_subjects(entry.values)) > 1:
-        note(
-            f'{entry.name} answers several subjects, which share its temperature and prior. These '
-            'stay as they are.'
-        )
-        return unchanged
-    answers = entry.beliefs(logits, entry.temperature) if entry.values['select'] else logits
+    if entry.detects:
+        return fit_to_images(entry, logits[:, 0], truth, confidence, note)
+    answers = entry.beliefs(logits) if entry.values['select'] else logits
     mistakes = len(np.unique(things[answers.argmax(axis=1) != truth]))
     if mistakes < MISTAKES_MIN:
         note(
             f'{entry.name} errs on {mistakes} of the things for fitting. That is too few to fit a '
             'temperature, so it stays as it is.'
         )
-        return unchanged
-    if entry.values['detect']:
-        return fit_presence(logits, truth)
+        return {'temperature': entry.temperature}
     if entry.values['select']:
         temperature = _temperature_of_sums(entry, logits, truth)
     else:
@@ -188,7 +180,8 @@ def _temperature_of_sums(entry: ClassifierEntry, logits: Floats, truth: Indices)
     """Fit the temperature to the answers of `select`. This loss is not convex, so use a grid."""
 
     def loss(temperature: float) -> float:
-        return float(-entry.beliefs(logits, temperature)[np.arange(len(truth)), truth].mean())
+        beliefs = entry.with_values({'temperature': temperature}).beliefs(logits)
+        return float(-beliefs[np.arange(len(truth)), truth].mean())
 
     return float(min(np.geomspace(TEMPERATURE_MIN, TEMPERATURE_MAX, TEMPERATURE_STEPS), key=loss))
 

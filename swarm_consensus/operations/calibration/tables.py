@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 import csv
 import io
 import math
 from pathlib import Path
+import re
 
 from swarm_consensus.core.base.typed_text import decode_text, normalize_text
 from swarm_consensus.core.base.values import value
@@ -20,10 +21,13 @@ HEADINGS = {
     'label': ('true label', 'truth', 'label', 'class'),
     'thing': ('thing', 'instance', 'subject'),
     'robot': ('robot',),
-    'start': ('start',),
-    'end': ('end',),
+    'start': ('start', 'begin', 'from'),
+    'end': ('end', 'stop', 'to', 'until'),
 }
 _DELIMITERS = ',;\t|'
+# Seconds, with or without their unit; or m:ss, or h:mm:ss. All may have decimals.
+_SECONDS = re.compile(r'(\d+\.?\d*(?:e[+-]?\d{1,2})?|\.\d+) ?s?')
+_CLOCK_TIME = re.compile(r'(?:(\d{1,3}):(?=[0-5]\d:))?(\d{1,4}):([0-5]\d(?:\.\d+)?)')
 _WORKBOOK_MAGICS = (b'PK\x03\x04', b'\xd0\xcf\x11\xe0')
 
 
@@ -51,6 +55,28 @@ class CsvRow:
         if not math.isfinite(number):
             raise CalibrationError(problem)
         return number / 100 if text.endswith('%') else number
+
+    def time_s(self, column: int) -> float:
+        """Return a time that is written in seconds, as m:ss or as h:mm:ss."""
+        text = self.required(column)
+        plain = text.replace(',', '.').lower()
+        if seconds := _SECONDS.fullmatch(plain):
+            return float(seconds[1])
+        if clock := _CLOCK_TIME.fullmatch(plain):
+            hours, minutes, rest_s = map(float, clock.groups('0'))
+            return 3600 * hours + 60 * minutes + rest_s
+        raise CalibrationError(
+            f'{self.place}: "{text}" in column {column + 1} is not a time; write seconds from the '
+            'start, such as 75.5, or minutes and seconds, such as 1:15.5'
+        )
+
+    def period_s(self, columns: Mapping[str, int]) -> tuple[float, float]:
+        """Return the times in the columns `start` and `end`."""
+        start_s = self.time_s(columns['start'])
+        end_s = self.time_s(columns['end'])
+        if end_s <= start_s:
+            raise CalibrationError(f'{self.place}: the end must be after the start')
+        return start_s, end_s
 
 
 @value

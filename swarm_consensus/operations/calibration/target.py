@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Mapping
 from dataclasses import fields, replace
 from pathlib import Path
@@ -25,6 +26,7 @@ from swarm_consensus.features.agreed.settings import AgreedSettings
 from swarm_consensus.inference.likelihood import LikelihoodRule, rule_for
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
 from swarm_consensus.inference.spec import Spec, spec_from
+from swarm_consensus.inference.subjects.presence import steady_belief
 from swarm_consensus.inference.subjects.questions import answered_subjects, has_subject_labels
 from swarm_consensus.operations.calibration.examples import CalibrationError
 
@@ -35,8 +37,11 @@ KeyValues = Mapping[str, Any]
 
 _SPEED_KEYS = {'providers', 'provider_options', 'threads_intra', 'threads_inter', 'spin'}
 _SPEC_KEYS = {field.name for field in fields(Spec)}
-# A robot that overrides one of these gets a temperature of its own.
-_BELIEF_KEYS = _SPEC_KEYS - _SPEED_KEYS | {'temperature', 'log_likelihood_min'}
+_FITTED_KEYS = {'temperature', 'sighting_score', 'absent_after'}
+# A robot that overrides one of these gets fitted values of its own.
+_BELIEF_KEYS = _SPEC_KEYS - _SPEED_KEYS | _FITTED_KEYS | {'log_likelihood_min'}
+# Below one half, an answer would be DECIDED that is more likely wrong than right.
+_CONFIDENCE_MIN = 0.5
 
 
 @value
@@ -63,15 +68,27 @@ class ClassifierEntry:
         """Return the temperature in swarm.yaml."""
         return float(self.values['temperature'])
 
+    @property
+    def detects(self) -> bool:
+        """Return whether it is a detector."""
+        return bool(self.values['detect'])
+
+    def answered(self, subject: str) -> str:
+        """Return the subject, or its instance, on which it gives evidence."""
+        return next(name for name in answered_subjects(self.values) if serving({subject}, name))
+
     def rule(self, temperature: float) -> LikelihoodRule:
         """Return the rule by which the node would turn logits into a belief."""
         return rule_for(spec_from(self.values), temperature, self.values['log_likelihood_min'])
 
-    def beliefs(self, logits: Floats, temperature: float) -> Floats:
-        """Return the beliefs for logits that may be padded for another model's labels."""
+    def beliefs(self, logits: Floats) -> Floats:
+        """Return the beliefs for some rows of `Examples.logits`."""
+        if self.detects:
+            rows = [steady_belief(score, self.values['sighting_score']) for score in logits[:, 0]]
+            return np.reshape(rows, (-1, 2))
         labels = self.values['labels'] if self.values['select'] else ()
         own = logits[..., : len(labels) or None]
-        return self.rule(temperature).from_logits(own).astype(np.float64)
+        return self.rule(self.temperature).from_logits(own).astype(np.float64)
 
     def with_values(self, changes: KeyValues) -> ClassifierEntry:
         """Return the entry with other parameters."""
@@ -86,8 +103,9 @@ class CalibrationTarget:
     :param policy: its quorum includes what the level `agreed` adds.
     :param court: the robots' weights, and the fault model.
     :param classifiers: empty if only other nodes publish the beliefs.
-    :param is_single_look: whether each thing is seen by one robot, since they look at different
-        places.
+    :param is_single_look: whether each thing is seen by one robot. With `fusion: any`, that must
+        be enough, even if the robots look at the same place.
+    :param confidence_min: the lowest `confidence` that may be chosen.
     """
 
     policy: Policy
@@ -95,6 +113,7 @@ class CalibrationTarget:
     court: FaultModel
     classifiers: tuple[ClassifierEntry, ...]
     is_single_look: bool = False
+    confidence_min: float = _CONFIDENCE_MIN
 
     @property
     def observers(self) -> list[int]:
@@ -102,8 +121,14 @@ class CalibrationTarget:
         with_model = sorted(robot for entry in self.classifiers for robot in entry.robots)
         return with_model or list(range(len(self.robots)))
 
+    @property
+    def detects(self) -> bool:
+        """Return whether detectors answer the subject."""
+        return any(entry.detects for entry in self.classifiers)
+
     def for_images(self) -> CalibrationTarget:
         """Return the target for labelled images. With `fusion: any`, robots share no things."""
+        self._require_one_entry_a_robot()
         if self.policy.fusion != ANY:
             return self
         return replace(self, policy=replace(self.policy, quorum=1), is_single_look=True)
@@ -115,8 +140,17 @@ class CalibrationTarget:
         A summed or clipped belief does not give the logits back. With `fusion: any`, the true label
         of the swarm is not that of each robot's view.
         """
+        self._require_one_entry_a_robot()
         have_logits = all(has_subject_labels(entry.values) for entry in self.classifiers)
         return self if have_logits and self.policy.fusion != ANY else replace(self, classifiers=())
+
+    def _require_one_entry_a_robot(self) -> None:
+        for robot, count in Counter(self.observers).items():
+            if count > 1:
+                raise CalibrationError(
+                    f'{self.robots[robot]} has {count} classifiers for "{self.policy.name}"; '
+                    'calibrate a copy of swarm.yaml with one of them'
+                )
 
 
 def target_of(swarm: Swarm, subject: str | None) -> CalibrationTarget:
@@ -144,7 +178,11 @@ def target_of(swarm: Swarm, subject: str | None) -> CalibrationTarget:
     court = FaultModel(weights, agreed.faults, agreed.lies)
     if policy.level is Level.AGREED:
         policy = replace(policy, quorum=court.quorum(policy))
-    return CalibrationTarget(policy, robots, court, _classifiers(swarm, policy))
+    target = CalibrationTarget(policy, robots, court, _classifiers(swarm, policy))
+    if not target.detects:
+        return target
+    # A lower value would let a short miss give `absent`, which single things cannot justify.
+    return replace(target, confidence_min=min(policy.confidence, SubjectSettings().confidence))
 
 
 def _weight(robot: Robot) -> float:
@@ -164,11 +202,6 @@ def _classifiers(swarm: Swarm, policy: Policy) -> tuple[ClassifierEntry, ...]:
             if policy.name
             in (serving(swarm.subjects, x) for x in answered_subjects(node.parameters))
         ]
-        if len(nodes) > 1:
-            raise CalibrationError(
-                f'{robot.name} has {len(nodes)} classifiers for "{policy.name}"; calibrate a copy '
-                f'of {swarm.file.name} with one of them'
-            )
         for node, draft in nodes:
             path = _key_path(draft)
             values = {**defaults, **node.parameters}

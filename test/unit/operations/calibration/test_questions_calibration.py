@@ -11,9 +11,6 @@ from swarm_testing.presence import colour_detector, scene
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.core.settings.swarm_file import load_swarm
-from swarm_consensus.inference.likelihood import LikelihoodRule
-from swarm_consensus.inference.spec import OutputKind
-from swarm_consensus.operations.calibration.presence import fit_presence
 
 FILE = Path('swarm.yaml')
 
@@ -30,9 +27,9 @@ def save(label, number, image):
 
 
 def photograph(present=120):
-    """Write images on which the detector is too timid: an even chance is at a score of 0.27."""
+    """Write images on which the detector is timid: about 0.02 without an object, 0.27 with one."""
     random = np.random.default_rng(1)
-    for label, count, mean in (('absent', 120, -2.0), ('present', present, 0.0)):
+    for label, count, mean in (('absent', 120, -4.0), ('present', present, -1.0)):
         for number in range(count):
             save(label, number, scene(random, expit(random.normal(mean, 0.6))))
 
@@ -47,39 +44,36 @@ def fitted():
     return load_swarm(FILE).robots[0].inference[0].parameters
 
 
-def test_fit_recovers_the_likelihood_ratio_whatever_the_share_of_sightings():
-    random = np.random.default_rng(0)
-    truth = (random.random(20_000) < 0.1).astype(np.intp)
-    # The log-likelihood ratio of these two normal distributions is 2 x + 2.
-    odds = random.normal(2.0 * truth - 2.0, 1.0)
-    fit = fit_presence(np.column_stack([0 * odds, odds]), truth)
-    rule = LikelihoodRule(OutputKind.LOGITS, **fit)
-    beliefs = rule.from_logits(np.array([[0.0, -1.0], [0.0, 0.0]]))
-    assert beliefs[:, 1] - beliefs[:, 0] == pytest.approx([0.0, 2.0], abs=0.15)
-
-
 @pytest.mark.parametrize('same_place', ['false', 'true'])
-def test_detector_of_init_gets_a_temperature_a_prior_and_a_guarantee(same_place, capsys):
+def test_detector_of_init_gets_a_sighting_score_and_a_guarantee(same_place, capsys):
     assert main(['init', '--model', 'yolo.onnx', '--detect', 'person']) == 0
     FILE.write_text(FILE.read_text().replace('same_place: false', f'same_place: {same_place}'))
     photograph()
     save('absent', 'dark', np.zeros((64, 64, 3), np.uint8))
     output = calibrate(capsys, 'photos', '--right', '85%', '--write')
     assert 'Guarantee' in output and 'Missed: ' in output and 'dark.png' in output
-    assert ('all figures are for one robot' in output) == (same_place == 'false')
-    rule = LikelihoodRule(OutputKind.LOGITS, **{x: fitted()[x] for x in ('temperature', 'prior')})
-    assert np.exp(rule.from_logits(np.array([0.0, 0.0])))[1] > 0.9
-    # Equal images must not count as independent views.
-    correlation = load_swarm(FILE).subjects['thing'].get('correlation')
-    assert correlation is None if same_place == 'false' else correlation > 0.8
+    assert 'all figures are for one robot' in output
+    assert 0.08 < fitted()['sighting_score'] < 0.27
+    assert fitted().keys().isdisjoint({'temperature', 'prior', 'absent_after'})
+    # Images cannot justify a lower confidence, with which a short miss would give `absent`.
+    assert load_swarm(FILE).subjects['thing']['confidence'] >= 0.9
 
 
-def test_detector_of_two_subjects_keeps_its_temperature(capsys):
+def test_detector_of_two_subjects_keeps_its_keys(capsys):
     subjects = 'subjects: {a: {detect: car}, b: {detect: person}}'
     FILE.write_text(f'swarm: w\nrobots: 2\ninference: [{{model: yolo.onnx}}]\n{subjects}')
     photograph()
     assert 'answers several subjects' in calibrate(capsys, 'photos', '--subject', 'b', '--write')
-    assert fitted()['temperature'] == 1.0 and 'prior' not in fitted()
+    assert fitted()['sighting_score'] == 0.5
+
+
+def test_check_says_that_the_keys_of_a_classifier_do_nothing_on_a_detector(capsys):
+    entry = '{model: yolo.onnx, temperature: 0.4, prior: [0.8, 0.2]}'
+    FILE.write_text(f'swarm: w\nrobots: 3\ninference: [{entry}]\nsubjects: {{a: {{detect: car}}}}')
+    assert main(['check', str(FILE)]) == 0
+    warnings = capsys.readouterr().err
+    for key in ('temperature', 'prior'):
+        assert warnings.count(f'`{key}` has no effect on a detector with `detect`; remove it') == 1
 
 
 def test_images_with_too_few_sightings_are_refused(capsys):
@@ -97,7 +91,7 @@ def test_beliefs_from_different_places_are_fused_as_they_are(capsys):
     np.savez('run.npz', logits=logits, truth=truth)
     output = calibrate(capsys, 'run.npz', '--right', '90%', '--write')
     assert 'Missed: 0 of' in output and 'are right, for 3 robots' in output
-    assert 'temperature' not in fitted()
+    assert fitted().keys().isdisjoint({'temperature', 'sighting_score'})
 
 
 def test_temperature_of_select_is_fitted_to_the_summed_answers(capsys):

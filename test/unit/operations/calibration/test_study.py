@@ -20,7 +20,7 @@ def study_of(examples, text=SWARM, known_only=False):
 
 def test_fit_finds_the_true_temperature_and_correlation():
     study = study_of(replace(gaussian_examples(1000), is_fitting=np.arange(1000) < 700))
-    assert study.temperatures == pytest.approx([2.0], abs=0.2)
+    assert study.fits[0]['temperature'] == pytest.approx(2.0, abs=0.2)
     assert study.correlation == pytest.approx(0.6, abs=0.1)
     assert 'from 2 (the quorum) to 3' in conclusion(study)[-1]
 
@@ -29,12 +29,12 @@ def test_held_out_things_do_not_change_the_fit():
     examples = gaussian_examples(90)
     first = study_of(examples)
     second = study_of(replace(examples, truth=np.where(examples.is_fitting, examples.truth, 0)))
-    assert (first.temperatures, first.correlation) == (second.temperatures, second.correlation)
+    assert (first.fits, first.correlation) == (second.fits, second.correlation)
 
 
 def test_absence_of_mistakes_does_not_make_the_robots_surer():
     study = study_of(gaussian_examples(30, signal=9.0))
-    assert (study.temperatures, study.correlation) == ((1.0,), 1.0)
+    assert (study.fits, study.correlation) == (({'temperature': 1.0},), 1.0)
 
 
 def test_decided_unknown_things_are_wrong_unless_left_out():
