@@ -44,7 +44,7 @@ PACKAGES = {
     'simulation': 'features inference',
     'views': 'features client',
     'examples': 'features inference simulation client missions',
-    'operations': 'features inference views client',
+    'operations': 'features inference simulation views client',
     'cli': 'features inference simulation views client examples operations',
 }
 # A directory of the core imports only those before it. `manifest.py` belongs to `graph`.
