@@ -20,6 +20,7 @@ from swarm_consensus.inference.errors import FrameError, ModelError
 from swarm_consensus.inference.images.opencv import opencv
 from swarm_consensus.inference.images.placement import Placement, place
 from swarm_consensus.inference.images.resizing import ANTIALIASED, reduction_max, resize
+from swarm_consensus.inference.images.rotation import rotated, turned_size
 from swarm_consensus.inference.images.stretch import automatic_limits, can_stretch, stretch
 from swarm_consensus.inference.pixels import Geometry, Pixels, pixels_of
 from swarm_consensus.inference.shapes import Sides, picture_size
@@ -55,7 +56,7 @@ class _Plan:
 
 class ImagePreprocessor:
     """
-    Stretches, crops, resizes, reorders and normalises images into `buffer`.
+    Stretches, crops, resizes, rotates, reorders and normalises images into `buffer`.
 
     :param shape: shape of the model's input, with no free axes.
     :param dtype: type of the model's input: float32, float16, float64 or uint8.
@@ -64,6 +65,7 @@ class ImagePreprocessor:
     :param sides: rule for resizing `buffer` to match each image; only for layout NCHW.
     :raises ModelError: the shape does not match the layout, a uint8 input would be normalised, or
         OpenCV is missing.
+    :ivar turns: clockwise quarter turns of the next images.
     """
 
     def __init__(
@@ -76,6 +78,7 @@ class ImagePreprocessor:
         sides: Sides | None = None,
     ) -> None:
         self.spec = spec
+        self.turns = spec.turns
         self._sides = sides
         self.buffer: NDArray[Any] = np.zeros(shape, dtype) if buffer is None else buffer
         self._brightest = 255.0 if dtype == np.uint8 else brightest
@@ -102,14 +105,16 @@ class ImagePreprocessor:
         """
         if self.spec.stretch_range and can_stretch(pixels.geometry):
             pixels = self._stretched(pixels)
-        if self._plan is None or self._plan.geometry != pixels.geometry:
-            self._plan = self._prepare(pixels.geometry)
+        plan = self._plan
+        if plan is None or (plan.geometry, plan.placement.turns) != (pixels.geometry, self.turns):
+            plan = self._prepare(pixels.geometry)
+            self._plan = plan
         # A float image may contain any value, so ignore warnings such as infinity times 0.
         with np.errstate(invalid='ignore', over='ignore'):
-            image = resize(pixels, self.spec, self._plan.placement)
+            image = rotated(resize(pixels, self.spec, plan.placement), self.turns)
             planes = _planes(image, pixels.geometry.color, self.spec.color)
             for number, plane in enumerate(planes):
-                self._write_plane(self._plan, number, plane)
+                self._write_plane(plan, number, plane)
 
     @property
     def placement(self) -> Placement:
@@ -125,10 +130,10 @@ class ImagePreprocessor:
         """Return the height and width of the input for an image of this size."""
         if self._sides is None:
             return self._height, self._width
-        return self._sides.size_for(height, width)
+        return self._sides.size_for(*turned_size(height, width, self.turns))
 
     def _place(self, height: int, width: int) -> Placement:
-        return place(self.spec, height, width, *self._input_size(height, width))
+        return place(self.spec, height, width, *self._input_size(height, width), self.turns)
 
     def _stretched(self, pixels: Pixels) -> Pixels:
         values = pixels.rows()[..., 0]
@@ -156,12 +161,12 @@ class ImagePreprocessor:
             for each in affine(self.spec.mean, self.spec.std, scale)
         )
         placement = self._place(geometry.height, geometry.width)
-        if (placement.to_rows, placement.to_columns) != size:
+        top, left, rows, columns = placement.target
+        if (rows, columns) != size:
             gray = PAD_GRAY * LARGEST_PIXEL.get(dtype.str[1:], 1.0) * factors + offsets
             planes[:] = (np.rint(gray) if planes.dtype == np.uint8 else gray)[:, None, None]
-        rows = slice(placement.to_top, placement.to_top + placement.to_rows)
-        columns = slice(placement.to_left, placement.to_left + placement.to_columns)
-        return _Plan(geometry, placement, factors, offsets, planes[:, rows, columns])
+        targets = planes[:, top : top + rows, left : left + columns]
+        return _Plan(geometry, placement, factors, offsets, targets)
 
     def _write_plane(self, plan: _Plan, number: int, plane: NDArray[Any]) -> None:
         target = plan.targets[number]

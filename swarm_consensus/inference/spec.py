@@ -208,6 +208,7 @@ class Spec:
     deviation: tuple[float, ...] = ()
     deviation_from: DeviationSource = DeviationSource.SETTING
     deviation_output: str = ''
+    rotate: str = AUTO
 
     @property
     def answers(self) -> tuple[str, ...]:
@@ -215,6 +216,11 @@ class Spec:
         if self.detect:
             return PRESENCE_LABELS
         return selected_labels(self.select) if self.select else self.labels
+
+    @property
+    def turns(self) -> int:
+        """Return the clockwise quarter turns of `rotate`, for images without a transform."""
+        return 0 if self.rotate == AUTO else int(self.rotate) // 90
 
     @property
     def normalises(self) -> bool:
@@ -236,6 +242,8 @@ class Spec:
             self._check_prior()
         if self.input.is_picture:
             self._check_picture()
+        elif self.turns:
+            raise ModelError(f'rotate is for images, but input is {self.input.value}: remove it')
         else:
             for name in ('mean', 'std'):
                 if len(getattr(self, name)) > 1:

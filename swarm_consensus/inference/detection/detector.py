@@ -275,13 +275,7 @@ class Detector:
 
     def _to_image_pixels(self, corners: Floats) -> tuple[Floats, NDArray[np.bool_]]:
         """Map boxes to image pixels and clip them; also return a mask of non-empty boxes."""
-        place = self.preprocessor.placement
-        across = place.columns / place.to_columns
-        down = place.rows / place.to_rows
-        corners = corners - (place.to_left, place.to_top, place.to_left, place.to_top)
-        corners *= (across, down, across, down)
-        corners[:, 0::2] = np.clip(corners[:, 0::2], 0, place.columns) + place.left
-        corners[:, 1::2] = np.clip(corners[:, 1::2], 0, place.rows) + place.top
+        corners = self.preprocessor.placement.to_image(corners)
         # Compare in single precision, which is all that the network provides.
         single = corners.astype(np.float32)
         return corners, np.asarray((single[:, 2:] > single[:, :2]).all(axis=1))

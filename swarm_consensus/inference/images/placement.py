@@ -2,7 +2,13 @@
 
 from __future__ import annotations
 
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
 from swarm_consensus.core.base.values import value
+from swarm_consensus.inference.images.rotation import boxes_before_turns, turned_size
 from swarm_consensus.inference.spec import Fit, ModelTask, Spec
 
 # Left, top, right and bottom, in pixels.
@@ -16,6 +22,7 @@ class Placement:
 
     :param top: top of the image region; `left`, `rows` and `columns` complete it.
     :param to_top: top of the input region; `to_left`, `to_rows` and `to_columns` complete it.
+    :param turns: clockwise quarter turns after resizing. The other fields apply before them.
     """
 
     top: int
@@ -26,29 +33,49 @@ class Placement:
     to_left: int
     to_rows: int
     to_columns: int
+    turns: int = 0
 
     @property
     def box(self) -> Box:
         """Return the image region."""
         return self.left, self.top, self.left + self.columns, self.top + self.rows
 
+    @property
+    def target(self) -> tuple[int, int, int, int]:
+        """Return the top, left, rows and columns of the input region, after the turns."""
+        # Padding is centred or follows the image, however that is turned.
+        top, left = turned_size(self.to_top, self.to_left, self.turns)
+        return top, left, *turned_size(self.to_rows, self.to_columns, self.turns)
 
-def place(spec: Spec, rows: int, columns: int, height: int, width: int) -> Placement:
+    def to_image(self, corners: NDArray[Any]) -> NDArray[Any]:
+        """Map boxes [n, 4] from the input to the image, and clip them to its region."""
+        top, left, rows, columns = self.target
+        corners = boxes_before_turns(corners - (left, top, left, top), rows, columns, self.turns)
+        across = self.columns / self.to_columns
+        down = self.rows / self.to_rows
+        corners *= (across, down, across, down)
+        corners[:, 0::2] = np.clip(corners[:, 0::2], 0, self.columns) + self.left
+        corners[:, 1::2] = np.clip(corners[:, 1::2], 0, self.rows) + self.top
+        return corners
+
+
+def place(spec: Spec, rows: int, columns: int, height: int, width: int, turns: int) -> Placement:
     """
     Return where an image is placed in the model input, in whole pixels.
 
     :param rows: image height; `columns` is its width, and `height` and `width` are the input size.
     """
+    height, width = turned_size(height, width, turns)
     window = _crop_window(spec, rows, columns, height, width)
     if spec.fit not in (Fit.LETTERBOX, Fit.LETTERBOX_CORNER):
-        return Placement(*window, 0, 0, height, width)
+        return Placement(*window, 0, 0, height, width, turns)
     factor = min(height / window[2], width / window[3])
     to_rows = min(height, max(1, round(window[2] * factor)))
     to_columns = min(width, max(1, round(window[3] * factor)))
     centred = spec.fit is Fit.LETTERBOX
     to_top = (height - to_rows) // 2 if centred else 0
     to_left = (width - to_columns) // 2 if centred else 0
-    return Placement(*window, to_top, to_left, to_rows, to_columns)
+    return Placement(*window, to_top, to_left, to_rows, to_columns, turns)
 
 
 def library_crop(spec: Spec, rows: int, columns: int, height: int, width: int) -> Box | None:
