@@ -850,6 +850,10 @@ inference:
   # (`letterbox_corner`). `auto`: from the model's metadata, otherwise `stretch` or the convention
   # of a detector's family. One of auto, stretch, crop, letterbox, letterbox_corner.
   #fit: auto
+  # Clockwise rotation that makes the image upright for the model, in degrees. `auto`: from the
+  # static transform of the image's frame, otherwise 0. Boxes and `crop` refer to the original. One
+  # of auto, 0, 90, 180, 270.
+  #rotate: auto
   # Region of the image to use, as fractions: left, top, right, bottom. Empty: the whole image.
   # Between 0 and 1.
   #crop: []
@@ -901,10 +905,10 @@ inference:
   # Maximum inference rate. If frames arrive faster, the newest is used. 0: no limit. Between 0 and
   # 10000 Hz. Can be changed while the node runs.
   #rate_max: 30.0
-  # For images that are dark, covered, saturated or frozen. `drop`: there is a finding, and they
-  # give no beliefs or detections. `report`: they give them, but search no floor and give no belief
-  # `absent` on a subject with `detect`. `ignore`: no check, as for a feed of one still image. One
-  # of report, drop, ignore.
+  # For images that are dark, covered, saturated, garbled or frozen. `drop`: there is a finding, and
+  # they give no beliefs or detections. `report`: they give them, but search no floor and give no
+  # belief `absent` on a subject with `detect`. `ignore`: no check, also of a shared topic, as for a
+  # feed of one still image. One of report, drop, ignore.
   #blind_camera: drop
   # Time without a frame, or spent on one frame, after which diagnostics warn. 0: never. Between 0
   # and 86400 s. Can be changed while the node runs.

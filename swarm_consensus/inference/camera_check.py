@@ -1,5 +1,5 @@
 """
-Recognizes images that show nothing: dark, covered, saturated, or frozen.
+Recognizes images that show nothing: dark, covered, saturated, garbled, or frozen.
 
 It reads a fixed grid of pixels, so its cost hardly grows with the image. A cover that lets much
 light through looks like a plain wall, and is found only if the check `needs_detail`.
@@ -8,13 +8,13 @@ light through looks like a plain wall, and is found only if the check `needs_det
 from __future__ import annotations
 
 from enum import Enum
-from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.inference.pixels import Pixels
 from swarm_consensus.inference.spec import Color
+from swarm_consensus.inference.stillness import Novelty, Stillness
 
 # The grid has this many blocks a side. The mean of a block's samples has little sensor noise.
 BLOCKS = 16
@@ -28,8 +28,8 @@ SATURATED_MIN = 245.0
 EDGE_MIN = 5.0
 # This many blocks may be exceptions, such as hot pixels or a printed time.
 OUTLIERS = 4
-# Drivers repeat an image for a moment when they run faster than the sensor.
-FROZEN_S = 1.5
+# In a row of random bytes, pixels that are two columns apart differ by this on average.
+GARBAGE_STEP_MIN = 40.0
 # Delay before a fault is reported, so that auto-exposure has time to settle.
 LASTING_S = 1.5
 
@@ -47,6 +47,7 @@ class CameraFault(Enum):
     COVERED = 'is covered'
     SATURATED = 'is saturated'
     FEATURELESS = 'shows no detail'
+    GARBLED = 'sends random bytes instead of images'
     FROZEN = 'is frozen on one image'
 
 
@@ -55,57 +56,63 @@ class CameraCheck:
     Checks the images of one camera.
 
     :param may_repeat: whether equal images are normal, as from a simulator without noise.
-    :param needs_detail: whether a plain image is a fault at any brightness.
+    :param needs_detail: whether a plain image at any brightness, and pure noise, are faults.
     :ivar lasting_fault: the fault to report, or None.
-    :ivar is_repeat: whether the last image was a copy of the one before it.
+    :ivar novelty: what the last image added to those before it.
     """
 
     def __init__(self, may_repeat: bool = False, *, needs_detail: bool = False) -> None:
         self._needs_detail = needs_detail
         self.lasting_fault: CameraFault | None = None
-        self.is_repeat = False
+        self.novelty = Novelty.LIVE
         self._may_repeat = may_repeat
-        self._samples = b''
-        self._changed_s = 0.0
+        self._stillness = Stillness()
         self._faulty_since_s: float | None = None
 
     def check(self, pixels: Pixels, now_s: float) -> CameraFault | None:
         """Return the fault of the next image, or None. One below 48 pixels a side has none."""
         fault = None
-        self.is_repeat = False
+        self.novelty = Novelty.LIVE
         if min(pixels.geometry.height, pixels.geometry.width) >= SAMPLES:
-            samples = _samples(pixels)
-            # Depth and thermal images have no fixed range of brightness.
-            if samples.dtype == np.uint8:
-                fault = _exposure_fault(samples @ _LUMA[pixels.geometry.color], self._needs_detail)
-            elif self._needs_detail and len(np.unique(samples)) == 1:
-                fault = CameraFault.FEATURELESS
-            self.is_repeat = self._is_frozen(samples, now_s)
-            if self.is_repeat and now_s - self._changed_s >= FROZEN_S and fault is None:
-                fault = CameraFault.FROZEN
+            fault = self._fault(pixels, now_s)
         if fault is None:
             self._faulty_since_s = None
         elif self._faulty_since_s is None:
-            self._faulty_since_s = self._changed_s if fault is CameraFault.FROZEN else now_s
+            self._faulty_since_s = now_s
         lasts = self._faulty_since_s is not None and now_s - self._faulty_since_s >= LASTING_S
-        self.lasting_fault = fault if lasts else None
+        self.lasting_fault = fault if lasts or fault is CameraFault.FROZEN else None
         return fault
 
-    def _is_frozen(self, samples: NDArray[Any], now_s: float) -> bool:
-        if (content := samples.tobytes()) != self._samples:
-            self._samples = content
-            self._changed_s = now_s
-            return False
+    def _fault(self, pixels: Pixels, now_s: float) -> CameraFault | None:
+        shape = pixels.geometry
+        centres = (np.arange(SAMPLES) + 0.5) / SAMPLES / shape.reduction
+        rows = pixels.rows((centres * shape.height).astype(np.intp))
+        columns = (centres * shape.width).astype(np.intp)
+        samples = rows.take(columns, axis=1)[..., : shape.color.channels]
         # JPEG removes the noise from a plain wall, whose images are then equal.
-        return not self._may_repeat and bool((samples != samples[0, 0]).any())
+        if not self._may_repeat and (samples != samples[0, 0]).any():
+            self.novelty = self._stillness.update(rows, now_s)
+        fault = None
+        # Depth and thermal images have no fixed range of brightness.
+        if samples.dtype == np.uint8:
+            fault = _exposure_fault(samples @ _LUMA[shape.color], self._needs_detail)
+            beside = rows.take(columns + 2, axis=1, mode='clip')[..., : shape.color.channels]
+            if _is_garbage(samples, beside, self._needs_detail):
+                fault = CameraFault.GARBLED
+        elif self._needs_detail and len(np.unique(samples)) == 1:
+            fault = CameraFault.FEATURELESS
+        return fault or (CameraFault.FROZEN if self.novelty is Novelty.FROZEN else None)
 
 
-def _samples(pixels: Pixels) -> NDArray[Any]:
-    """Return the pixels of the grid: [SAMPLES, SAMPLES, channels]."""
-    shape = pixels.geometry
-    centres = (np.arange(SAMPLES) + 0.5) / SAMPLES / shape.reduction
-    rows = pixels.rows((centres * shape.height).astype(np.intp))
-    return rows.take((centres * shape.width).astype(np.intp), axis=1)[..., : shape.color.channels]
+def _is_garbage(samples: NDArray[np.uint8], beside: NDArray[np.uint8], needs_detail: bool) -> bool:
+    """Return whether the image is noise, or rows of noise above a filling, as a JPEG file gives."""
+    steps = np.abs(samples.astype(np.int16) - beside).reshape(SAMPLES, -1).mean(axis=1)
+    is_noise = steps >= GARBAGE_STEP_MIN
+    is_filling = steps == 0
+    if not is_noise.any() or np.count_nonzero(~(is_noise | is_filling)) > OUTLIERS:
+        return False
+    has_filling = bool(is_filling[-1] and is_noise[:2].any())
+    return has_filling or (needs_detail and not is_filling.any())
 
 
 def _exposure_fault(luma: NDArray[np.float32], needs_detail: bool) -> CameraFault | None:

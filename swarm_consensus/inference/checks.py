@@ -30,6 +30,7 @@ from swarm_consensus.inference.labels import distinct, read_label_file
 from swarm_consensus.inference.manifest import INFERENCE_NODE
 from swarm_consensus.inference.model_files import read_graph_file
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
+from swarm_consensus.inference.shared_sensors import shared_sensors
 from swarm_consensus.inference.subjects.questions import answered_subjects, has_subject_labels
 from swarm_consensus.inference.subjects.yaml_keys import (
     one_detector_a_subject,
@@ -349,7 +350,11 @@ SCHEMA = YamlSchema(
     prepare=lambda tree, state: with_listed_groups(with_file_labels(tree, state), state),
     complete=lambda draft, state: with_model_labels(with_questions(draft, state), state),
     checks=(_classifiers_have_subjects, beliefs_have_subjects, one_detector_a_subject),
-    warnings=_keys_without_effect,
+    mistakes=lambda swarm: shared_sensors(swarm, of_detectors=True),
+    warnings=lambda swarm: (
+        *_keys_without_effect(swarm),
+        *shared_sensors(swarm, of_detectors=False),
+    ),
     consensus=lambda swarm, robot: {**_model_entries(swarm, robot), **_observers(swarm)},
     owned={
         'model_entries': 'inference.model',

@@ -5,8 +5,14 @@ from swarm_consensus.core.health.finding import FindingGroup, FindingKind
 CAMERA_BLIND = FindingKind(
     'camera-blind',
     FindingGroup.SENSORS,
-    meaning='a camera is [covered, dark, saturated or frozen](sensors.md#a-camera-that-cannot-see)',
+    meaning='a camera is [covered, dark, garbled or frozen](sensors.md#a-camera-that-cannot-see)',
     fix='check its lens, light and driver',
+)
+CAMERA_SHARED = FindingKind(
+    'camera-shared',
+    FindingGroup.SENSORS,
+    meaning='[several cameras or robots](sensors.md#one-topic-for-each-camera) use one image topic',
+    fix='give each camera its own topic, and one robot',
 )
 FRAMES_LOST = FindingKind(
     'frames-lost',

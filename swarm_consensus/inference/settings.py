@@ -136,6 +136,9 @@ class InferenceSettings(SettingsGroup):
     largest centred part, or pad it with gray, centred (`letterbox`) or in the upper left corner
     (`letterbox_corner`). `auto`: from the model's metadata, otherwise `stretch` or the convention
     of a detector's family."""
+    rotate: Literal['auto', '0', '90', '180', '270'] = 'auto'
+    """Clockwise rotation that makes the image upright for the model, in degrees. `auto`: from the
+    static transform of the image's frame, otherwise 0. Boxes and `crop` refer to the original."""
     crop: Annotated[tuple[float, ...], Option(0.0, 1.0)] = ()
     """Region of the image to use, as fractions: left, top, right, bottom. Empty: the whole
     image."""
@@ -186,9 +189,10 @@ class InferenceSettings(SettingsGroup):
     rate_max: Annotated[float, Option(0.0, 10_000.0, 'Hz', tunable=True)] = 30.0
     """Maximum inference rate. If frames arrive faster, the newest is used. 0: no limit."""
     blind_camera: Literal['report', 'drop', 'ignore'] = 'drop'
-    """For images that are dark, covered, saturated or frozen. `drop`: there is a finding, and they
-    give no beliefs or detections. `report`: they give them, but search no floor and give no belief
-    `absent` on a subject with `detect`. `ignore`: no check, as for a feed of one still image."""
+    """For images that are dark, covered, saturated, garbled or frozen. `drop`: there is a finding,
+    and they give no beliefs or detections. `report`: they give them, but search no floor and give
+    no belief `absent` on a subject with `detect`. `ignore`: no check, also of a shared topic, as
+    for a feed of one still image."""
     input_timeout: Annotated[float, Option(0.0, 86_400.0, 's', tunable=True)] = 5.0
     """Time without a frame, or spent on one frame, after which diagnostics warn. 0: never."""
 

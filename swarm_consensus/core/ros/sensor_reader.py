@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import suppress
+import math
 import threading
 import time
 from typing import Any
@@ -29,6 +30,11 @@ from swarm_consensus.core.storage.turns import start_thread
 LARGE_BYTES = 64 << 10
 # Each report of diagnostics, once a second, must see that the sensor still sends.
 PAUSE_S_MAX = 0.9
+# Restarts of a driver explain an overlap of publishers this long, or this many changes.
+OVERLAP_S_MAX = 2.0
+CHANGES_MAX = 3
+# Publishers no longer take turns after this time without a change between them.
+TURN_S_MAX = 3.0
 
 
 @value
@@ -112,6 +118,36 @@ class SequenceGaps:
         return (received_ns - self._empty_ns) / (received_ns - self._received_ns)
 
 
+class PublisherTurns:
+    """Notices that several publishers send at the same time. An idle one does not count."""
+
+    def __init__(self) -> None:
+        self._publisher: object = None
+        self._sequence: int | None = None
+        self._changes = 0
+        self._first_change_s = -math.inf
+        self._last_change_s = -math.inf
+
+    def on_message(self, publisher: object, sequence: int | None, now_s: float) -> None:
+        """Note the id of a message's publisher and its number; each is None if it is unknown."""
+        # Jazzy has no ids. There, the numbers go back whenever the publisher with fewer follows.
+        goes_back = bool(sequence and self._sequence and sequence <= self._sequence)
+        if goes_back or publisher != self._publisher:
+            if now_s - self._last_change_s > TURN_S_MAX:
+                self._changes = 0
+                self._first_change_s = now_s
+            self._changes += 1
+            self._last_change_s = now_s
+        self._publisher = publisher
+        self._sequence = sequence
+
+    def are_several(self, now_s: float) -> bool:
+        """Return whether publishers have taken turns for longer than a restart explains."""
+        is_recent = now_s - self._last_change_s <= TURN_S_MAX
+        overlap_s = self._last_change_s - self._first_change_s
+        return is_recent and overlap_s > OVERLAP_S_MAX and self._changes > CHANGES_MAX
+
+
 class SensorReader:
     """
     Reads one subscription at a time, from `start` to `stop`.
@@ -142,11 +178,18 @@ class SensorReader:
         self._loss_event: Any = None
         self._paused_until_s = 0.0
         self._gaps = SequenceGaps()
+        self._turns = PublisherTurns()
 
     @property
     def lost(self) -> int:
         """Return the number of lost messages, in all subscriptions."""
         return self._gaps.lost
+
+    @property
+    def has_several_senders(self) -> bool:
+        """Return whether the messages come from several publishers in turn."""
+        with self._condition:
+            return self._turns.are_several(time.monotonic())
 
     def start(self, subscription: Subscription) -> None:
         """Read a subscription that the executor does not read."""
@@ -227,6 +270,7 @@ class SensorReader:
         received_ns = info['received_timestamp']
         sequence = info['publication_sequence_number']
         if handle.get_publisher_count() > 1:
+            self._turns.on_message(info.get('publisher_gid'), sequence, time.monotonic())
             sequence = None
         is_reliable = qos.reliability == ReliabilityPolicy.RELIABLE
         skipped = self._gaps.on_message(sequence, received_ns, is_repaired=is_reliable and is_large)

@@ -181,8 +181,8 @@ def feed_transforms(
     """
     from tf2_msgs.msg import TFMessage
 
-    moving = _topics(TF, resolve)
-    static = _topics(TF_STATIC, resolve)
+    moving = transform_topics(TF, resolve)
+    static = transform_topics(TF_STATIC, resolve)
     names = [topic if resolve is None else resolve(topic) for topic in (*moving, *static)]
     buffer.topics = f'{", ".join(names[:-1])} and {names[-1]}'
     feed = TransformFeed(buffer, problems, came, is_own, moving)
@@ -193,7 +193,7 @@ def feed_transforms(
     return feed
 
 
-def _topics(name: str, resolve: Callable[[str], str] | None) -> tuple[str, ...]:
+def transform_topics(name: str, resolve: Callable[[str], str] | None) -> tuple[str, ...]:
     """Return a global topic, and the one in the namespace unless the global one is remapped."""
     if resolve is None or resolve(name) != name:
         return (name,)

@@ -36,7 +36,7 @@ class InferenceReport:
     :param busy_s: time spent on the current frame so far.
     :param dropping: why all frames are dropped on purpose; '' if they are not.
     :param missing: why frames do not arrive, if none or only a few do.
-    :param blind: the finding about a camera that shows nothing.
+    :param blind: the finding about a camera that shows nothing, or that is shared.
     """
 
     info: ModelInfo

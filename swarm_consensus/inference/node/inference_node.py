@@ -40,6 +40,7 @@ from swarm_consensus.inference.loading import Network, load
 from swarm_consensus.inference.node.background_engine import BackgroundEngine
 from swarm_consensus.inference.node.belief_rate import BeliefRate
 from swarm_consensus.inference.node.camera_health import CameraHealth
+from swarm_consensus.inference.node.camera_mount import CameraMount
 from swarm_consensus.inference.node.diagnostics import InferenceReport, fallback_findings
 from swarm_consensus.inference.node.model_adoption import AdoptionRequest, ModelAdoption
 from swarm_consensus.inference.node.model_following import ModelFollowing, accuracy
@@ -51,9 +52,10 @@ from swarm_consensus.inference.node.sensor_views import view_message
 from swarm_consensus.inference.node.sensors import TOPICS, Sensor, sensor_for, stamp_and_frame
 from swarm_consensus.inference.node.status import FrameStatistics, InferenceStatusTopics
 from swarm_consensus.inference.node.validation import TEXT_CHARACTERS_MAX, validate_inference
+from swarm_consensus.inference.preprocess import ImagePreprocessor
 from swarm_consensus.inference.pushed.offers import FileOffer
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
-from swarm_consensus.inference.spec import Spec
+from swarm_consensus.inference.spec import AUTO, Spec
 from swarm_consensus.inference.subjects.questions import grouped
 from swarm_consensus.inference.worker import InferenceWorker
 from swarm_consensus.srv import AdoptModel
@@ -79,6 +81,7 @@ class InferenceNode(ManagedNode):
         self._following: ModelFollowing | None = None
         self._model_topics: ModelTopics | None = None
         self._camera: CameraHealth | None = None
+        self._mount: CameraMount | None = None
         self._worker: InferenceWorker[Arrival] | None = None
         self._input: SensorInput | None = None
         self._rate: BeliefRate | None = None
@@ -147,6 +150,8 @@ class InferenceNode(ManagedNode):
             self._apply_parameters({})
         self._output.on_inference_start(arrival)
         begun = time.perf_counter()
+        if self._mount is not None and isinstance(loaded.model.preprocessor, ImagePreprocessor):
+            loaded.model.preprocessor.turns = self._mount.turns(arrival.frame_id)
         try:
             pixels = loaded.sensor.write(arrival.message)
         except FrameError as error:
@@ -253,11 +258,12 @@ class InferenceNode(ManagedNode):
         if self._worker is not None:
             self._worker.stop()
             self._worker = None
-        for part in (self._model_topics, self._camera):
+        for part in (self._model_topics, self._camera, self._mount):
             if part is not None:
                 part.destroy()
         self._model_topics = None
         self._camera = None
+        self._mount = None
         if self._adoption is not None:
             self._adoption.stop()
             self._adoption = None
@@ -316,7 +322,9 @@ class InferenceNode(ManagedNode):
         self._service = self.create_service(
             AdoptModel, '~/adopt_model', self._on_adopt, callback_group=group
         )
-        self._camera = CameraHealth(self, values)
+        self._camera = CameraHealth(self, group, values, self._input)
+        if source.read is not None and values['rotate'] == AUTO:
+            self._mount = CameraMount(self, group, values['places_frame'])
         self._model_topics = ModelTopics(self, group, values, self._switch_file)
         if values['exchange']:
             assert self._adoption is not None
@@ -380,9 +388,11 @@ class InferenceNode(ManagedNode):
         )
         assert self._model_topics is not None and self._camera is not None
         self._model_topics.report(self._loaded)
-        blind = self._camera.finding(self._input.topic_name)
+        if self._mount is not None:
+            self._mount.follow()
+        blind = self._camera.examine()
         switch = self._model_topics.switch
-        dropping = blind.text if blind and self._camera.drops else ''
+        dropping = blind.text if blind and self._camera.is_dropping(blind) else ''
         if switch is not None and switch.is_outdated(self._loaded.model):
             dropping = dropping or 'it waits for the model file that the swarm has chosen'
         report = InferenceReport(

@@ -21,8 +21,9 @@ class Arrival:
     :param message: the message, or its view (sensor_views.py).
     :param stamp: capture time, or arrival time if the message has no stamp.
     :param serialized: the message as it was received, for the trial of a new model.
-    :param is_blind: whether the image is dark, covered, saturated, plain or frozen.
-    :param is_repeat: whether the image is a copy of the one before it.
+    :param is_blind: whether the image is dark, covered, saturated, plain, garbled or frozen,
+        or cannot show an absence for another reason.
+    :param is_repeat: whether the image is a copy of the one before it, or another robot counts it.
     """
 
     message: Any

@@ -204,7 +204,7 @@ def test_faint_noise_survives_the_smallest_jpeg_scale_and_a_frozen_camera_is_fou
     assert images[0].geometry.reduction == 8
     check = CameraCheck()
     assert [check.check(images[second % 2], second) for second in range(4)] == [None] * 4
-    assert check.check(images[1], 6.0) is CameraFault.FROZEN
+    assert check.check(images[1], 13.0) is CameraFault.FROZEN
 
 
 def test_missing_opencv_is_reported_when_the_model_is_loaded(monkeypatch):
