@@ -17,8 +17,9 @@ from swarm_consensus.msg import Belief
 
 SWARM = """
 swarm: s
-robots: 2
-inference: [{{model: {model}, topic: /camera}}]
+robots:
+  - {{name: robot_1, inference: [{{model: {model}, topic: /camera}}]}}
+  - {{name: robot_2, inference: [{{model: {model}, topic: /camera, rotate: 90}}]}}
 subjects: {{someone: {{detect: person}}}}
 """
 

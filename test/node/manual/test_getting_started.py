@@ -109,7 +109,8 @@ def test_feed_guide_leads_from_a_video_to_an_alarm(
     config = {'model_type': 'detr', 'id2label': {0: 'N/A', 1: 'person'}}
     Path('detr/config.json').write_text(json.dumps(config))
     Path('swarm.yaml').write_text(examples(FEED, 'yaml')[0])
-    frames = np.random.default_rng(1).integers(0, 256, (8, 96, 128, 3), np.uint8)
+    blocks = np.random.default_rng(1).integers(0, 256, (8, 6, 8, 3), np.uint8)
+    frames = blocks.repeat(16, axis=1).repeat(16, axis=2)
     write_video(Path('street.mp4'), list(frames), fps=2)
     up, feed, *_ = commands(FEED)
     processes.start(up, 'swarm up').wait_for_output('ready after')

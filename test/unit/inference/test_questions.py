@@ -190,6 +190,13 @@ def test_file_of_init_answers_the_question(options, seen, capsys):
     assert seen in capsys.readouterr().out
 
 
+@pytest.mark.parametrize(('rotate', 'box'), [(0, '18, 10 to 22, 14'), (90, '10, 42 to 14, 46')])
+def test_check_rotates_its_picture_and_gives_boxes_in_the_original(rotate, box, capsys):
+    write(f'{{model: yolo.onnx, rotate: {rotate}}}', 's: {detect: person}')
+    assert main(['check', str(FILE), '--picture', 'person.png']) == 0
+    assert f'person, pixels {box}' in capsys.readouterr().out
+
+
 def test_lines_that_init_offers_for_a_detector_are_valid(capsys):
     assert main(['init', '--model', 'yolo.onnx']) == 0
     assert 'enable `detect`' in capsys.readouterr().out
