@@ -12,9 +12,9 @@ from enum import Enum
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.inference.images.stillness import Novelty, Stillness
 from swarm_consensus.inference.pixels import Pixels
 from swarm_consensus.inference.spec import Color
-from swarm_consensus.inference.stillness import Novelty, Stillness
 
 # The grid has this many blocks a side. The mean of a block's samples has little sensor noise.
 BLOCKS = 16

@@ -30,8 +30,8 @@ from swarm_consensus.inference.labels import distinct, read_label_file
 from swarm_consensus.inference.manifest import INFERENCE_NODE
 from swarm_consensus.inference.model_files import read_graph_file
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
-from swarm_consensus.inference.shared_sensors import shared_sensors
 from swarm_consensus.inference.subjects.questions import answered_subjects, has_subject_labels
+from swarm_consensus.inference.subjects.shared_sensors import shared_sensors
 from swarm_consensus.inference.subjects.yaml_keys import (
     one_detector_a_subject,
     with_listed_groups,

@@ -39,8 +39,8 @@ from swarm_consensus.inference.errors import (
 from swarm_consensus.inference.loading import Network, load
 from swarm_consensus.inference.node.background_engine import BackgroundEngine
 from swarm_consensus.inference.node.belief_rate import BeliefRate
-from swarm_consensus.inference.node.camera_health import CameraHealth
-from swarm_consensus.inference.node.camera_mount import CameraMount
+from swarm_consensus.inference.node.camera.health import CameraHealth
+from swarm_consensus.inference.node.camera.mount import CameraMount
 from swarm_consensus.inference.node.diagnostics import InferenceReport, fallback_findings
 from swarm_consensus.inference.node.model_adoption import AdoptionRequest, ModelAdoption
 from swarm_consensus.inference.node.model_following import ModelFollowing, accuracy

@@ -34,7 +34,7 @@ from swarm_consensus.inference.image_topics import (
     is_rectified,
     places_topic,
 )
-from swarm_consensus.inference.node.camera_topic import camera_info_callback
+from swarm_consensus.inference.node.camera.topic import camera_info_callback
 from swarm_consensus.inference.node.detection_messages import DetectedObjects, objects_to_serialized
 from swarm_consensus.inference.node.perception_diagnostics import PerceptionDiagnostics
 from swarm_consensus.inference.node.range_messages import (

@@ -12,9 +12,9 @@ from sklearn.datasets import load_sample_images
 
 from swarm_consensus.core.decisions.settings import EVIDENCE_AGE_MAX_S
 from swarm_consensus.inference.camera_check import CameraCheck, CameraFault
+from swarm_consensus.inference.images.stillness import Novelty
 from swarm_consensus.inference.pixels import pixels_of, view_pixels
 from swarm_consensus.inference.spec import Color
-from swarm_consensus.inference.stillness import Novelty
 
 PHOTOS = [each[::2, ::2].astype(float) for each in load_sample_images().images]
 ROWS, COLUMNS, _ = np.indices(PHOTOS[0].shape)

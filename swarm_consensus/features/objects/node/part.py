@@ -67,7 +67,7 @@ from swarm_consensus.features.objects.runtime.sharing import MapSharing
 from swarm_consensus.features.objects.runtime.sources import object_sources
 from swarm_consensus.features.recall.store.sightings import ObjectSighting
 from swarm_consensus.features.site.settings import SiteSettings
-from swarm_consensus.inference.node.camera_topic import camera_info_callback
+from swarm_consensus.inference.node.camera.topic import camera_info_callback
 from swarm_consensus.inference.node.perception_diagnostics import PerceptionDiagnostics
 from swarm_consensus.inference.places.camera import Camera
 from swarm_consensus.msg import ObjectMap

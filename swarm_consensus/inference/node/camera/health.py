@@ -15,13 +15,13 @@ from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.settings.problems import listed
 from swarm_consensus.inference.camera_check import CameraCheck, CameraFault
 from swarm_consensus.inference.finding_kinds import CAMERA_BLIND, CAMERA_SHARED
-from swarm_consensus.inference.node.camera_users import CameraUsers
+from swarm_consensus.inference.images.stillness import Novelty
+from swarm_consensus.inference.node.camera.users import CameraUsers
 from swarm_consensus.inference.node.output import Arrival
 from swarm_consensus.inference.node.sensor_input import SensorInput
 from swarm_consensus.inference.pixels import Pixels
-from swarm_consensus.inference.shared_sensors import SHARED_SENSOR_FIX
-from swarm_consensus.inference.stillness import Novelty
 from swarm_consensus.inference.subjects.questions import answered_subjects
+from swarm_consensus.inference.subjects.shared_sensors import SHARED_SENSOR_FIX
 
 DEPTH = 10
 
