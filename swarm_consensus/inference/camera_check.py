@@ -69,6 +69,11 @@ class CameraCheck:
         self._stillness = Stillness()
         self._faulty_since_s: float | None = None
 
+    @property
+    def is_repeat(self) -> bool:
+        """Return whether the last image was a copy that is no new observation."""
+        return self.novelty in (Novelty.REPEAT, Novelty.FROZEN)
+
     def check(self, pixels: Pixels, now_s: float) -> CameraFault | None:
         """Return the fault of the next image, or None. One below 48 pixels a side has none."""
         fault = None

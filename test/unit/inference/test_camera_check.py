@@ -74,7 +74,7 @@ def test_repeat_is_recognized_before_the_camera_counts_as_frozen(may_repeat):
     repeats = []
     for number, photo in enumerate((PHOTOS[0], PHOTOS[0], PHOTOS[1])):
         assert check.check(pixels_of(photo.astype(np.uint8), Color.RGB), number / 10) is None
-        repeats.append(check.novelty is Novelty.REPEAT)
+        repeats.append(check.is_repeat)
     assert repeats == [False, not may_repeat, False]
 
 

@@ -60,14 +60,14 @@ class CameraHealth:
             return arrival
         self._has_images = True
         is_blind = self._check.check(pixels, time.monotonic()) is not None
-        novelty = self._check.novelty
-        is_repeat = novelty in (Novelty.REPEAT, Novelty.FROZEN)
+        is_repeat = self._check.is_repeat
         if is_blind and self._publisher is not None:
             self._publisher.publish(Header(stamp=arrival.stamp, frame_id=arrival.frame_id))
         if (is_blind and self._drops) or (is_repeat and self._drops_repeats):
             return None
         if self._answers_presence:
-            is_blind |= novelty is Novelty.TEXT_ONLY or self._sensor.reader.has_several_senders
+            is_blind |= self._check.novelty is Novelty.TEXT_ONLY
+            is_blind |= self._sensor.reader.has_several_senders
             is_repeat |= bool(self._users.earlier_robots)
         return replace(arrival, is_blind=is_blind, is_repeat=is_repeat)
 
