@@ -90,7 +90,7 @@ class PauseCause(Enum):
 
 
 @value
-class Pause:
+class LoopPause:
     """A time in which some robots are neither dead nor responsive."""
 
     cause: PauseCause
@@ -122,7 +122,7 @@ class CameraScene:
     groups: tuple[tuple[str, ...], ...]
     restarted: tuple[str, ...]
     leaves: bool
-    pause: Pause | None = None
+    pause: LoopPause | None = None
 
     def group_of(self, robot: str) -> tuple[str, ...]:
         """Return the robots in a robot's partition; () if it is down."""

@@ -16,7 +16,7 @@ from swarm_consensus.simulation.cameras.plan import (
     JITTER,
     CameraPlan,
     CameraScene,
-    Pause,
+    LoopPause,
     PauseCause,
     draw,
 )
@@ -133,7 +133,7 @@ class CameraRun:
             active_ns = world.now_ns + self._plan.boot_ns
             world.at(active_ns, partial(self._checker.connect, active_ns, scene.groups))
 
-    def _pause(self, pause: Pause) -> None:
+    def _pause(self, pause: LoopPause) -> None:
         world = self.world
         self._note(f'{", ".join(pause.robots)}: {pause.cause.value}')
         self._checker.connect(world.now_ns, _without([world.robots], pause.robots))

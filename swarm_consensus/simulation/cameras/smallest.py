@@ -21,7 +21,7 @@ from swarm_consensus.simulation.cameras.plan import (
     AWAY_MAX,
     CameraPlan,
     CameraScene,
-    Pause,
+    LoopPause,
     PauseCause,
     draw_camera,
     draw_scene,
@@ -38,7 +38,7 @@ RATE_HZ_MAX = 5
 PAUSE_PROBABILITY = 0.6
 
 
-class Question(Enum):
+class SmallestSubject(Enum):
     """The kinds of subject, with the keys that a user must write."""
 
     LABELS = f'labels: [{", ".join(LABELS)}]'
@@ -47,10 +47,10 @@ class Question(Enum):
     NUMBERS = f'numbers: [{RANGE.name}], tolerance: {RANGE.tolerance}'
 
 
-DETECTING = (Question.DETECT, Question.DETECT_IN_ONE_PLACE)
+DETECTING = (SmallestSubject.DETECT, SmallestSubject.DETECT_IN_ONE_PLACE)
 
 
-def smallest_file(question: Question, level: Level, robots: int) -> str:
+def smallest_file(question: SmallestSubject, level: Level, robots: int) -> str:
     """Return the text of a swarm.yaml."""
     keys = question.value
     if level is not Level.COMMITTED:
@@ -61,9 +61,9 @@ def smallest_file(question: Question, level: Level, robots: int) -> str:
     return text
 
 
-def promised_policy(question: Question, level: Level, robots: int) -> Policy:
+def promised_policy(question: SmallestSubject, level: Level, robots: int) -> Policy:
     """Return the policy that the manual states for `smallest_file`."""
-    labels = LABELS if question is Question.LABELS else PRESENCE
+    labels = LABELS if question is SmallestSubject.LABELS else PRESENCE
     policy = Policy(
         name=SUBJECT,
         labels=labels,
@@ -80,9 +80,9 @@ def promised_policy(question: Question, level: Level, robots: int) -> Policy:
         expires_after_ns=5 * SECOND,
         correlation=0.9,
     )
-    if question is Question.DETECT:
+    if question is SmallestSubject.DETECT:
         return replace(policy, fusion=ANY, quorum=robots)
-    if question is Question.NUMBERS:
+    if question is SmallestSubject.NUMBERS:
         fusion = 'median' if level is Level.AGREED else 'log_linear'
         hashed = numbers_hash([RANGE.name])
         return replace(policy, labels=(), labels_hash=hashed, numbers=(RANGE,), fusion=fusion)
@@ -93,10 +93,10 @@ def draw_smallest(seed: int) -> CameraPlan:
     """Generate the plan for a seed. Twelve consecutive seeds have each question at each level."""
     random = Random(f'{seed}/smallest')
     level = list(Level)[seed % 3]
-    question = list(Question)[seed % 4]
-    if question is Question.DETECT and level is Level.AGREED:
+    question = list(SmallestSubject)[seed % 4]
+    if question is SmallestSubject.DETECT and level is Level.AGREED:
         # That level trusts no single robot, so it refuses such a file.
-        question = Question.LABELS
+        question = SmallestSubject.LABELS
     count = random.choice([3, 3, 3, 3, 3, 3, 4, 5])
     loss = random.choice([0.0, 0.0, 0.0, 0.02, 0.1])
     cycle_ns_max = LOSSY_CYCLE_NS_MAX if loss else CYCLE_NS_MAX
@@ -122,7 +122,7 @@ def _draw_glimpse(random: Random, plan: CameraPlan) -> CameraScene:
     scene = draw_scene(random, plan)
     robots = random.sample(list(plan.cameras), random.choice([1, 1, AWAY_MAX]))
     end_ns = scene.begin_ns + random.randint(500, 2_500) * MILLISECOND
-    pause = Pause(
+    pause = LoopPause(
         cause=random.choice(list(PauseCause)),
         robots=tuple(robots),
         until_ns=end_ns + random.choice([500, 2_000, 4_000, 7_000]) * MILLISECOND,
