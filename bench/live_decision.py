@@ -6,12 +6,17 @@ synchronized, and each model runs without a pause, at most at 30 Hz. A change la
 robot has decided it, or for the whole scene if it is missed. Its floor is the time until a majority
 has a belief about the new scene. With `correlation`, a majority may be too unsure while the others
 still see the old scene, so the changes are also timed without it.
+
+A model's results pass the `SceneFilter` of inference_node. With DATA, a file as in
+shared_mistakes.py, each image of a scene is also drawn at random from real views of one thing.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+import os
+from pathlib import Path
 from statistics import mean
 from typing import Any
 
@@ -19,11 +24,15 @@ import numpy as np
 import yaml
 
 from bench.rows import row
+from bench.shared_mistakes import recorded_beliefs
 from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.decisions.fusion import Floats
+from swarm_consensus.core.decisions.settings import CONFIDENCE
 from swarm_consensus.core.decisions.types import Decision, Status
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.core.subjects.messages import BeliefSeen, DecisionMade
+from swarm_consensus.inference.subjects.scenes import SceneFilter
 from swarm_consensus.operations.setup.new_swarm import NewSwarm, swarm_yaml
 from swarm_consensus.simulation.robot_settings import settings_of
 from swarm_consensus.simulation.world import World
@@ -42,6 +51,12 @@ MODELS_S = ((0.13,) * 3, (0.3,) * 3, (0.9,) * 3, (1.2,) * 3, (0.03, 0.03, 0.3))
 FLOOR_RATIO_GOAL = 1.1
 # Each scene is (number of labels, number of the five robots that see a different label).
 STEADY_SCENES = ((10, 0), (1000, 0), (1000, 1), (1000, 2))
+RATES_HZ = (1, 2, 5, 10, 30)
+# The mean of a thing's views gives its best label less than the first, or more than the second.
+UNCLEAR_PROBABILITY = 0.8
+CLEAR_PROBABILITY = 0.95
+UNCLEAR_THINGS = 8
+REAL_CHANGES = 200
 
 
 def rows() -> list[dict[str, Any]]:
@@ -58,7 +73,63 @@ def rows() -> list[dict[str, Any]]:
         scene = f'a steady scene with {labels:,} labels and {dissenters} dissenters'
         result.append(row(f'traffic of {scene}, over idle traffic', traffic, 'times', goal=5))
         result.append(row(f'log entries of {scene}', entries, 'entries', goal=0))
+    data = Path(os.environ.get('DATA', ''))
+    if data.suffix == '.npz':
+        result += real_view_rows(recorded_beliefs(data)[0])
     return result
+
+
+def real_view_rows(things: Floats) -> Iterator[dict[str, Any]]:
+    """Yield the rows on real log-likelihoods, which have the shape (things, views, labels)."""
+    best = np.exp(things).mean(axis=1).max(axis=1)
+    unclear = things[best < UNCLEAR_PROBABILITY]
+    clear = things[best > CLEAR_PROBABILITY]
+    chosen = unclear[np.random.default_rng(1).choice(len(unclear), UNCLEAR_THINGS, replace=False)]
+    for rate_hz in RATES_HZ:
+        traffic = [unclear_cost(views, rate_hz) for views in chosen]
+        name = f'traffic of an unclear scene at {rate_hz} Hz, over idle traffic'
+        yield row(f'{name}: mean', mean(traffic), 'times', goal=3)
+        yield row(f'{name}: highest', max(traffic), 'times', goal=3)
+        for kind, before in (('clear', clear), ('unclear', unclear)):
+            delays = added_delays(before, clear, rate_hz)
+            name = f'changes from {kind} to clear at {rate_hz} Hz, at most one image later'
+            yield row(name, 100 * mean(delay <= 1 for delay in delays), '%', 'higher', 100)
+
+
+def unclear_cost(views: Floats, rate_hz: float) -> float:
+    """Return the traffic of five robots that look at one thing, over their idle traffic."""
+    swarm = _CameraSwarm(robots=5, labels=views.shape[1], seed=1, overrides={})
+    idle_bytes = swarm.run(STEADY_S)
+    random = np.random.default_rng(1)
+    for robot in swarm.world.robots:
+        swarm.start_model(robot, 1 / rate_hz, lambda _image_ns: random.choice(views))
+    swarm.run(2)
+    return swarm.run(STEADY_S) / idle_bytes
+
+
+def added_delays(before: Floats, after: Floats, rate_hz: int) -> list[int]:
+    """Return for changes between two labels by how many images the filter delays a sure belief."""
+    random = np.random.default_rng(1)
+    images = 3 * rate_hz
+    delays: list[int] = []
+    while len(delays) < REAL_CHANGES:
+        things = random.choice(before), random.choice(after)
+        old, new = (np.exp(views).mean(axis=0).argmax() for views in things)
+        if old == new:
+            continue
+        results = np.concatenate([random.choice(views, images) for views in things])
+        results = results.astype(np.float32)
+        scenes = SceneFilter()
+        beliefs = [
+            scenes.update(SUBJECT, '', result, number * SECOND // rate_hz)
+            for number, result in enumerate(results)
+        ]
+        without, with_filter = (
+            np.append(np.exp(each)[images:, new] >= CONFIDENCE, True).argmax()
+            for each in (results, np.array(beliefs))
+        )
+        delays.append(int(with_filter - without))
+    return delays
 
 
 def time_and_floor_s(
@@ -158,14 +229,25 @@ class _CameraSwarm:
 
     def start_camera(self, robot: str, model_s: float, label_at: Callable[[int], int]) -> None:
         """Give a robot beliefs from now on; `label_at` returns the true label at a time in ns."""
+
+        def classify(image_ns: int) -> Floats:
+            label = label_at(image_ns)
+            self.believed_ns[label].setdefault(robot, self.world.now_ns)
+            return self._classify(label)
+
+        self.start_model(robot, model_s, classify)
+
+    def start_model(self, robot: str, model_s: float, result_at: Callable[[int], Floats]) -> None:
+        """Like `start_camera`; `result_at` returns the log-likelihoods of an image."""
         world = self.world
         period_s = max(model_s, CAMERA_PERIOD_S)
+        scenes = SceneFilter()
 
         def believe() -> None:
             age_ns = self._jittered_ns(model_s + CAMERA_DELAY_S)
-            label = label_at(world.now_ns - age_ns)
-            self.believed_ns[label].setdefault(robot, world.now_ns)
-            world.put(robot, BeliefSeen(SUBJECT, 0, self._classify(label), age_ns))
+            image_ns = world.now_ns - age_ns
+            belief = scenes.update(SUBJECT, '', result_at(image_ns).astype(np.float32), image_ns)
+            world.put(robot, BeliefSeen(SUBJECT, 0, tuple(belief.tolist()), age_ns))
             world.at(world.now_ns + self._jittered_ns(period_s), believe)
 
         world.at(world.now_ns + round(self._random.random() * period_s * SECOND), believe)
@@ -173,12 +255,12 @@ class _CameraSwarm:
     def _jittered_ns(self, seconds: float) -> int:
         return round(seconds * self._random.uniform(0.95, 1.05) * SECOND)
 
-    def _classify(self, label: int) -> tuple[float, ...]:
+    def _classify(self, label: int) -> Floats:
         """Return the noisy log-likelihoods of a classifier that is about 99 % sure of a label."""
         logits = self._random.normal(size=self._labels)
         logits[label] = np.log(self._labels) + 5
         logits -= np.log(np.exp(logits).sum())
-        return tuple(logits.astype(np.float32).tolist())
+        return logits
 
     def _listen(self, now_ns: int, _robot: str, output: Output) -> None:
         if not isinstance(output, DecisionMade):

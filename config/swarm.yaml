@@ -753,8 +753,8 @@ inference:
   # `frame_id`: the subject is `<subject>/<frame_id>`, for trackers that name each object in the
   # `frame_id` of its image. `fixed`: it is always `subject`. One of fixed, frame_id.
   #subject_from: fixed
-  # With `subject_from: frame_id`: how many objects may wait for the model at once. Between 1 and
-  # 10000.
+  # With `subject_from: frame_id`: how many objects may wait for the model at once, and have their
+  # beliefs smoothed. Between 1 and 10000.
   #subjects_max: 32
   # Message type of the sensor: sensor_msgs Image, CompressedImage or LaserScan, or std_msgs
   # Float32MultiArray. One of image, compressed_image, laser_scan, tensor.

@@ -68,7 +68,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument('--loop', action='store_true', help='repeat the source until Ctrl-C')
     for name, default, unit, metavar, text in (
         ('--rate', 1.0, '', 'FACTOR', 'speed relative to real time'),
-        ('--fps', 5.0, 'Hz', 'HZ', 'frame rate of a directory of images'),
+        ('--fps', 2.0, 'Hz', 'HZ', 'frame rate of a directory of images'),
         ('--wait', 10.0, 's', 'SECONDS', 'how long to look for robots'),
         ('--timeout', 60.0, 's', 'SECONDS', 'how long a detector may take for one image'),
     ):

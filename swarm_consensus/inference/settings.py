@@ -46,7 +46,8 @@ class InferenceSettings(SettingsGroup):
     """`frame_id`: the subject is `<subject>/<frame_id>`, for trackers that name each object in the
     `frame_id` of its image. `fixed`: it is always `subject`."""
     subjects_max: Annotated[int, Option(1, 10_000)] = 32
-    """With `subject_from: frame_id`: how many objects may wait for the model at once."""
+    """With `subject_from: frame_id`: how many objects may wait for the model at once, and have
+    their beliefs smoothed."""
     input: Literal['image', 'compressed_image', 'laser_scan', 'tensor'] = 'image'
     """Message type of the sensor: sensor_msgs Image, CompressedImage or LaserScan, or std_msgs
     Float32MultiArray."""

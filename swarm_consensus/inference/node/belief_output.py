@@ -19,6 +19,7 @@ from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.node.output import ActiveModel, Arrival
 from swarm_consensus.inference.subjects.presence import PresenceFilter
 from swarm_consensus.inference.subjects.questions import grouped
+from swarm_consensus.inference.subjects.scenes import SceneFilter
 from swarm_consensus.msg import Belief
 
 # One image may show many objects.
@@ -42,6 +43,7 @@ class BeliefOutput:
         self._belief = Belief(robot=robot)
         self._assumption = ''
         self._presence = {subject: PresenceFilter() for subject in grouped(model.spec.detect)}
+        self._scenes = SceneFilter()
         self.set_model(model)
         self._publisher = node.create_lifecycle_publisher(
             Belief,
@@ -70,7 +72,11 @@ class BeliefOutput:
 
     def publish(self, arrival: Arrival, loaded: ActiveModel, answer: Any) -> float:
         """See InferenceOutput."""
-        return self._publish(arrival, loaded, arrival.subject, self._rule.apply(answer))
+        # Read first, so that a result at an old temperature cannot enter the new filter.
+        scenes = self._scenes
+        of_image = self._rule.apply(answer)
+        belief = scenes.update(arrival.subject, arrival.frame_id, of_image, arrival.stamp_ns)
+        return self._publish(arrival, loaded, arrival.subject, belief)
 
     def publish_presence(
         self, arrival: Arrival, loaded: ActiveModel, scores: Mapping[str, float]
@@ -110,6 +116,8 @@ class BeliefOutput:
         """See InferenceOutput."""
         self._rule.temperature = values['temperature']
         self._rule.floor = values['log_likelihood_min']
+        # The results of another model or temperature must not be mixed with the next ones.
+        self._scenes = SceneFilter(values['subjects_max'])
         for presence in self._presence.values():
             presence.sighting_score = values['sighting_score']
             presence.absent_after_s = values['absent_after']

@@ -14,7 +14,9 @@ from std_msgs.msg import Float32MultiArray, MultiArrayLayout
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.onnx_models import linear_model
 
+from swarm_consensus.core.ros.convert import stamp_to_ns
 from swarm_consensus.inference.model_files import hash_file
+from swarm_consensus.inference.subjects.scenes import INTERVAL_S_MAX, SceneFilter
 from swarm_consensus.msg import Belief
 from swarm_consensus.srv import AdoptModel
 
@@ -104,6 +106,8 @@ def test_model_swap_drops_no_frames(robot, tmp_path):
     answer = list(robot.beliefs[0].log_likelihood)
     robot.send(1)
     probe.wait_for(lambda: not np.allclose(robot.beliefs[-1].log_likelihood, answer))
+    # After a pause, the earlier frames are no part of a belief.
+    probe.turn(INTERVAL_S_MAX)
     robot.beliefs.clear()
     counted = robot.counters()
     new = save(tmp_path / 'new.npz', 3 * WEIGHTS)
@@ -131,10 +135,15 @@ def test_model_swap_drops_no_frames(robot, tmp_path):
     assert change >= 25
     assert set(hashes[:change]) == {before} and set(hashes[change:]) == {answer.model_hash}
     for number, belief in enumerate(robot.beliefs):
+        # The results of the two models are not mixed.
+        if number in (0, change):
+            scenes = SceneFilter()
         factor = 1 if number < change else 3
         logits = factor * (INPUTS[number % len(INPUTS)] @ WEIGHTS).astype(float)
         wanted = logits - np.log(np.exp(logits - logits.max()).sum()) - logits.max()
-        assert np.allclose(belief.log_likelihood, np.maximum(wanted, -30), atol=1e-3), number
+        stamp_ns = stamp_to_ns(belief.header.stamp)
+        wanted = scenes.update('sign', '', np.maximum(wanted, -30), stamp_ns)
+        assert np.allclose(belief.log_likelihood, wanted, atol=1e-3), number
     now = robot.counters()
     grown = {
         name: int(now[name]) - int(counted[name])
