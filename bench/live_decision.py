@@ -75,28 +75,28 @@ def rows() -> list[dict[str, Any]]:
         result.append(row(f'log entries of {scene}', entries, 'entries', goal=0))
     data = Path(os.environ.get('DATA', ''))
     if data.suffix == '.npz':
-        result += real_view_rows(recorded_beliefs(data)[0])
+        result += _real_view_rows(recorded_beliefs(data)[0])
     return result
 
 
-def real_view_rows(things: Floats) -> Iterator[dict[str, Any]]:
+def _real_view_rows(things: Floats) -> Iterator[dict[str, Any]]:
     """Yield the rows on real log-likelihoods, which have the shape (things, views, labels)."""
     best = np.exp(things).mean(axis=1).max(axis=1)
     unclear = things[best < UNCLEAR_PROBABILITY]
     clear = things[best > CLEAR_PROBABILITY]
     chosen = unclear[np.random.default_rng(1).choice(len(unclear), UNCLEAR_THINGS, replace=False)]
     for rate_hz in RATES_HZ:
-        traffic = [unclear_cost(views, rate_hz) for views in chosen]
+        traffic = [_unclear_cost(views, rate_hz) for views in chosen]
         name = f'traffic of an unclear scene at {rate_hz} Hz, over idle traffic'
         yield row(f'{name}: mean', mean(traffic), 'times', goal=3)
         yield row(f'{name}: highest', max(traffic), 'times', goal=3)
         for kind, before in (('clear', clear), ('unclear', unclear)):
-            delays = added_delays(before, clear, rate_hz)
+            delays = _added_delays(before, clear, rate_hz)
             name = f'changes from {kind} to clear at {rate_hz} Hz, at most one image later'
             yield row(name, 100 * mean(delay <= 1 for delay in delays), '%', 'higher', 100)
 
 
-def unclear_cost(views: Floats, rate_hz: float) -> float:
+def _unclear_cost(views: Floats, rate_hz: float) -> float:
     """Return the traffic of five robots that look at one thing, over their idle traffic."""
     swarm = _CameraSwarm(robots=5, labels=views.shape[1], seed=1, overrides={})
     idle_bytes = swarm.run(STEADY_S)
@@ -107,7 +107,7 @@ def unclear_cost(views: Floats, rate_hz: float) -> float:
     return swarm.run(STEADY_S) / idle_bytes
 
 
-def added_delays(before: Floats, after: Floats, rate_hz: int) -> list[int]:
+def _added_delays(before: Floats, after: Floats, rate_hz: int) -> list[int]:
     """Return for changes between two labels by how many images the filter delays a sure belief."""
     random = np.random.default_rng(1)
     images = 3 * rate_hz
