@@ -71,7 +71,7 @@ def test_recorded_commit_marks_a_dirty_working_tree(bench, tmp_path, monkeypatch
 def test_decision_delay_in_readme_matches_the_benchmark(bench):
     """The delay depends on the defaults of `swarm init`. Virtual time makes it repeatable."""
     live = importlib.import_module(bench.MODULES['live_decision'])
-    # The README quotes the worst case among equally fast models, which is 0.3 s per image.
-    time_s, floor_s = live.time_and_floor_s((0.3,) * 3, {}, live.SEEDS)
+    # The README quotes the worst case among equally fast models, which is 0.9 s per image.
+    time_s, floor_s = live.time_and_floor_s((0.9,) * 3, {}, live.SEEDS)
     (published,) = re.findall(r'up to (\d+) % later', (ROOT / 'README.md').read_text())
     assert 100 * (time_s / floor_s - 1) == pytest.approx(int(published), abs=2)
