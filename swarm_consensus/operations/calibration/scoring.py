@@ -11,6 +11,7 @@ from swarm_consensus.inference.camera_check import CameraCheck
 from swarm_consensus.inference.detection.detector import Detector
 from swarm_consensus.inference.dry_run import assumed_normalisation
 from swarm_consensus.inference.errors import FrameError, InvalidOutputError, NonFiniteOutputError
+from swarm_consensus.inference.images.stillness import Novelty
 from swarm_consensus.inference.pixels import Pixels
 from swarm_consensus.inference.spec import spec_from
 from swarm_consensus.operations.calibration.examples import CalibrationError, Note
@@ -98,4 +99,5 @@ class SubjectScorer:
         if check.is_repeat or (is_blind and values['blind_camera'] == 'drop'):
             return None
         score = self.score(pixels)
+        is_blind |= check.novelty is Novelty.TEXT_ONLY
         return None if is_blind and score < values['sighting_score'] else score
