@@ -45,6 +45,7 @@ STAGING = BUILD / 'staging'
 EXECUTABLES = [
     'agent_node = swarm_consensus.features.agents.node:main',
     'consensus_node = swarm_consensus.core.node.consensus_node:main',
+    'detections_node = swarm_consensus.inference.node.detections_node:main',
     'gazebo_node = swarm_consensus.simulation.gazebo.gazebo_node:main',
     'http_node = swarm_consensus.views.http.node:main',
     'inference_node = swarm_consensus.inference.node.inference_node:main',

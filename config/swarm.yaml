@@ -940,6 +940,31 @@ inference:
   # image. Between 0 and 10 s.
   #places_wait: 0.5
 
+# Topics of your own detectors that answer subjects with `detect`: one detections_node each. For
+# each:
+detections:
+#- name: detections_node
+  # Topic with a vision_msgs/Detection2DArray for each image, relative to the namespace. Required.
+  #topic: ""
+  # The detector's labels, from class 0 on. Empty: `detect` is compared with each `class_id`.
+  #labels: []
+  # Maximum rate of beliefs; only the newest message is used. 0: no limit. Between 0 and 10000 Hz.
+  #rate_max: 30.0
+  # Configure and activate at start, without a lifecycle manager.
+  #autostart: true
+  # The subject on which the model gives evidence. In swarm.yaml, a detector without one answers
+  # each subject with `detect` that no other entry of the robot names.
+  #subject: ""
+  # With `detect`: a box with this score is a sure sighting. One with half of it is doubtful, and
+  # below a third of it the image is a miss. Between 0.01 and 1. Can be changed while the node runs.
+  #sighting_score: 0.5
+  # With `detect`: how long the detector must miss an object before it is `absent`. Between 0.1 and
+  # 3600 s. Can be changed while the node runs.
+  #absent_after: 1.3
+  # DDS reliability of the sensor subscription. `auto`: reliable if all publishers are, which large
+  # images need, otherwise best effort. One of auto, best_effort, reliable.
+  #reliability: auto
+
 # Language models that judge a subject: one agent_node for each entry. For each:
 judges:
 #- name: agent_node

@@ -1,4 +1,4 @@
-"""The section `inference` of swarm.yaml, and labels that come from a `labels_file` or a model."""
+"""The sections `inference` and `detections` of swarm.yaml, and labels from a file or a model."""
 
 from __future__ import annotations
 
@@ -25,15 +25,20 @@ from swarm_consensus.core.settings.schema import NodeList, ParameterTable, YamlS
 from swarm_consensus.core.settings.swarm import Robot, Swarm, Values
 from swarm_consensus.core.settings.swarm_paths import missing, resolve
 from swarm_consensus.core.settings.yaml_tree import Fields, Text, Tree, YamlField, YamlList
+from swarm_consensus.core.subjects.robot_cameras import CAMERA_MARK
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.labels import distinct, read_label_file
-from swarm_consensus.inference.manifest import INFERENCE_NODE
+from swarm_consensus.inference.manifest import DETECTIONS_NODE, INFERENCE_NODE
 from swarm_consensus.inference.model_files import read_graph_file
-from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
-from swarm_consensus.inference.subjects.questions import answered_subjects, has_subject_labels
+from swarm_consensus.inference.settings import DETECTIONS_PARAMETERS, INFERENCE_PARAMETERS
+from swarm_consensus.inference.subjects.questions import (
+    answered_subjects,
+    grouped,
+    has_subject_labels,
+)
 from swarm_consensus.inference.subjects.shared_sensors import shared_sensors
 from swarm_consensus.inference.subjects.yaml_keys import (
-    one_detector_a_subject,
+    cameras_are_distinct,
     with_listed_groups,
     with_questions,
 )
@@ -42,7 +47,7 @@ KEY = 'labels_file'
 # The parameters that only the subject of a node can set.
 _FROM_SUBJECT = ('detect', 'select', 'numbers')
 # Sections of swarm.yaml that can contain labels.
-_SECTIONS = ('subjects', 'inference', 'robots')
+_SECTIONS = ('subjects', 'inference', 'detections', 'robots')
 
 
 def detects(node: EntryDraft) -> bool:
@@ -187,6 +192,43 @@ INFERENCE = NodeList(
     belief_periods_s=rate_limit_periods_s,
     rank=10,
 )
+DETECTIONS = NodeList(
+    'detections',
+    'Topics of your own detectors that answer subjects with `detect`: one detections_node each.',
+    DETECTIONS_PARAMETERS,
+    {'robot': 'robots', 'detect': 'subjects.<name>.detect'},
+    DETECTIONS_NODE,
+    belief_periods_s=rate_limit_periods_s,
+    rank=11,
+)
+
+
+def _detections_have_subjects(draft: SwarmDraft) -> Iterator[Problem]:
+    known = {text(subject.name) for subject in draft.subjects}
+    for node in (node for robot in draft.robots for node in robot.nodes[DETECTIONS.key]):
+        setting = node.settings.get('subject')
+        if texts(node.settings.get('detect')):
+            continue
+        if setting is None or not text(setting):
+            message = 'answers no subject; it needs one with `detect` that no other entry names'
+            yield Problem(node.line, f'{node.path} {message}')
+        elif serving(known, text(setting)):
+            yield Problem(
+                setting.line, f'{setting.path} is "{text(setting)}", which has no `detect`'
+            )
+        else:
+            yield unknown_subject(setting, known)
+
+
+def _unconfirmed_labels(swarm: Swarm) -> list[str]:
+    """Return a warning for each topic of detections whose classes the file does not list."""
+    nodes = (node for robot in swarm.robots for node in robot.detections)
+    topics = {node.parameters['topic'] for node in nodes if not node.parameters.get('labels')}
+    return [
+        f'detections on {topic}: without `labels` or `labels_file`, `detect` cannot be checked; it '
+        'must be the `class_id` that the detector publishes, which is often a number'
+        for topic in sorted(topics)
+    ]
 
 
 def _classifiers_have_subjects(draft: SwarmDraft) -> Iterator[Problem]:
@@ -298,7 +340,7 @@ def _observers(swarm: Swarm) -> Values:
     """Return the parameter `observers`, without the subjects that all robots answer."""
     robots: dict[str, set[str]] = {}
     for robot in swarm.robots:
-        for node in robot.inference:
+        for node in (*robot.inference, *robot.detections):
             for subject in answered_subjects(node.parameters):
                 robots.setdefault(subject, set()).add(robot.name)
     entries = [
@@ -329,6 +371,14 @@ def _keys_without_effect(swarm: Swarm) -> Iterator[str]:
             )
 
 
+def _cameras(robot: Robot) -> Values:
+    """Return the parameter `cameras`."""
+    nodes = (*robot.inference, *robot.detections)
+    names = (name for node in nodes for name in grouped(node.parameters.get('detect', ())))
+    entries = [name for name in names if CAMERA_MARK in name]
+    return {'cameras': entries} if entries else {}
+
+
 def _weight_files(model: Path) -> tuple[str, ...]:
     try:
         return read_graph_file(model).weight_files
@@ -344,21 +394,39 @@ _TABLE = ParameterTable(
     '`numbers` from the subject.',
     rank=10,
 )
+_DETECTIONS_TABLE = ParameterTable(
+    '`detections_node` (each entry of section `detections`)',
+    DETECTIONS.parameters,
+    'The launch files and `swarm up` set `robot`, and take `detect` from the subjects. In '
+    'swarm.yaml, `labels_file` can replace `labels`.',
+    rank=11,
+)
 SCHEMA = YamlSchema(
-    sections=(INFERENCE,),
-    tables=(_TABLE,),
+    sections=(INFERENCE, DETECTIONS),
+    tables=(_TABLE, _DETECTIONS_TABLE),
     prepare=lambda tree, state: with_listed_groups(with_file_labels(tree, state), state),
     complete=lambda draft, state: with_model_labels(with_questions(draft, state), state),
-    checks=(_classifiers_have_subjects, beliefs_have_subjects, one_detector_a_subject),
+    checks=(
+        _classifiers_have_subjects,
+        beliefs_have_subjects,
+        _detections_have_subjects,
+        cameras_are_distinct,
+    ),
     mistakes=lambda swarm: shared_sensors(swarm, of_detectors=True),
     warnings=lambda swarm: (
         *_keys_without_effect(swarm),
+        *_unconfirmed_labels(swarm),
         *shared_sensors(swarm, of_detectors=False),
     ),
-    consensus=lambda swarm, robot: {**_model_entries(swarm, robot), **_observers(swarm)},
+    consensus=lambda swarm, robot: {
+        **_model_entries(swarm, robot),
+        **_observers(swarm),
+        **_cameras(robot),
+    },
     owned={
         'model_entries': 'inference.model',
         'model_entry_files': 'inference.model',
         'observers': 'inference.subject',
+        'cameras': 'inference.subject',
     },
 )

@@ -1,4 +1,4 @@
-"""The kinds of findings that inference_node reports."""
+"""The kinds of findings that inference_node and detections_node report."""
 
 from swarm_consensus.core.health.finding import FindingGroup, FindingKind
 
@@ -13,6 +13,18 @@ CAMERA_SHARED = FindingKind(
     FindingGroup.SENSORS,
     meaning='[several cameras or robots](sensors.md#one-topic-for-each-camera) use one image topic',
     fix='give each camera its own topic, and one robot',
+)
+DETECTIONS_UNUSABLE = FindingKind(
+    'detections-unusable',
+    FindingGroup.SENSORS,
+    meaning='the classes or scores of [your detector](detectors.md#your-own-detector) do not fit',
+    fix='correct `detect`, `labels` or the detector',
+)
+LABEL_NEVER_DETECTED = FindingKind(
+    'label-never-detected',
+    FindingGroup.SENSORS,
+    meaning='[your detector](detectors.md#your-own-detector) may not have a label of `detect`',
+    fix='give its entry `labels`, or show the object to the camera',
 )
 FRAMES_LOST = FindingKind(
     'frames-lost',

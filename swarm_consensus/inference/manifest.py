@@ -1,10 +1,11 @@
-"""Manifest of inference_node."""
+"""Manifest of inference_node and detections_node."""
 
 from swarm_consensus.core.graph.access import LOCAL, LOOK, READ_OBJECTS, newest
 from swarm_consensus.core.graph.name import IN, service, topic
 from swarm_consensus.core.manifest import Executable, Manifest
 
 INFERENCE_NODE = 'inference_node'
+DETECTIONS_NODE = 'detections_node'
 
 MANIFEST = Manifest(
     name='inference',
@@ -38,6 +39,14 @@ MANIFEST = Manifest(
             services=('adopt_model',),
             shared_memory=True,
             hosted='node.hosted_node:HostedInferenceNode',
+        ),
+        Executable(
+            DETECTIONS_NODE,
+            'node.detections_node',
+            validator='subjects.foreign_detections:foreign_detections',
+            publishes=('belief', 'inference_status', 'diagnostics'),
+            subscribes=('flow',),
+            hosted='node.detections_node:HostedDetectionsNode',
         ),
     ),
     names=(

@@ -1,4 +1,4 @@
-"""The parameters of inference_node."""
+"""The parameters of inference_node and detections_node."""
 
 from __future__ import annotations
 
@@ -227,5 +227,28 @@ class PlaceSettings(SettingsGroup):
     image."""
 
 
+class DetectionsSettings(SettingsGroup):
+    """The topic of the user's own detector node."""
+
+    topic: Annotated[str, Option(required=True)] = ''
+    """Topic with a vision_msgs/Detection2DArray for each image, relative to the namespace."""
+    labels: tuple[str, ...] = ()
+    """The detector's labels, from class 0 on. Empty: `detect` is compared with each `class_id`."""
+    rate_max: Annotated[float, Option(0.0, 10_000.0, 'Hz')] = 30.0
+    """Maximum rate of beliefs; only the newest message is used. 0: no limit."""
+
+
 PLACE_PARAMETERS = PlaceSettings.parameters()
 INFERENCE_PARAMETERS = InferenceSettings.parameters() + PLACE_PARAMETERS
+_ALSO_FOR_DETECTIONS = (
+    'autostart',
+    'robot',
+    'subject',
+    'detect',
+    'sighting_score',
+    'absent_after',
+    'reliability',
+)
+DETECTIONS_PARAMETERS = DetectionsSettings.parameters() + tuple(
+    parameter for parameter in INFERENCE_PARAMETERS if parameter.name in _ALSO_FOR_DETECTIONS
+)

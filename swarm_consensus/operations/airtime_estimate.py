@@ -105,7 +105,7 @@ def estimate_airtime(swarm: Swarm) -> AirtimeEstimate:
     # By subject: the airtime of one belief from each of its models.
     rounds_ns: dict[str, int] = {}
     for robot in swarm.robots:
-        nodes = (*robot.inference, *robot.judges, *robot.measurements)
+        nodes = (*robot.inference, *robot.detections, *robot.judges, *robot.measurements)
         fed = {name for node in nodes for name in answered_subjects(node.parameters)}
         for subject in filter(None, {serving(policies, name) for name in fed}):
             if policies[subject].is_revisable:

@@ -22,7 +22,7 @@ from swarm_consensus.core.settings.compose import members_command
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.storage.errors import StorageError
-from swarm_consensus.inference.manifest import INFERENCE_NODE
+from swarm_consensus.inference.manifest import DETECTIONS_NODE, INFERENCE_NODE
 from swarm_consensus.operations.file_findings import start_warnings
 from swarm_consensus.operations.setup.account import require_account
 
@@ -96,7 +96,7 @@ def _awaited(swarm: Swarm, specs: Sequence[NodeSpec], folder: Path) -> Path:
             spec.full_name,
         )
         for spec in specs
-        if spec.executable == INFERENCE_NODE
+        if spec.executable in (INFERENCE_NODE, DETECTIONS_NODE)
     }
     file = folder / 'readiness.json'
     file.write_text(json.dumps({'topics': topics, 'answers': answers}), encoding='utf-8')

@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Sequence
 
 from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
+from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.decisions.belief_flow import BeliefFlow
 from swarm_consensus.core.decisions.subjects import EvidenceResult
 from swarm_consensus.core.decisions.types import Decision, Level, Status, no_answer
@@ -26,6 +27,7 @@ from swarm_consensus.core.runtime.log_writer import DISK_FULL
 from swarm_consensus.core.runtime.requests import REQUESTS_MAX
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.state.replicated import Event
+from swarm_consensus.core.subjects.belief_health import own_belief_problem
 from swarm_consensus.core.subjects.belief_timing import BeliefTiming
 from swarm_consensus.core.subjects.messages import (
     BeliefSeen,
@@ -118,7 +120,9 @@ class SubjectRequests(Feature):
         """Accept a belief or request, or respond to it immediately."""
         if isinstance(request, BeliefSeen):
             if not self._members.name_claim.probing:
-                self._on_belief(request, now_ns)
+                self._flow.count_belief()
+                if (belief := self._robot_belief(request, now_ns)) is not None:
+                    self._on_belief(belief, now_ns)
         elif isinstance(request, ProposeRequest):
             self._on_propose_request(request, now_ns, outputs)
         elif isinstance(request, DecisionReadRequest):
@@ -137,8 +141,22 @@ class SubjectRequests(Feature):
 
     # -- beliefs ----------------------------------------------------------------------------------
 
+    def _robot_belief(self, belief: BeliefSeen, now_ns: int) -> BeliefSeen | None:
+        """Combine a belief with those of any other cameras of this robot on its subject."""
+        source = self._coordinator.belief_health.shared.get(belief.subject)
+        if source is None:
+            return belief
+        shared, camera = source
+        belief = replace(belief, subject=shared.name)
+        policy = self._coordinator.policy(shared.name)
+        if problem := own_belief_problem(belief, policy):
+            shared.on_refusal(camera, problem.text, now_ns)
+        if problem or policy is None or len(policy.labels) != 2:
+            # `_on_belief` counts and reports an invalid belief.
+            return belief
+        return shared.combine(camera, belief, policy.evidence_age_max_ns, now_ns)
+
     def _on_belief(self, belief: BeliefSeen, now_ns: int) -> None:
-        self._flow.count_belief()
         is_usable = self._evidence.present.may_use_evidence(self._config.robot, belief.subject)
         self._coordinator.belief_health.on_own_belief(belief, is_usable, now_ns)
         if not is_usable:

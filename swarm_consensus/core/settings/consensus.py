@@ -42,6 +42,9 @@ class ConsensusSettings(SettingsGroup):
     observers: tuple[str, ...] = ()
     """The robots whose models answer a subject with `fusion: any`, as `<subject>=<robot>`. Only
     their evidence can show that nothing is there. A subject without an entry counts all robots."""
+    cameras: tuple[str, ...] = ()
+    """The cameras of this robot that share a subject, as `<subject>@<camera>`. Each gives its
+    beliefs that name, and the robot combines them."""
     written_expiries: tuple[str, ...] = ()
     """The subjects for which swarm.yaml has `expires_after`. For the others, its default follows a
     tuned `evidence_age_max`."""

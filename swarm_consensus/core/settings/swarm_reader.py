@@ -209,7 +209,7 @@ class SwarmReader(ReadingState):
         self, field: YamlField | None, path: str, section: NodeList
     ) -> tuple[EntryDraft, ...]:
         items = () if field is None else self._read_list(field.value, path)
-        found = []
+        found: list[EntryDraft] = []
         for number, tree in enumerate(items):
             place = f'{path}[{number}]'
             settings = self._read_settings(tree, section, place, ('name',))
@@ -217,6 +217,8 @@ class SwarmReader(ReadingState):
             if len(items) > 1 and 'subject' in settings:
                 words = ''.join(c if c.isalnum() else '_' for c in text(settings['subject']))
                 default = f'{default.removesuffix("_node")}_{words}'
+            elif any(text(node.name) == default for node in found):
+                default = f'{default}_{number + 1}'
             named = tree.get('name') if isinstance(tree, Fields) else None
             name = self._read_name(named, NameKind.ROBOT, f'{place}.name')
             name = name or Setting(default, tree.line, f'{place}.name')

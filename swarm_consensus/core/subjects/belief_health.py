@@ -25,6 +25,7 @@ from swarm_consensus.core.decisions.types import Gossip
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.subjects.messages import BeliefSeen, InferenceUpdate
+from swarm_consensus.core.subjects.robot_cameras import shared_subjects
 
 # Beliefs count as arriving if the last accepted one is at most this old; a single late belief is
 # then ignored.
@@ -238,6 +239,7 @@ class BeliefHealth:
     :ivar sees: status for tables: COMES, LAST plus the elapsed time, a short problem description,
         or NOTHING if no reachable robot has evidence.
     :ivar problems: full problem descriptions, including problems with peers' evidence.
+    :ivar shared: the subjects with several cameras on this robot; see `shared_subjects`.
     """
 
     def __init__(self, config: RuntimeConfig, policies: Policies | None = None) -> None:
@@ -260,6 +262,7 @@ class BeliefHealth:
         self._logged: dict[str, str] = {}
         # The status for tables under each policy; `sees` is the worst.
         self._states: dict[str, str] = {}
+        self.shared = shared_subjects(config.cameras)
         self.sees = NOTHING
         self.problems: tuple[str, ...] = ()
 
@@ -318,7 +321,12 @@ class BeliefHealth:
 
     def on_inference_update(self, update: InferenceUpdate, now_ns: int) -> None:
         """Record the status of a local inference_node."""
-        policy = self._policies.find(update.subject)
+        subject = update.subject
+        if subject in self.shared:
+            shared, camera = self.shared[subject]
+            shared.on_report(camera, update.problem, now_ns)
+            subject = shared.name
+        policy = self._policies.find(subject)
         if policy is not None:
             brief, _, advice = update.problem.partition(': ')
             trouble = BeliefProblem('told', brief, advice) if brief else None
@@ -436,6 +444,8 @@ class BeliefHealth:
                 f"the {'source' if has_numbers else 'model'} for '{name}' is silent",
                 'its node no longer publishes on inference_status; check its log for the cause',
             )
+        if policy is not None and (silent := self._silent_camera(policy, now_ns)):
+            return silent
         if own is None:
             if updated_ns is not None or others is None or now_ns - others.since_ns < GRACE_NS:
                 return None
@@ -447,6 +457,20 @@ class BeliefHealth:
         if now_ns - own.troubled_ns > quiet_ns and (not name or _recent(own, now_ns)):
             own.trouble = None
         return own.trouble
+
+    def _silent_camera(self, policy: Policy, now_ns: int) -> BeliefProblem | None:
+        """Return the problem of a camera whose silence the robot's other cameras would hide."""
+        for shared, name in self.shared.values():
+            if name or self._policies.find(shared.name) is not policy:
+                continue
+            for camera, cause in shared.silent_cameras(policy.evidence_age_max_ns, now_ns):
+                brief, _, advice = cause.partition(': ')
+                return BeliefProblem(
+                    f'camera {camera} {bool(cause)}',
+                    f'camera {camera}, {brief}' if cause else f'camera {camera} is silent',
+                    advice or f"'{shared.name}' needs each camera; check the log of that node",
+                )
+        return None
 
     def _inference_problem(self, name: str, now_ns: int) -> BeliefProblem | None:
         """Return the problem that inference_node has logged, unless beliefs are arriving."""

@@ -2,7 +2,8 @@
 The parameters `detect` and `select`, which relate the labels of a model to those of a subject.
 
 Both are lists of `<name>=<label>`, since a ROS parameter cannot be a mapping. The name is a subject
-in `detect`, and an answer of the subject in `select`.
+in `detect` (`<subject>@<node>` if several nodes of the robot answer it), and an answer of the
+subject in `select`.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
+from swarm_consensus.core.subjects.robot_cameras import CAMERA_MARK
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.labels import background_classes, why_not_a_label
 
@@ -30,8 +32,8 @@ def grouped(entries: Iterable[str]) -> dict[str, list[str]]:
 
 def answered_subjects(values: Mapping[str, Any]) -> tuple[str, ...]:
     """Return the subjects on which a node with these parameters gives evidence."""
-    if values.get('task') == 'detection':
-        return tuple(grouped(values.get('detect', ())))
+    if values.get('task') == 'detection' or values.get('detect'):
+        return tuple(name.partition(CAMERA_MARK)[0] for name in grouped(values.get('detect', ())))
     return (values['subject'],) if values.get('subject') else ()
 
 

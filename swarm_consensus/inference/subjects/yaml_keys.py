@@ -19,14 +19,18 @@ from swarm_consensus.core.settings.draft import (
     ReadingState,
     RobotDraft,
     SwarmDraft,
+    plain_values,
     text,
     texts,
 )
 from swarm_consensus.core.settings.problems import Problem
 from swarm_consensus.core.settings.yaml_tree import Fields, Text, Tree, YamlField, YamlList
+from swarm_consensus.core.subjects.robot_cameras import CAMERA_MARK
+from swarm_consensus.inference.image_topics import PICTURES
 from swarm_consensus.inference.subjects.questions import (
     PRESENCE_LABELS,
     REST_LABEL,
+    answered_subjects,
     grouped,
     selected_labels,
 )
@@ -34,6 +38,9 @@ from swarm_consensus.inference.subjects.questions import (
 _KEYS = tuple(parameter.name for parameter in QUESTION_PARAMETERS)
 # The keys that each determine the answers of a subject.
 _ANSWER_KEYS = ('detect', 'select', 'labels', 'numbers')
+
+# The sections whose nodes can answer a subject with `detect`.
+_DETECTORS = ('inference', 'detections')
 
 _Subjects = Mapping[str, EntryDraft]
 
@@ -97,30 +104,45 @@ def _word(entry: EntryDraft, key: str) -> str:
 
 
 def _robot_with_questions(robot: RobotDraft, subjects: _Subjects) -> RobotDraft:
-    nodes = robot.nodes['inference']
+    nodes = [node for key in _DETECTORS for node in robot.nodes[key]]
     named = {serving(subjects, _word(node, 'subject')) for node in nodes}
     unnamed = [name for name in subjects if name not in named]
-    completed = []
-    for node in nodes:
-        own = _word(node, 'subject')
+    answered = {node.path: _subjects_to_detect(node, unnamed, subjects) for node in nodes}
+    cameras = Counter(name for names in answered.values() for name in names)
+
+    def completed(node: EntryDraft, key: str) -> EntryDraft:
+        camera = f'{CAMERA_MARK}{text(node.name)}'
         detect = [
-            f'{name}={label}'
-            for name in ([own] if own else unnamed)
-            for label in _asked(subjects.get(serving(subjects, name)), 'detect')
+            f'{name}{camera if cameras[name] > 1 else ""}={label}'
+            for name in answered[node.path]
+            for label in _asked(subjects[serving(subjects, name)], 'detect')
         ]
-        select = _asked(subjects.get(serving(subjects, own)), 'select')
-        derived: dict[str, Value] = {}
-        if detect and (own or _word(node, 'task') in ('', 'detection')):
-            derived = {'task': 'detection', 'detect': detect}
-        elif select:
-            derived = {'select': list(select)}
-        completed.append(node.with_defaults(derived))
-    return replace(robot, nodes={**robot.nodes, 'inference': tuple(completed)})
+        if key == 'detections':
+            return node.with_defaults({'detect': detect})
+        if detect:
+            return node.with_defaults({'task': 'detection', 'detect': detect})
+        select = _asked(subjects.get(serving(subjects, _word(node, 'subject'))), 'select')
+        return node.with_defaults({'select': list(select)} if select else {})
+
+    lists = {key: tuple(completed(node, key) for node in robot.nodes[key]) for key in _DETECTORS}
+    return replace(robot, nodes={**robot.nodes, **lists})
+
+
+def _subjects_to_detect(node: EntryDraft, unnamed: list[str], subjects: _Subjects) -> list[str]:
+    own = _word(node, 'subject')
+    if not own and _word(node, 'task') not in ('', 'detection'):
+        return []
+    names = [own] if own else unnamed
+    return [name for name in names if _asked(subjects.get(serving(subjects, name)), 'detect')]
 
 
 def _detected_subjects(robot: RobotDraft) -> Iterator[str]:
-    for node in robot.nodes['inference']:
-        yield from grouped(_asked(node, 'detect'))
+    for node in (node for key in _DETECTORS for node in robot.nodes[key]):
+        yield from _subjects_of(node)
+
+
+def _subjects_of(node: EntryDraft) -> tuple[str, ...]:
+    return answered_subjects(plain_values(node.settings)) if _asked(node, 'detect') else ()
 
 
 def _resolved(subject: EntryDraft, observers: int, robots: int, state: ReadingState) -> EntryDraft:
@@ -173,7 +195,10 @@ def _subject_problems(
             yield problem('same_place', 'has no effect without `detect`; leave it out')
         return
     if not observers:
-        yield problem('detect', 'needs a detector under `inference`, with this `subject` or none')
+        yield problem(
+            'detect',
+            'needs a detector under `inference` or `detections`, with this `subject` or none',
+        )
     fusion = _word(subject, 'fusion')
     if _is_same_place(subject):
         return
@@ -183,16 +208,18 @@ def _subject_problems(
         yield problem('level', 'is "agreed", which may omit robots; it needs `same_place`')
 
 
-def one_detector_a_subject(draft: SwarmDraft) -> Iterator[Problem]:
-    """Check that one camera's "absent" cannot replace the sighting of another on the same robot."""
+def cameras_are_distinct(draft: SwarmDraft) -> Iterator[Problem]:
+    """Check that no topic gives a robot two sightings, which would add up."""
     for robot in draft.robots:
-        first: dict[str, EntryDraft] = {}
-        for node in robot.nodes['inference']:
-            for name in grouped(_asked(node, 'detect')):
-                if (other := first.setdefault(name, node)) is not node:
-                    yield Problem(
-                        node.line,
-                        f'{node.path}: {other.path} answers "{name}" already, and only the newest '
-                        'belief of a robot counts; give the `subject` to one of them, or an '
-                        f'instance such as `{name}/front` to each',
-                    )
+        first: dict[tuple[object, ...], str] = {}
+        for key in _DETECTORS:
+            for node in robot.nodes[key]:
+                if _asked(node, 'detect') and CAMERA_MARK in _word(node, 'subject'):
+                    yield Problem(node.line, f'{node.path}.subject cannot contain "{CAMERA_MARK}"')
+                topic = _word(node, 'topic') or PICTURES.get(_word(node, 'input') or 'image', '')
+                topic = topic if topic.startswith('/') else f'{text(robot.namespace)}/{topic}'
+                for name in _subjects_of(node):
+                    view = (name, topic, _asked(node, 'crop'))
+                    if (other := first.setdefault(view, node.path)) != node.path:
+                        message = f'{other} reads the same topic already, so it would count twice'
+                        yield Problem(node.line, f'{node.path}: {message} for "{name}"')

@@ -16,10 +16,11 @@ def door(open_probability):
 class Site:
     """A swarm whose robots watch the subject `door`; `views` holds what each one sees."""
 
-    def __init__(self, policy, robots=3, labels='open, closed', consensus=''):
+    def __init__(self, policy, robots=3, labels='open, closed', consensus='', nodes=''):
+        answers = f'labels: [{labels}], ' if labels else ''
         text = (
             f'swarm: team\nrobots: {robots}\nconsensus: {{name_probe: 0, {consensus}}}\n'
-            f'subjects:\n  door: {{labels: [{labels}], {policy}}}\n'
+            f'subjects:\n  door: {{{answers}{policy}}}\n{nodes}'
         )
         settings = settings_of(parse_swarm(text, 'swarm.yaml'))
         self.swarm = VirtualSwarm.of_settings(settings, slot_ns=MILLISECOND)

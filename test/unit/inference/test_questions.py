@@ -93,7 +93,7 @@ def test_detector_without_a_subject_answers_those_that_no_other_entry_names():
         (DETECTOR, 'detect: person, level: agreed', 'it needs `same_place`'),
         (DETECTOR, 'detect: person, same_place: false, fusion: linear', 'contradicts `fusion'),
         ('', 'detect: person', 'needs a detector under `inference`'),
-        (f'{DETECTOR}, {{model: yolo.onnx, name: rear}}', 'detect: car', 'answers "s" already'),
+        (f'{DETECTOR}, {DETECTOR}', 'detect: car', 'would count twice'),
         ('{model: yolo.onnx, subject_from: frame_id}', 'detect: car', 'subject_from is not for'),
         ('{model: yolo.onnx, detect: car}', 'detect: car', 'follows from `subjects.<name>.detect`'),
         ('{model: pets.onnx, subject: s, task: classification}', 'detect: pug', 'use `select`'),

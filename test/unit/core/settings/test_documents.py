@@ -39,6 +39,9 @@ def test_default_file_shows_every_key_with_its_default(tmp_path: Path) -> None:
     """With all keys uncommented, the default file yields exactly the defaults."""
     (tmp_path / 'm.onnx').touch()
     text = re.sub(r'^( *)#(?=[\w-])', r'\1', default_yaml(), flags=re.MULTILINE)
+    # A detector's topic needs a subject with `detect`, which has other defaults.
+    text, sections = re.subn(r'^detections:\n([- ].*\n)+', '', text, flags=re.MULTILINE)
+    assert sections == 1
     others, judge = text.split('\njudges:\n')
     # A robot has one model per subject, and each answer must stay valid until the next.
     judged = {'subject': 'sign/2', 'question': 'Which?', 'endpoint': 'http://127.0.0.1'}
