@@ -27,7 +27,7 @@ from swarm_consensus.core.runtime.log_writer import DISK_FULL
 from swarm_consensus.core.runtime.requests import REQUESTS_MAX
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.state.replicated import Event
-from swarm_consensus.core.subjects.belief_health import own_belief_problem
+from swarm_consensus.core.subjects.belief_problems import own_belief_problem
 from swarm_consensus.core.subjects.belief_timing import BeliefTiming
 from swarm_consensus.core.subjects.messages import (
     BeliefSeen,

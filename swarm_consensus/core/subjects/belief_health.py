@@ -11,19 +11,23 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from dataclasses import dataclass, field
-import math
 import re
 from typing import Annotated
 
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.estimates import measurement_problem
 from swarm_consensus.core.decisions.policy import Policies, Policy
 from swarm_consensus.core.decisions.subjects import EvidenceResult
 from swarm_consensus.core.decisions.types import Gossip
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import Notice, Output
+from swarm_consensus.core.subjects.belief_problems import (
+    AGE,
+    BeliefProblem,
+    own_belief_problem,
+    seconds,
+)
 from swarm_consensus.core.subjects.messages import BeliefSeen, InferenceUpdate
 from swarm_consensus.core.subjects.robot_cameras import shared_subjects
 
@@ -39,17 +43,13 @@ TOLD_NS = 30 * SECOND
 REASON_REPEAT_NS = 5 * SECOND
 REASON_AGE_MAX_NS = 3 * REASON_REPEAT_NS
 REASON_CHARACTERS_MAX = 200
-# A belief this old is assumed to have an unset timestamp.
-UNSTAMPED_NS = 20 * 365 * 86_400 * SECOND
 # Stale beliefs are reported only after this long without an accepted one.
 AGED_NS = SECOND
 # A problem without a subject is cleared if it has not recurred for this long.
 UNNAMED_NS = 60 * SECOND
-AGE = 'age'
 _NUMBERS = re.compile(r'[0-9.]+')
 DIFFERS = 'differs'
 NAMES_SHOWN = 5
-NAME_CHARACTERS_SHOWN = 40
 # Status values for tables; any other value is a short problem description.
 COMES = 'yes'
 NOTHING = '-'
@@ -71,26 +71,6 @@ class NoEvidence:
     reason: Annotated[str, Bounds(length_max=REASON_CHARACTERS_MAX)]
 
 
-@value
-class BeliefProblem:
-    """
-    A reason why evidence is rejected.
-
-    :param kind: problem category; the problem is reported again when it changes.
-    :param brief: short description for tables.
-    :param advice: explanation and suggested fix.
-    """
-
-    kind: str
-    brief: str
-    advice: str
-
-    @property
-    def text(self) -> str:
-        """Return the full message."""
-        return f'{self.brief}: {self.advice}' if self.advice else self.brief
-
-
 @dataclass(slots=True)
 class _OwnState:
     """State of this robot's beliefs under one policy."""
@@ -109,15 +89,6 @@ class _PeerState:
     fits: dict[str, bool] = field(default_factory=dict)
 
 
-def seconds(time_ns: int) -> str:
-    """Format a duration for display."""
-    time_s = time_ns / SECOND
-    for unit, size in (('days', 86_400), ('h', 3_600), ('min', 60)):
-        if time_s >= 2 * size:
-            return f'{time_s / size:.0f} {unit}'
-    return f'{time_s:.0f} s' if time_s >= 10 else f'{time_s:.1f} s'
-
-
 def listed(robots: Collection[str]) -> str:
     """Format a list of robot names, truncating long lists."""
     shown = ', '.join(sorted(robots)[:NAMES_SHOWN])
@@ -130,77 +101,6 @@ def is_blind(sees: str) -> bool:
     return sees not in ('', COMES, NOTHING) and not sees.startswith(LAST)
 
 
-def own_belief_problem(belief: BeliefSeen, policy: Policy | None) -> BeliefProblem | None:
-    """Return why a local belief is invalid, or None if it is valid."""
-    if policy is None:
-        return BeliefProblem(
-            'subject',
-            f"no subject '{belief.subject[:NAME_CHARACTERS_SHOWN]}'",
-            'beliefs about it are refused; name it under `subjects` in swarm.yaml, or correct what '
-            'publishes them',
-        )
-    content_problem = _measurement_problem if policy.numbers else _likelihood_problem
-    return content_problem(belief, policy) or _age_problem(belief, policy)
-
-
-def _measurement_problem(belief: BeliefSeen, policy: Policy) -> BeliefProblem | None:
-    if belief.labels_hash != policy.labels_hash:
-        names = ', '.join(quantity.name for quantity in policy.numbers)
-        return BeliefProblem(
-            f'labels {belief.labels_hash}',
-            f"other numbers than '{policy.name}' has",
-            f'they are refused; publish on `measurement` with the names [{names}]',
-        )
-    if problem := measurement_problem(policy.numbers, belief.log_likelihood):
-        cause, _, rule = problem.partition(': ')
-        return BeliefProblem(
-            'values', f"measurements of '{policy.name}' are refused ({cause})", rule
-        )
-    return None
-
-
-def _likelihood_problem(belief: BeliefSeen, policy: Policy) -> BeliefProblem | None:
-    count = len(belief.log_likelihood)
-    if belief.labels_hash not in (0, policy.labels_hash) and policy.labels:
-        return BeliefProblem(
-            f'labels {belief.labels_hash}',
-            f"other labels than '{policy.name}' has",
-            f'beliefs are refused; they must have [{", ".join(policy.labels)}], in this order',
-        )
-    if count != len(policy.labels) or not count:
-        return BeliefProblem(
-            f'count {count}',
-            f"{count} numbers for {len(policy.labels)} labels of '{policy.name}'",
-            'beliefs are refused; they must have one number for each label in swarm.yaml',
-        )
-    if not all(map(math.isfinite, belief.log_likelihood)):
-        return BeliefProblem(
-            'values',
-            f"beliefs about '{policy.name}' with invalid numbers",
-            'they are refused; check the output of the model',
-        )
-    return None
-
-
-def _age_problem(belief: BeliefSeen, policy: Policy) -> BeliefProblem | None:
-    limit_ns, limit = age_limit(policy)
-    if not limit_ns or belief.age_ns <= limit_ns:
-        return None
-    if belief.age_ns >= UNSTAMPED_NS:
-        return BeliefProblem(
-            'no stamp',
-            f"beliefs about '{policy.name}' without a stamp",
-            'they do not count; header.stamp must be when the sensor took the data',
-        )
-    return BeliefProblem(
-        AGE,
-        f"stamps of '{policy.name}' are {seconds(belief.age_ns)} old",
-        f'beliefs do not count beyond {seconds(limit_ns)} ({limit}); is the clock of the camera '
-        'behind, is it a recording (play it with --clock, and set use_sim_time), or is the model '
-        'too slow?',
-    )
-
-
 def _no_input_problem(subject: str, *, has_numbers: bool) -> BeliefProblem:
     topic = 'measurement' if has_numbers else 'belief'
     sensor, node = ('sensor', 'its node') if has_numbers else ('camera', 'inference_node')
@@ -210,13 +110,6 @@ def _no_input_problem(subject: str, *, has_numbers: bool) -> BeliefProblem:
         f'none has come on the topic {topic} since this robot started, and other robots have '
         f'some; is there a {sensor} here, and does {node} run?',
     )
-
-
-def age_limit(policy: Policy) -> tuple[int, str]:
-    """Return the maximum belief age (0 for no limit) and the setting that defines it."""
-    is_capped = 0 < policy.expires_after_ns <= policy.evidence_age_max_ns
-    keys = 'evidence_age_max and expires_after' if is_capped else 'evidence_age_max'
-    return policy.evidence_age_max_ns, keys
 
 
 _UNREADABLE = BeliefProblem(

@@ -12,7 +12,7 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.health.finding_kinds import BELIEF_PERIOD_TOO_LONG, MODEL_TOO_SLOW
-from swarm_consensus.core.subjects.belief_health import seconds
+from swarm_consensus.core.subjects.belief_problems import seconds
 from swarm_consensus.core.subjects.messages import BeliefSeen
 
 # The period is too long if GAPS_MIN of the last BELIEFS_KEPT beliefs expired before the next one.

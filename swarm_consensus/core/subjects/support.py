@@ -28,7 +28,7 @@ from swarm_consensus.core.decisions.drift import Drift
 from swarm_consensus.core.decisions.policy import Policies, Policy
 from swarm_consensus.core.decisions.timers import SubjectTimers
 from swarm_consensus.core.decisions.types import Decision, Status, is_proposed, withdrawn
-from swarm_consensus.core.subjects.belief_health import seconds
+from swarm_consensus.core.subjects.belief_problems import seconds
 from swarm_consensus.core.subjects.live_estimates import LiveEstimates
 from swarm_consensus.core.subjects.objections import Objection, Objections
 

@@ -37,7 +37,7 @@ from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.core.ros.sensor_subscription import SensorSubscription
 from swarm_consensus.core.ros.silent_topics import SilentTopics, findings_value
-from swarm_consensus.core.subjects.belief_health import seconds
+from swarm_consensus.core.subjects.belief_problems import seconds
 from swarm_consensus.core.transport.hashes import labels_hash
 from swarm_consensus.features.agents.judge.endpoint import ChatEndpoint
 from swarm_consensus.features.agents.judge.judge import EndpointError, Judge

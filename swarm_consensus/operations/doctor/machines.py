@@ -22,7 +22,8 @@ from swarm_consensus.core.node.consensus_settings import folder_from
 from swarm_consensus.core.processes.middleware import stays_here
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.storage.errors import StorageError
-from swarm_consensus.core.subjects.belief_health import listed, seconds
+from swarm_consensus.core.subjects.belief_health import listed
+from swarm_consensus.core.subjects.belief_problems import seconds
 from swarm_consensus.operations.doctor.examination import Examination
 from swarm_consensus.operations.doctor.statuses import NodeStatus
 from swarm_consensus.operations.file_findings import buffer_findings, needs_buffers

@@ -9,7 +9,7 @@ from swarm_testing.presence import SIDE, colour_detector, scene
 from swarm_testing.robot_processes import RobotProcesses
 from vision_msgs.msg import Detection2D, Detection2DArray, ObjectHypothesisWithPose
 
-from swarm_consensus.msg import Decision, SwarmStatus
+from swarm_consensus.msg import Decision
 
 SWARM = """
 swarm: watch
@@ -46,7 +46,6 @@ def test_one_sighting_is_enough_and_absent_needs_each_camera(processes, tmp_path
             probe.publisher(Detection2DArray, 'rear'),
         ]
         decisions = probe.collect(Decision, 'decision', 100)
-        statuses = probe.collect(SwarmStatus, 'swarm_status', qos_profile_sensor_data)
         diagnostics = probe.collect(DiagnosticArray, '/diagnostics', 100)
 
         def show_until(condition, front, rear, person=0.0):
@@ -73,7 +72,7 @@ def test_one_sighting_is_enough_and_absent_needs_each_camera(processes, tmp_path
 
         def found(words):
             return lambda: any(
-                pair.key == 'findings' and words in pair.value
+                words in pair.value
                 for message in diagnostics
                 for status in message.status
                 for pair in status.values
@@ -90,4 +89,4 @@ def test_one_sighting_is_enough_and_absent_needs_each_camera(processes, tmp_path
         show_until(decided('absent'), [], [])
         show_until(found('detections-unusable'), [], ['0'])
         show_until(undecided, [], [])
-        show_until(lambda: statuses and "_2, class_id '0' is a number" in statuses[-1].sees, [], [])
+        show_until(found("camera detections_node_2, class_id '0' is a number"), [], [])

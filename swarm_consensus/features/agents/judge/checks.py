@@ -20,7 +20,12 @@ from swarm_consensus.features.agents.judge.endpoint_settings import (
 )
 from swarm_consensus.features.agents.judge.settings import JUDGE_PARAMETERS, AgentNodeSettings
 from swarm_consensus.features.agents.manifest import AGENT_NODE
-from swarm_consensus.inference.checks import INFERENCE, beliefs_have_subjects, subject_labels
+from swarm_consensus.inference.checks import (
+    DETECTIONS,
+    INFERENCE,
+    beliefs_have_subjects,
+    subject_labels,
+)
 
 
 def _periods_s(given: Mapping[str, Any]) -> dict[str, float]:
@@ -109,7 +114,7 @@ def _one_model_a_subject(draft: SwarmDraft) -> Iterator[Problem]:
     for robot in draft.robots:
         taken = {
             text(node.settings['subject']): node.path
-            for node in robot.nodes[INFERENCE.key]
+            for node in (*robot.nodes[INFERENCE.key], *robot.nodes[DETECTIONS.key])
             if 'subject' in node.settings and not _follows_frames(node)
         }
         for node in robot.nodes[JUDGE.key]:

@@ -18,7 +18,7 @@ from swarm_consensus.core.decisions.types import Level, Status, no_answer
 from swarm_consensus.core.node.consensus_settings import policy_from
 from swarm_consensus.core.ros.convert import estimate_to_message
 from swarm_consensus.core.ros.serialized import measurement_from_serialized
-from swarm_consensus.core.subjects.belief_health import own_belief_problem
+from swarm_consensus.core.subjects.belief_problems import own_belief_problem
 from swarm_consensus.core.subjects.messages import BeliefSeen, BeliefUnreadable
 from swarm_consensus.msg import Measurement
 
