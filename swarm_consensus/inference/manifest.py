@@ -42,11 +42,11 @@ MANIFEST = Manifest(
         ),
         Executable(
             DETECTIONS_NODE,
-            'node.detections_node',
+            'topic_nodes.detections_node',
             validator='subjects.foreign_detections:foreign_detections',
             publishes=('belief', 'inference_status', 'diagnostics'),
             subscribes=('flow',),
-            hosted='node.detections_node:HostedDetectionsNode',
+            hosted='topic_nodes.detections_node:HostedDetectionsNode',
         ),
     ),
     names=(

@@ -1,0 +1,1 @@
+"""Nodes that turn a topic into evidence without a model."""
