@@ -17,13 +17,13 @@ CAMERA_SHARED = FindingKind(
 DETECTIONS_UNUSABLE = FindingKind(
     'detections-unusable',
     FindingGroup.SENSORS,
-    meaning='the classes or scores of [your detector](detectors.md#your-own-detector) do not fit',
+    meaning='[your detector](detectors.md#your-own-detector-node) has wrong classes or scores',
     fix='correct `detect`, `labels` or the detector',
 )
 LABEL_NEVER_DETECTED = FindingKind(
     'label-never-detected',
     FindingGroup.SENSORS,
-    meaning='[your detector](detectors.md#your-own-detector) may not have a label of `detect`',
+    meaning='[your detector](detectors.md#your-own-detector-node) may not have a label of `detect`',
     fix='give its entry `labels`, or show the object to the camera',
 )
 FRAMES_LOST = FindingKind(

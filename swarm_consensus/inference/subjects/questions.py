@@ -30,10 +30,15 @@ def grouped(entries: Iterable[str]) -> dict[str, list[str]]:
     return groups
 
 
+def without_camera(name: str) -> str:
+    """Return the subject of a name in `detect`."""
+    return name.partition(CAMERA_MARK)[0]
+
+
 def answered_subjects(values: Mapping[str, Any]) -> tuple[str, ...]:
     """Return the subjects on which a node with these parameters gives evidence."""
     if values.get('task') == 'detection' or values.get('detect'):
-        return tuple(name.partition(CAMERA_MARK)[0] for name in grouped(values.get('detect', ())))
+        return tuple(map(without_camera, grouped(values.get('detect', ()))))
     return (values['subject'],) if values.get('subject') else ()
 
 

@@ -8,9 +8,7 @@ from swarm_consensus.core.settings.problems import listed
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.inference.subjects.questions import answered_subjects
 
-SHARED_SENSOR_FIX = (
-    'give each robot a topic in its own namespace, or give the entry under `inference` to one robot'
-)
+SHARED_SENSOR_FIX = 'give each robot a topic in its own namespace, or give the entry to one robot'
 
 
 def shared_sensors(swarm: Swarm, *, of_detectors: bool) -> Iterator[str]:
@@ -19,7 +17,7 @@ def shared_sensors(swarm: Swarm, *, of_detectors: bool) -> Iterator[str]:
     for robot in swarm.robots:
         # On the other links a graph ends at its computer, so equal names are different topics.
         graph = '' if swarm.network.link == 'shared' else robot.host or robot.name
-        for node in robot.inference:
+        for node in (*robot.inference, *robot.detections):
             topic = str(node.parameters.get('topic', ''))
             if topic.startswith('/') and bool(node.parameters.get('detect')) == of_detectors:
                 for subject in answered_subjects(node.parameters):

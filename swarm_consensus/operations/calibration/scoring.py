@@ -14,6 +14,7 @@ from swarm_consensus.inference.errors import FrameError, InvalidOutputError, Non
 from swarm_consensus.inference.images.stillness import Novelty
 from swarm_consensus.inference.pixels import Pixels
 from swarm_consensus.inference.spec import spec_from
+from swarm_consensus.inference.subjects.questions import grouped, without_camera
 from swarm_consensus.operations.calibration.examples import CalibrationError, Note
 from swarm_consensus.operations.calibration.subscriber import CameraScores
 from swarm_consensus.operations.calibration.target import ClassifierEntry
@@ -36,7 +37,8 @@ class SubjectScorer:
     def __init__(self, entry: ClassifierEntry, subject: str, note: Note) -> None:
         self._entry = entry
         self._note = note
-        self._subject = entry.answered(subject)
+        names = {without_camera(name): name for name in grouped(entry.values['detect'])}
+        self._subject = names[entry.answered(subject)]
         self._detector = Detector(spec_from({**entry.values, 'warm_up_runs': 1}))
         warnings = (assumed_normalisation(self._detector), *self._detector.info.warnings)
         for warning in filter(None, warnings):

@@ -16,6 +16,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.rule_names import ANY
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.transport.errors import KeysError
+from swarm_consensus.inference.subjects.questions import answered_subjects
 from swarm_consensus.operations.calibration.examples import CalibrationError, Indices, Note
 from swarm_consensus.operations.calibration.presence import fit_to_video
 from swarm_consensus.operations.calibration.scoring import SubjectScorer, TimedImage
@@ -64,6 +65,7 @@ class VideoRun:
         note: Note,
     ) -> None:
         self._robots = _virtual_robots(swarm)
+        self._swarm = swarm
         self._target = target
         self._images = images
         self._note = note
@@ -91,10 +93,10 @@ class VideoRun:
         if target.policy.fusion == ANY:
             other = replace(own, scores=np.zeros_like(own.scores))
         cameras = {
-            target.robots[robot]: replace(other, robot=target.robots[robot])
-            for each in target.classifiers
-            if each.answered(target.policy.name) == subject
-            for robot in each.robots
+            robot.name: replace(other, robot=robot.name)
+            for robot in self._swarm.robots
+            for node in (*robot.inference, *robot.detections)
+            if subject in answered_subjects(node.parameters)
         }
         cameras[own.robot] = own
         answers = play_scores(self._robots, subject, list(cameras.values()), visits.moments_s)
@@ -107,6 +109,8 @@ def _virtual_robots(swarm: Swarm) -> tuple[RobotSettings, ...]:
     if all(values.get('level') != 'agreed' for values in swarm.subjects.values()):
         swarm = replace(swarm, keys_folder='')
     try:
-        return settings_of(swarm, with_missions=False)
+        robots = settings_of(swarm, with_missions=False)
     except (ValueError, KeysError) as error:
         raise CalibrationError(f'{swarm.file.name}: {error}') from error
+    # One series of scores stands for all cameras of a robot.
+    return tuple(replace(robot, config=replace(robot.config, cameras=())) for robot in robots)

@@ -124,6 +124,11 @@ def test_check_names_the_mistake(nodes, subjects, message, tmp_path, capsys):
     assert message in capsys.readouterr().err
 
 
+def test_check_fails_on_a_topic_that_several_robots_count(tmp_path, capsys):
+    assert main(['check', str(write(tmp_path, '{topic: /boxes, labels: [person]}'))]) != 0
+    assert 'from the same topic /boxes' in capsys.readouterr().err
+
+
 def test_check_warns_that_it_cannot_confirm_a_label(tmp_path, capsys):
     assert main(['check', str(write(tmp_path, '{topic: a}, {topic: b, labels: [person]}'))]) == 0
     errors = capsys.readouterr().err

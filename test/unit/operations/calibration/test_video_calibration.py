@@ -168,6 +168,15 @@ def test_video_gives_keys_without_its_false_all_clear_and_says_how_little_it_sho
     assert Path('calibration.png').read_bytes().startswith(b'\x89PNG')
 
 
+def test_other_cameras_and_topics_of_detections_count_as_seeing_nothing(capsys):
+    robots = 'robots: [a, {name: b, inference: []}]\ndetections: [{topic: boxes}]'
+    FILE.write_text(SWARM.replace('robots: 2', robots))
+    film((4, 0.0), (2, 0.9), (3, 0.0), (2, 0.9), (4, 0.0))
+    TABLE.write_text('start,end\n0:04,0:11\n')
+    _, false_all_clears, _ = row(calibrate(capsys, 'cell.mp4 --truth times.csv'), 'in the file')
+    assert false_all_clears == 1
+
+
 def test_recording_needs_its_camera_named_and_dark_images_give_no_all_clear(capsys):
     bag = Bag(Path('run.mcap'))
     for time_ns, image in images_of(scores_of((4, 0.0), (6, 0.9))):
