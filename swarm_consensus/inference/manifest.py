@@ -42,11 +42,11 @@ MANIFEST = Manifest(
         ),
         Executable(
             DETECTIONS_NODE,
-            'topic_nodes.detections_node',
+            'node.without_model.detections_node',
             validator='subjects.foreign_detections:foreign_detections',
             publishes=('belief', 'inference_status', 'diagnostics'),
             subscribes=('flow',),
-            hosted='topic_nodes.detections_node:HostedDetectionsNode',
+            hosted='node.without_model.detections_node:HostedDetectionsNode',
         ),
     ),
     names=(

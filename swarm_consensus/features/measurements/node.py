@@ -23,7 +23,7 @@ from swarm_consensus.features.measurements.settings import (
     MEASUREMENT_PARAMETERS,
     MeasurementSettings,
 )
-from swarm_consensus.inference.topic_nodes.topic_node import SubjectStatus, TopicNode
+from swarm_consensus.inference.node.without_model.topic_node import SubjectStatus, TopicNode
 from swarm_consensus.msg import Measurement
 
 

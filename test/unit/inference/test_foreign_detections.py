@@ -138,6 +138,6 @@ def test_check_warns_that_it_cannot_confirm_a_label(tmp_path, capsys):
 def test_node_needs_no_model_libraries():
     code = (
         'import sys; sys.modules.update(onnxruntime=None, cv2=None, PIL=None); '
-        'import swarm_consensus.inference.topic_nodes.detections_node'
+        'import swarm_consensus.inference.node.without_model.detections_node'
     )
     subprocess.run([sys.executable, '-c', code], check=True)

@@ -24,10 +24,10 @@ from swarm_consensus.core.ros.executor import node_main
 from swarm_consensus.core.transport.hashes import labels_hash
 from swarm_consensus.inference.finding_kinds import DETECTIONS_UNUSABLE, LABEL_NEVER_DETECTED
 from swarm_consensus.inference.manifest import DETECTIONS_NODE
+from swarm_consensus.inference.node.without_model.topic_node import SubjectStatus, TopicNode
 from swarm_consensus.inference.settings import DETECTIONS_PARAMETERS
 from swarm_consensus.inference.subjects.foreign_detections import foreign_detections
 from swarm_consensus.inference.subjects.questions import PRESENCE_LABELS
-from swarm_consensus.inference.topic_nodes.topic_node import SubjectStatus, TopicNode
 from swarm_consensus.msg import Belief
 
 _LABELS_HASH = labels_hash(PRESENCE_LABELS)
