@@ -29,6 +29,7 @@ MODULES = {
     'decision': 'bench.decision',
     'live_decision': 'bench.live_decision',
     'subscriber': 'bench.subscriber',
+    'presence': 'bench.presence',
     'robot_cost': 'bench.robot_cost',
     'raft_dds': 'bench.raft_dds',
     'raft_disk': 'bench.raft_disk',
