@@ -26,6 +26,8 @@ _SURE_LOG_ODDS = math.log(9.0)
 # From even odds, one sighting gives at most 0.8, and sightings for 0.4 s give 0.9.
 _RISE_S = 0.433
 _RISE_INTERVAL_S_MAX = 0.2
+# Up to even odds the belief rises faster, since a doubt must end `absent` without delay.
+_DOUBT_S = 0.1
 # One miss counts for at most this part of `absent_after`, so `absent` needs two or more.
 _FALL_INTERVAL_PART_MAX = 0.51
 # The number of time constants in which misses lead from `present` to `absent`.
@@ -75,9 +77,15 @@ class PresenceFilter:
             self._log_odds = max(self._log_odds, 0.0)
         target = _target_log_odds(score, self.sighting_score)
         if target > self._log_odds:
-            share = share_of_new_image(min(interval_s, _RISE_INTERVAL_S_MAX), _RISE_S)
+            interval_s = min(interval_s, _RISE_INTERVAL_S_MAX)
+            if self._log_odds < 0.0:
+                self._approach(min(target, 0.0), interval_s, _DOUBT_S)
+            self._approach(target, interval_s, _RISE_S)
         else:
             interval_s = min(interval_s, _FALL_INTERVAL_PART_MAX * self.absent_after_s)
-            share = share_of_new_image(interval_s, self.absent_after_s / _FALL_TIME_CONSTANTS)
-        self._log_odds += share * (target - self._log_odds)
+            self._approach(target, interval_s, self.absent_after_s / _FALL_TIME_CONSTANTS)
         return _log_likelihoods(self._log_odds)
+
+    def _approach(self, target: float, interval_s: float, time_constant_s: float) -> None:
+        share = share_of_new_image(interval_s, time_constant_s)
+        self._log_odds += share * (target - self._log_odds)

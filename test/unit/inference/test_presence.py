@@ -52,6 +52,13 @@ def test_delays_hardly_depend_on_the_rate(rate_hz):
 
 
 @RATES
+def test_weak_sightings_end_absent_within_one_image_or_a_tenth_of_a_second(rate_hz):
+    camera = Camera(rate_hz)
+    camera.watch(MISSED, 5)
+    assert camera.seconds_until(0.25, lambda p: p > 0.2) <= max(0.1, 1 / rate_hz)
+
+
+@RATES
 def test_fast_camera_is_no_surer_than_a_slow_one(rate_hz):
     for score in (MISSED, 0.2, 0.3, SEEN):
         slow = Camera(1).watch(score, 60)[-1]
