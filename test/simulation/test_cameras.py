@@ -16,11 +16,12 @@ import numpy as np
 import pytest
 
 from swarm_consensus.core.decisions import contradiction, number_fusion
-from swarm_consensus.core.decisions.fusion import RULES, fuse
+from swarm_consensus.core.decisions.fusion import RULES, Floats, fuse
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.rule_names import ANY
 from swarm_consensus.core.decisions.types import Decision
 from swarm_consensus.core.loop.freshness.answer_repeater import AnswerRepeater
+from swarm_consensus.core.subjects import objections
 from swarm_consensus.core.subjects.belief_timing import BeliefTiming
 from swarm_consensus.core.subjects.coordinator import DecisionCoordinator
 from swarm_consensus.core.subjects.held_answers import HeldAnswers
@@ -170,6 +171,22 @@ def majority_speaks_for_silent_robots(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(CameraPlan, 'configs', configs)
 
 
+def only_the_surest_sighting_counts(patch: pytest.MonkeyPatch) -> None:
+    """Do not add up the sightings of several robots."""
+    original = RULES[ANY]
+
+    def surest(rows: Floats, weights: Floats) -> Floats:
+        robot = [rows[:, 1].argmax()]
+        return original(rows[robot], weights[robot])
+
+    patch.setitem(RULES, ANY, surest)
+
+
+def absent_outlasts_a_weak_sighting(patch: pytest.MonkeyPatch) -> None:
+    """Withdraw `absent` only after half a deadline, like other answers."""
+    patch.setattr(objections, '_contrary_wait_ns', lambda policy: policy.deadline_ns // 2)
+
+
 def contrary_evidence_withdraws_nothing(patch: pytest.MonkeyPatch) -> None:
     """Let an answer stand until it expires."""
     patch.setattr(Objections, 'update', lambda *_: None)
@@ -224,6 +241,8 @@ RECORDED: dict[Bug, tuple[int, str]] = {
 # The same for runs with the smallest file.
 RECORDED_SMALLEST: dict[Bug, tuple[int, str]] = {
     contrary_evidence_withdraws_nothing: (13, 'program ignores evidence'),
+    only_the_surest_sighting_counts: (773, 'program lacks answer'),
+    absent_outlasts_a_weak_sighting: (12358, 'program ignores sighting'),
     client_expires_nothing: (2148, 'program outlives robot'),
     robot_repeats_nothing: (38, 'program lacks answer'),
     queued_belief_looks_new: (2148, 'age'),

@@ -21,6 +21,8 @@ and up to 1,000 labels; some seeds have numbers with broken sensors, or `fusion:
 10. A program on each robot holds no answer whose images, or whose robot's last step, are older than
     `expires_after`, and none that beliefs have contradicted for `deadline`. In a steady scene that
     meets the policy, it holds the fusion without a break.
+11. With `fusion: any`, the log-odds of sightings add up. No program keeps DECIDED `absent` for much
+    longer than `settle` beside a sighting that its robot counts, however weak.
 
 With the smallest file (smallest.py), robots also hang or wait for their disk.
 """

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from enum import Enum
+import math
 
 import numpy as np
 from numpy.typing import NDArray
@@ -16,6 +17,7 @@ from numpy.typing import NDArray
 from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.rule_names import ANY
+from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.simulation.cameras.plan import ModelOutputs
 
 # An answer may be this much surer than the fusion of the full, newest beliefs.
@@ -59,7 +61,7 @@ def expect(
     policy: Policy, held: Sequence[ModelOutputs], optional: Sequence[ModelOutputs]
 ) -> ExpectedAnswer:
     """Return the fusion of a steady scene; the arguments are those of `confidence_range`."""
-    if policy.fusion == ANY and (sighting := _expect_sighting(policy, held, optional)):
+    if sightings_need_no_quorum(policy) and (sighting := _expect_sighting(policy, held, optional)):
         return sighting
     if len(held) + len(optional) < policy.quorum:
         return ExpectedAnswer(EvidenceStrength.TOO_FEW)
@@ -79,10 +81,15 @@ def expect(
     return ExpectedAnswer(EvidenceStrength.BORDERLINE)
 
 
+def sightings_need_no_quorum(policy: Policy) -> bool:
+    """Return whether sure sightings decide the second label, however few robots have evidence."""
+    return policy.fusion == ANY and policy.level is not Level.AGREED
+
+
 def _expect_sighting(
     policy: Policy, held: Sequence[ModelOutputs], optional: Sequence[ModelOutputs]
 ) -> ExpectedAnswer | None:
-    """Return the answer if a single robot may be sure of the second label, or else None."""
+    """Return the answer if the sightings may be sure, or else None."""
     if not held and not optional:
         return None
     low, high = confidence_range(replace(policy, quorum=1), 1, held, optional)
@@ -160,17 +167,41 @@ def confidence_range(
         log_odds = [outputs - outputs[:, [label]] for outputs in robots]
         low, high = _pooled_range(discounted_sum, log_odds, len(held), policy.quorum)
         return float(1 / np.exp(high).sum()), float(1 / np.exp(low).sum())
-    probabilities = [np.exp(outputs) for outputs in robots]
     if policy.fusion == ANY:
-        least = float(_pooled_range(np.max, probabilities, len(held), policy.quorum)[0][1])
-        most = float(np.vstack(probabilities)[:, 1].max())
+        least, most = _sighting_range(held, optional, policy.quorum)
         return (least, most) if label else (1 - most, 1 - least)
+    probabilities = [np.exp(outputs) for outputs in robots]
     if policy.fusion == 'linear':
         low, high = _pooled_range(np.mean, probabilities, len(held), policy.quorum)
         return float(low[label]), float(high[label])
     low, high = _pooled_range(np.median, probabilities, len(held), policy.quorum)
     width = high[label] - low[label]
     return float(low[label] / (high.sum() - width)), float(high[label] / (low.sum() + width))
+
+
+def is_sighting(outputs: ModelOutputs) -> bool:
+    """Return whether all of a robot's possible beliefs favour the second of two labels."""
+    return bool(_log_odds(outputs).min() > 0)
+
+
+def _sighting_range(
+    held: Sequence[ModelOutputs], optional: Sequence[ModelOutputs], quorum: int
+) -> tuple[float, float]:
+    """Return bounds on the second label's probability with ANY, which no further robot lowers."""
+
+    def probability(table: list[float]) -> float:
+        sightings = [log_odds for log_odds in table if log_odds > 0]
+        return 1 / (1 + math.exp(-(sum(sightings) if sightings else max(table))))
+
+    lowest_held = [float(_log_odds(outputs).min()) for outputs in held]
+    lowest_optional = sorted(float(_log_odds(outputs).min()) for outputs in optional)
+    missing = max(quorum - len(held), 0)
+    highest = [float(_log_odds(outputs).max()) for outputs in (*held, *optional)]
+    return probability(lowest_held + lowest_optional[:missing]), probability(highest)
+
+
+def _log_odds(outputs: ModelOutputs) -> _Numbers:
+    return outputs[:, 1] - outputs[:, 0]
 
 
 def _pooled_range(

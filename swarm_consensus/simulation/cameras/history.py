@@ -7,8 +7,11 @@ from collections.abc import Container
 import numpy as np
 
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.decisions.rule_names import ANY
-from swarm_consensus.simulation.cameras.expectation import backing_range, confidence_range
+from swarm_consensus.simulation.cameras.expectation import (
+    backing_range,
+    confidence_range,
+    sightings_need_no_quorum,
+)
 from swarm_consensus.simulation.cameras.plan import CameraPlan, ModelOutputs
 
 
@@ -63,9 +66,10 @@ class BeliefHistory:
         policy = self._plan.policy
         robots = self._outputs_of(scenes)
         index = policy.labels.index(label)
-        surest = max((float(np.exp(rows[:, index]).max()) for rows in robots), default=0.0)
-        if policy.fusion == ANY and index == 1 and surest >= policy.confidence:
-            policy = replace(policy, quorum=1)
+        if sightings_need_no_quorum(policy) and index == 1 and robots:
+            _, sighted = confidence_range(replace(policy, quorum=1), index, (), robots)
+            if sighted >= policy.confidence:
+                return sighted
         if len(robots) < policy.quorum:
             return 0.0
         _, high = confidence_range(policy, index, (), robots)

@@ -57,10 +57,11 @@ VOTERS_MAX = 5
 # These seeds of each period have so many robots that evidence is gathered, one for each level.
 CROWD_PERIOD = 60
 CROWD_SEEDS = (57, 58, 59)
-# These seeds of each period have a subject of numbers, or robots that look at different places.
+# These seeds of each period have a subject of numbers, or `fusion: any`.
 KIND_PERIOD = 23
 NUMBER_SEEDS = (10, 12, 15, 16)
-SIGHTING_SEEDS = (21, 22)
+SAME_PLACE_SEED = 22
+SIGHTING_SEEDS = (21, SAME_PLACE_SEED)
 # The values of a steady scene vary by up to this part of their deviation.
 NUMBER_NOISE = 0.02
 
@@ -279,10 +280,12 @@ def _with_kind_of_seed(seed: int, policy: Policy, robots: int) -> Policy:
         numbers = quantities[: Random(f'{seed}/numbers').randint(1, 2)]
         hashed = numbers_hash(quantity.name for quantity in numbers)
         return replace(policy, labels=(), labels_hash=hashed, numbers=numbers)
-    if seed % KIND_PERIOD in SIGHTING_SEEDS and policy.level is not Level.AGREED:
+    if seed % KIND_PERIOD in SIGHTING_SEEDS:
         labels = ('absent', 'present')
         hashed = labels_hash(labels)
-        return replace(policy, labels=labels, labels_hash=hashed, fusion=ANY, quorum=robots)
+        is_same_place = policy.level is Level.AGREED or seed % KIND_PERIOD == SAME_PLACE_SEED
+        quorum = robots // 2 + 1 if is_same_place else robots
+        return replace(policy, labels=labels, labels_hash=hashed, fusion=ANY, quorum=quorum)
     return policy
 
 

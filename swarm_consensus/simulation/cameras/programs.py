@@ -13,13 +13,17 @@ from collections.abc import Sequence
 from typing import NoReturn
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
+from swarm_consensus.core.decisions.rule_names import ANY
 from swarm_consensus.core.decisions.types import Decision, Status
 from swarm_consensus.simulation.cameras.answers import AnswerChecker, answer_text
+from swarm_consensus.simulation.cameras.expectation import is_sighting
 from swarm_consensus.simulation.cameras.plan import CONNECT_NS, CameraPlan
 from swarm_consensus.simulation.checks.facts import InvariantBroken
 
 # A client waits this long after `expires_after` for its robot's own message, which has the reason.
 GRACE_NS = 250 * MILLISECOND
+# A belief may wait a tick to be sent, and a withdrawal another to be published.
+REACTION_NS = 200 * MILLISECOND
 
 
 class ProgramChecker:
@@ -79,6 +83,8 @@ class ProgramChecker:
             self._check_freshness(now_ns, robot, answer, stepped_ns)
         if self._policy.is_revisable and answer.status is Status.DECIDED:
             self._check_no_contradiction(now_ns, robot, answer)
+            if self._policy.fusion == ANY and answer.choice == self._policy.labels[0]:
+                self._check_no_sighting(now_ns, robot, answer)
 
     def _check_freshness(self, now_ns: int, robot: str, answer: Decision, stepped_ns: int) -> None:
         lifetime_ns = self._policy.expires_after_ns + GRACE_NS + self._answers.transit_ns
@@ -90,10 +96,8 @@ class ProgramChecker:
 
     def _check_no_contradiction(self, now_ns: int, robot: str, answer: Decision) -> None:
         """Check an answer against every table that its robot can have had for a deadline."""
-        since_ns = now_ns - self._policy.deadline_ns - self._answers.transit_ns
-        if self._plan.loss or self._plan.has_learners:
-            since_ns -= CONNECT_NS
-        known = [peer for peer in self._sees_since_ns if self._is_known(robot, peer, since_ns)]
+        since_ns = now_ns - self._policy.deadline_ns - self._delivery_ns()
+        known = self._known_peers(robot, since_ns)
         if not known:
             return
         outputs = self._plan.scenes[self._scene_number].outputs[self._subject]
@@ -104,6 +108,23 @@ class ProgramChecker:
         if self._answers.is_contradicted(answer, held, optional):
             problem = f'{", ".join(known)} have contradicted it for more than the deadline'
             self._fail('program ignores evidence', robot, answer, problem)
+
+    def _check_no_sighting(self, now_ns: int, robot: str, answer: Decision) -> None:
+        """Check `absent` against each belief that its robot has counted for `settle`."""
+        since_ns = now_ns - self._policy.settle_ns - REACTION_NS - self._delivery_ns()
+        outputs = self._plan.scenes[self._scene_number].outputs[self._subject]
+        self._totals['all-clears'] += 1
+        for peer in self._known_peers(robot, since_ns):
+            if is_sighting(outputs[peer]):
+                self._fail('program ignores sighting', robot, answer, f'{peer} has a sighting')
+
+    def _delivery_ns(self) -> int:
+        """Return the longest time that a belief needs to reach a connected robot."""
+        is_indirect = self._plan.loss or self._plan.has_learners
+        return self._answers.transit_ns + (CONNECT_NS if is_indirect else 0)
+
+    def _known_peers(self, robot: str, since_ns: int) -> list[str]:
+        return [peer for peer in self._sees_since_ns if self._is_known(robot, peer, since_ns)]
 
     def _is_known(self, robot: str, peer: str, since_ns: int) -> bool:
         """Return whether a robot has had a peer's belief of this scene all the time."""

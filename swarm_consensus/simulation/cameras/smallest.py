@@ -70,7 +70,7 @@ def promised_policy(question: SmallestSubject, level: Level, robots: int) -> Pol
         labels_hash=labels_hash(labels),
         level=level,
         quorum=robots // 2 + 1,
-        confidence=0.8 if question in DETECTING else 0.9,
+        confidence=0.9,
         settle_ns=50 * MILLISECOND,
         deadline_ns=SECOND,
         decide_at_deadline=True,
@@ -82,6 +82,8 @@ def promised_policy(question: SmallestSubject, level: Level, robots: int) -> Pol
     )
     if question is SmallestSubject.DETECT:
         return replace(policy, fusion=ANY, quorum=robots)
+    if question is SmallestSubject.DETECT_IN_ONE_PLACE:
+        return replace(policy, fusion=ANY)
     if question is SmallestSubject.NUMBERS:
         fusion = 'median' if level is Level.AGREED else 'log_linear'
         hashed = numbers_hash([RANGE.name])
@@ -95,7 +97,7 @@ def draw_smallest(seed: int) -> CameraPlan:
     level = list(Level)[seed % 3]
     question = list(SmallestSubject)[seed % 4]
     if question is SmallestSubject.DETECT and level is Level.AGREED:
-        # That level trusts no single robot, so it refuses such a file.
+        # That level may omit robots, so it refuses a file without `same_place`.
         question = SmallestSubject.LABELS
     count = random.choice([3, 3, 3, 3, 3, 3, 4, 5])
     loss = random.choice([0.0, 0.0, 0.0, 0.02, 0.1])
