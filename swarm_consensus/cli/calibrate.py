@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 from collections.abc import Iterable, Sequence
+from dataclasses import replace
 from pathlib import Path
 import shlex
 import sys
@@ -13,7 +14,7 @@ import numpy as np
 from rich.progress import track
 
 from swarm_consensus.cli._feed.formats import Format, format_of, require
-from swarm_consensus.cli._feed.source import FeedError
+from swarm_consensus.cli._feed.source import COMPRESSED_IMAGE, IMAGE, FeedError
 from swarm_consensus.cli._support.live_console import live_console
 from swarm_consensus.core.cli.arguments import file_name
 from swarm_consensus.core.settings.problems import SwarmFileError
@@ -21,7 +22,7 @@ from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.inference.calibration import TEMPERATURE_MAX, TEMPERATURE_MIN
 from swarm_consensus.inference.errors import ModelError
-from swarm_consensus.operations.calibration import recorded, report
+from swarm_consensus.operations.calibration import recorded, report, video_report
 from swarm_consensus.operations.calibration.belief_messages import things_in_messages
 from swarm_consensus.operations.calibration.examples import CalibrationError, Examples
 from swarm_consensus.operations.calibration.image_files import PhotographedThing, find_things
@@ -35,8 +36,19 @@ from swarm_consensus.operations.calibration.settings_file import (
 )
 from swarm_consensus.operations.calibration.study import Requirement, calibrate
 from swarm_consensus.operations.calibration.tables import read_table
-from swarm_consensus.operations.calibration.target import CalibrationTarget, KeyValues, target_of
-from swarm_consensus.operations.calibration.visits import read_periods, true_visits
+from swarm_consensus.operations.calibration.target import (
+    CalibrationTarget,
+    ClassifierEntry,
+    KeyValues,
+    target_of,
+)
+from swarm_consensus.operations.calibration.video_study import VideoRun
+from swarm_consensus.operations.calibration.visits import (
+    LabelledPeriod,
+    ScoreSeries,
+    read_periods,
+    true_visits,
+)
 
 GROUP = 'set up'
 MANUAL = 'calibration.md'
@@ -62,7 +74,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help='table with the true label of each file or thing; for a video, with the columns '
         '`start,end` of each time at which the object was there',
     )
-    parser.add_argument('--topic', help='the camera of a recording that has several')
+    parser.add_argument(
+        '--topic', help='the images or detections to use, if a recording has several'
+    )
     parser.add_argument(
         '--right',
         type=_share,
@@ -157,7 +171,7 @@ def _calibrate(arguments: argparse.Namespace) -> int:
 
 
 def _is_filmed(arguments: argparse.Namespace, target: CalibrationTarget) -> bool:
-    """Return whether to run a detector on a series of images. A recording may also have beliefs."""
+    """Return whether the data give a detector's scores over time, and not labelled things."""
     data = arguments.data
     found = format_of(data)
     if found is not Format.RECORDING:
@@ -169,9 +183,11 @@ def _is_filmed(arguments: argparse.Namespace, target: CalibrationTarget) -> bool
         if 'start' not in table.columns:
             return False
     require('mcap', 'reading a recording')
-    from swarm_consensus.cli._support.recorded_beliefs import has_images
+    from swarm_consensus.cli._support.recorded_beliefs import DETECTIONS_TYPE, message_types
 
-    return has_images(data)
+    has_model = any(entry.has_model for entry in target.classifiers)
+    wanted = (IMAGE, COMPRESSED_IMAGE) if has_model else (DETECTIONS_TYPE,)
+    return not message_types(data).isdisjoint(wanted)
 
 
 def _calibrate_on_video(
@@ -190,21 +206,17 @@ def _calibrate_on_video(
     for option in ('right', 'known_only', 'single_views', 'recorded_temperature'):
         if getattr(arguments, option):
             raise CalibrationError(f'--{option.replace("_", "-")} is not for a video; leave it out')
-    # Imported late, because only these need onnxruntime and the messages of ROS.
-    from swarm_consensus.cli._support.filmed_images import FilmedImages
-    from swarm_consensus.operations.calibration import video_report
-    from swarm_consensus.operations.calibration.video_study import VideoRun
-
     matcher = LabelMatcher(target.policy.labels, arguments.other_labels, _say)
     periods = read_periods(arguments.truth, matcher, _say)
-    images = FilmedImages(arguments.data, arguments.topic)
-    if images.duration_s is not None:
-        # Finds the mistakes of the table before the model runs for minutes.
-        true_visits(periods, images.duration_s)
-    video = VideoRun(swarm, target, images.read, _say)
+    video = VideoRun(swarm, target, periods, _say)
+    # The topics of the user's own detectors are used only if the robots run no model.
+    entries = [entry for entry in target.classifiers if entry.has_model] or target.classifiers
+    if len(entries) < len(target.classifiers):
+        _say('Only the entries under `inference` are fitted, not those under `detections`.')
+    target = replace(target, classifiers=tuple(entries))
     studies = []
     for entry in target.classifiers:
-        study = video.study(entry, periods)
+        study = video.study(entry, _scores(arguments, entry, target.policy.name, periods))
         studies.append(study)
         _say(video_report.video_summary(study))
         print('', *video_report.video_table(study), '', sep='\n')
@@ -216,6 +228,32 @@ def _calibrate_on_video(
     print(f'The time line is in {plot}.')
     _offer_edits(arguments, swarm, target, edits)
     return 0
+
+
+def _scores(
+    arguments: argparse.Namespace,
+    entry: ClassifierEntry,
+    subject: str,
+    periods: Sequence[LabelledPeriod],
+) -> ScoreSeries:
+    """Return the scores of a detector. The imports need onnxruntime or the messages of ROS."""
+    if not entry.has_model:
+        if format_of(arguments.data) is not Format.RECORDING:
+            raise CalibrationError(
+                'your own detector under `detections` cannot be run on a video; give a recording '
+                'of its topic'
+            )
+        from swarm_consensus.cli._support.recorded_detections import recorded_scores
+
+        return recorded_scores(arguments.data, arguments.topic, entry, subject)
+    from swarm_consensus.cli._support.filmed_images import FilmedImages
+    from swarm_consensus.operations.calibration.scoring import SubjectScorer
+
+    images = FilmedImages(arguments.data, arguments.topic)
+    if images.duration_s is not None:
+        # Finds the mistakes of the table before the model runs for minutes.
+        true_visits(periods, images.duration_s)
+    return SubjectScorer(entry, subject, _say).watch(images.read())
 
 
 def _calibrate_on_things(
@@ -248,7 +286,8 @@ def _offer_edits(
     write_edits(swarm, target, edits)
     print(f'The lines are now in {swarm.file.name}. If the robots are already running:')
     if target.classifiers:
-        print('  restart them with this file, for the lines under `inference`')
+        section = target.classifiers[0].section
+        print(f'  restart them with this file, for the lines under `{section}`')
     if ('subjects', target.policy.name) in edits:
         print(f'  run `swarm tune {shlex.quote(arguments.file)}`, for the lines under `subjects`')
 

@@ -9,13 +9,13 @@ from pathlib import Path, PurePosixPath
 from rclpy.serialization import deserialize_message
 
 from swarm_consensus.cli._feed.bag import BagReader, open_bag
-from swarm_consensus.cli._feed.source import COMPRESSED_IMAGE, IMAGE
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.msg import Belief
 from swarm_consensus.operations.calibration.belief_messages import TimedMessage
 from swarm_consensus.operations.calibration.examples import CalibrationError
 
 BELIEF_TYPE = 'swarm_consensus/msg/Belief'
+DETECTIONS_TYPE = 'vision_msgs/msg/Detection2DArray'
 
 
 def belief_messages(path: Path) -> Iterator[TimedMessage]:
@@ -24,7 +24,7 @@ def belief_messages(path: Path) -> Iterator[TimedMessage]:
 
     :raises CalibrationError: the recording is damaged, or has none.
     """
-    with _opened(path) as bag:
+    with opened_recording(path) as bag:
         topics = [(name, kind) for name, kind in bag.counts if kind == BELIEF_TYPE]
         for (topic, _), logged_ns, data in bag.records(topics):
             belief = deserialize_message(data, Belief)
@@ -35,15 +35,15 @@ def belief_messages(path: Path) -> Iterator[TimedMessage]:
         raise CalibrationError(f'{path} has no `belief` topic; record them with `swarm record`')
 
 
-def has_images(path: Path) -> bool:
-    """Return whether a recording has images; raise CalibrationError if it is damaged."""
-    with _opened(path) as bag:
-        kinds = {kind for (_, kind), count in bag.counts.items() if count}
-    return not kinds.isdisjoint((IMAGE, COMPRESSED_IMAGE))
+def message_types(path: Path) -> set[str]:
+    """Return the types of a recording's messages; raise CalibrationError if it is damaged."""
+    with opened_recording(path) as bag:
+        return {kind for _, kind in +bag.counts}
 
 
 @contextmanager
-def _opened(path: Path) -> Iterator[BagReader]:
+def opened_recording(path: Path) -> Iterator[BagReader]:
+    """Open a recording; each error within the block becomes a CalibrationError."""
     try:
         with open_bag(path) as bag:
             yield bag

@@ -65,16 +65,8 @@ class ForeignDetections:
         absent_after_s: float,
     ) -> tuple[float, float] | None:
         """Take the boxes of an image; return the log-likelihoods of absent and present, if any."""
-        scored = [box for box in boxes if any(0 < score <= 1 for _, score in box)]
-        best = max(map(self._score_of, scored), default=0.0)
-        if self._unseen != self._wanted:
-            self._mismatch = ''
-        elif not self._mismatch:
-            self._mismatch = next(filter(None, map(self._mismatch_of, scored)), '')
         had_problem = bool(self.problem)
-        self.problem = self._mismatch
-        if len(scored) < len(boxes):
-            self.problem = 'a detection has no score: it must be above 0, and at most 1'
+        best = self.best_score(boxes)
         if self.problem and best < sighting_score:
             # The box may be the object, so `absent` ends now and not when it expires.
             self._presence = PresenceFilter()
@@ -82,6 +74,19 @@ class ForeignDetections:
         self._presence.sighting_score = sighting_score
         self._presence.absent_after_s = absent_after_s
         return self._presence.update(best, stamp_ns)
+
+    def best_score(self, boxes: Sequence[Hypotheses]) -> float:
+        """Return the best score of the wanted labels in an image, and set `problem`."""
+        scored = [box for box in boxes if any(0 < score <= 1 for _, score in box)]
+        best = max(map(self._score_of, scored), default=0.0)
+        if self._unseen != self._wanted:
+            self._mismatch = ''
+        elif not self._mismatch:
+            self._mismatch = next(filter(None, map(self._mismatch_of, scored)), '')
+        self.problem = self._mismatch
+        if len(scored) < len(boxes):
+            self.problem = 'a detection has no score: it must be above 0, and at most 1'
+        return best
 
     def _score_of(self, box: Hypotheses) -> float:
         """Return the best score of the wanted labels, and record the classes."""

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-import math
 
 import numpy as np
 
@@ -14,17 +13,12 @@ from swarm_consensus.inference.errors import FrameError, InvalidOutputError, Non
 from swarm_consensus.inference.images.stillness import Novelty
 from swarm_consensus.inference.pixels import Pixels
 from swarm_consensus.inference.spec import spec_from
-from swarm_consensus.inference.subjects.questions import grouped, without_camera
 from swarm_consensus.operations.calibration.examples import CalibrationError, Note
-from swarm_consensus.operations.calibration.subscriber import CameraScores
 from swarm_consensus.operations.calibration.target import ClassifierEntry
-from swarm_consensus.operations.calibration.visits import clock_text
+from swarm_consensus.operations.calibration.visits import ScoreSeries, clock_text, due_images
 
 # The time of an image in s, and a function that decodes it and may raise FrameError.
 TimedImage = tuple[float, Callable[[], Pixels]]
-
-# The filter hardly depends on the rate, and the model is what takes the time.
-RATE_MAX_HZ = 10.0
 
 
 class SubjectScorer:
@@ -37,8 +31,7 @@ class SubjectScorer:
     def __init__(self, entry: ClassifierEntry, subject: str, note: Note) -> None:
         self._entry = entry
         self._note = note
-        names = {without_camera(name): name for name in grouped(entry.values['detect'])}
-        self._subject = names[entry.answered(subject)]
+        self._subject = entry.answered(subject)
         self._detector = Detector(spec_from({**entry.values, 'warm_up_runs': 1}))
         warnings = (assumed_normalisation(self._detector), *self._detector.info.warnings)
         for warning in filter(None, warnings):
@@ -49,25 +42,13 @@ class SubjectScorer:
         self._detector.preprocessor.write(pixels)
         return self._detector.best_scores(self._detector.run())[self._subject]
 
-    def watch(self, images: Iterable[TimedImage], robot: str) -> tuple[CameraScores, float]:
-        """
-        Return the scores that would reach a robot's filter, and the time of the last image.
-
-        :raises CalibrationError: an image is invalid, or none can be used.
-        """
-        values = self._entry.values
-        rate_hz = min(values['rate_max'] or math.inf, RATE_MAX_HZ)
+    def watch(self, images: Iterable[TimedImage]) -> ScoreSeries:
+        """Score a camera's images; raise CalibrationError if one is invalid, or none is usable."""
         check = CameraCheck(needs_detail=True)
         scores: dict[float, float] = {}
-        # Each interval of 1 / rate gives one image.
-        interval = -1
         rejected = 0
-        end_s = 0.0
-        for time_s, decode in images:
-            end_s = max(end_s, time_s)
-            if round(time_s * rate_hz) <= interval:
-                continue
-            interval = round(time_s * rate_hz)
+        time_s = 0.0
+        for time_s, decode in due_images(images, self._entry.values['rate_max']):
             try:
                 score = self._checked_score(decode(), time_s, check)
             except (FrameError, InvalidOutputError, NonFiniteOutputError) as error:
@@ -79,18 +60,11 @@ class SubjectScorer:
         if rejected:
             self._note(
                 f'{rejected} of {rejected + len(scores)} images give no evidence, as they are '
-                'dark, covered, plain or repeated (`blind_camera`).'
+                'dark, covered, plain, garbled or repeated (`blind_camera`).'
             )
         if not scores:
             raise CalibrationError('none of the images can be used')
-        camera = CameraScores(
-            robot,
-            np.array(list(scores)),
-            np.array(list(scores.values())),
-            values['sighting_score'],
-            values['absent_after'],
-        )
-        return camera, end_s
+        return ScoreSeries(np.array(list(scores)), np.array(list(scores.values())), time_s)
 
     def _checked_score(self, pixels: Pixels, time_s: float, check: CameraCheck) -> float | None:
         """Return the score, or None if the node would make no belief of this image."""

@@ -48,7 +48,7 @@ def yaml_lines(target: CalibrationTarget, edits: Edits) -> list[str]:
     lines = []
     for entry in target.classifiers:
         owner = f' under {target.robots[entry.robots[0]]}' if entry.path[0] == 'robots' else ''
-        lines.append(f'inference:  # add to the entry of {entry.name}{owner}')
+        lines.append(f'{entry.section}:  # add to the entry of {entry.name}{owner}')
         is_item = isinstance(entry.path[-1], int)
         for number, (key, value) in enumerate(edits[entry.path].items()):
             indent = '  - ' if is_item and not number else '    '
@@ -95,9 +95,9 @@ def _expected(swarm: Swarm, target: CalibrationTarget, edits: Edits) -> Swarm:
                 replace(node, parameters={**node.parameters, **edits[entry.path]})
                 if node.name == entry.node
                 else node
-                for node in robots[index].inference
+                for node in robots[index].sections[entry.section]
             )
-            robots[index] = robots[index].with_sections(inference=nodes)
+            robots[index] = robots[index].with_sections(**{entry.section: nodes})
     subjects = {
         name: {**values, **edits.get(('subjects', name), {})}
         for name, values in swarm.subjects.items()

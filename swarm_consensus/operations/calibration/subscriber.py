@@ -18,6 +18,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.fusion import Floats
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.subjects.messages import BeliefSeen
+from swarm_consensus.core.subjects.robot_cameras import CAMERA_MARK
 from swarm_consensus.inference.subjects.presence import (
     ABSENT_AFTER_S,
     SIGHTING_SCORE,
@@ -45,6 +46,7 @@ class CameraScores:
     The best score in each image of one robot's camera, and the keys of its detector.
 
     :param times_s: when each image was taken; ascending, from 0.
+    :param name: that of its entry, if the robot has several cameras on the subject.
     """
 
     robot: str
@@ -52,6 +54,7 @@ class CameraScores:
     scores: Floats
     sighting_score: float = SIGHTING_SCORE
     absent_after_s: float = ABSENT_AFTER_S
+    name: str = ''
 
     def beliefs(self) -> Iterator[tuple[float, float]]:
         """Yield the log-likelihoods of absent and present after each image."""
@@ -103,8 +106,9 @@ def play_scores(
         return round((_BOOT_S + time_s) * SECOND)
 
     for camera in cameras:
+        source = f'{subject}{CAMERA_MARK}{camera.name}' if camera.name else subject
         for time_s, belief in zip(camera.times_s, camera.beliefs(), strict=True):
-            seen = BeliefSeen(subject, 0, belief, round(model_s * SECOND))
+            seen = BeliefSeen(source, 0, belief, round(model_s * SECOND))
             swarm.world.at(world_ns(time_s + model_s), partial(swarm.put, camera.robot, seen))
     answers = np.full(len(moments_s), NEITHER, np.intp)
     for index, moment_s in enumerate(moments_s):

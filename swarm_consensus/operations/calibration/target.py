@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Mapping
 from dataclasses import fields, replace
+from itertools import product
 from pathlib import Path
 import re
 from typing import Any
@@ -24,10 +25,15 @@ from swarm_consensus.core.settings.swarm import Robot, Swarm
 from swarm_consensus.features.agreed.protocol.fault_model import FaultModel
 from swarm_consensus.features.agreed.settings import AgreedSettings
 from swarm_consensus.inference.likelihood import LikelihoodRule, rule_for
-from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
+from swarm_consensus.inference.settings import DETECTIONS_PARAMETERS, INFERENCE_PARAMETERS
 from swarm_consensus.inference.spec import Spec, spec_from
 from swarm_consensus.inference.subjects.presence import steady_belief
-from swarm_consensus.inference.subjects.questions import answered_subjects, has_subject_labels
+from swarm_consensus.inference.subjects.questions import (
+    answered_subjects,
+    grouped,
+    has_subject_labels,
+    without_camera,
+)
 from swarm_consensus.operations.calibration.examples import CalibrationError
 
 # The keys and list indices that lead to a mapping in swarm.yaml.
@@ -42,6 +48,7 @@ _FITTED_KEYS = {'temperature', 'sighting_score', 'absent_after'}
 _BELIEF_KEYS = _SPEC_KEYS - _SPEED_KEYS | _FITTED_KEYS | {'log_likelihood_min'}
 # Below one half, an answer would be DECIDED that is more likely wrong than right.
 _CONFIDENCE_MIN = 0.5
+_SECTIONS = {'inference': INFERENCE_PARAMETERS, 'detections': DETECTIONS_PARAMETERS}
 
 
 @value
@@ -49,10 +56,12 @@ class ClassifierEntry:
     """
     A classifier, or a detector, that some robots run with the same settings.
 
+    :param section: `inference`, or `detections` for the user's own detector.
     :param values: the parameters of its node, with defaults.
     :param robots: indices into `CalibrationTarget.robots`.
     """
 
+    section: str
     path: KeyPath
     node: str
     values: Mapping[str, Any]
@@ -60,8 +69,13 @@ class ClassifierEntry:
 
     @property
     def name(self) -> str:
-        """Return the name of the model's file."""
-        return Path(self.values['model']).name
+        """Return the name of the model's file, or else the topic."""
+        return Path(self.values['model']).name if self.has_model else str(self.values['topic'])
+
+    @property
+    def has_model(self) -> bool:
+        """Return whether the robots run the model themselves."""
+        return self.section == 'inference'
 
     @property
     def temperature(self) -> float:
@@ -74,8 +88,9 @@ class ClassifierEntry:
         return bool(self.values['detect'])
 
     def answered(self, subject: str) -> str:
-        """Return the subject, or its instance, on which it gives evidence."""
-        return next(name for name in answered_subjects(self.values) if serving({subject}, name))
+        """Return a detector's name for a subject, which may have an instance and a camera."""
+        names = grouped(self.values['detect'])
+        return next(name for name in names if serving({subject}, without_camera(name)))
 
     def rule(self, temperature: float) -> LikelihoodRule:
         """Return the rule by which the node would turn logits into a belief."""
@@ -129,6 +144,11 @@ class CalibrationTarget:
     def for_images(self) -> CalibrationTarget:
         """Return the target for labelled images. With `fusion: any`, robots share no things."""
         self._require_one_entry_a_robot()
+        if not all(entry.has_model for entry in self.classifiers):
+            raise CalibrationError(
+                'your own detector under `detections` cannot be run on images; give a recording '
+                'of its topic, and --truth'
+            )
         if self.policy.fusion != ANY:
             return self
         return replace(self, policy=replace(self.policy, quorum=1), is_single_look=True)
@@ -141,7 +161,9 @@ class CalibrationTarget:
         of the swarm is not that of each robot's view.
         """
         self._require_one_entry_a_robot()
-        have_logits = all(has_subject_labels(entry.values) for entry in self.classifiers)
+        have_logits = not self.detects and all(
+            has_subject_labels(entry.values) for entry in self.classifiers
+        )
         return self if have_logits and self.policy.fusion != ANY else replace(self, classifiers=())
 
     def _require_one_entry_a_robot(self) -> None:
@@ -192,22 +214,19 @@ def _weight(robot: Robot) -> float:
 
 
 def _classifiers(swarm: Swarm, policy: Policy) -> tuple[ClassifierEntry, ...]:
-    defaults = {parameter.name: parameter.default for parameter in INFERENCE_PARAMETERS}
     entries: dict[KeyPath, ClassifierEntry] = {}
-    for index, robot in enumerate(swarm.robots):
-        drafts = swarm.source.robots[index].nodes['inference']
-        nodes = [
-            (node, draft)
-            for node, draft in zip(robot.inference, drafts, strict=True)
-            if policy.name
-            in (serving(swarm.subjects, x) for x in answered_subjects(node.parameters))
-        ]
-        for node, draft in nodes:
+    for (index, robot), section in product(enumerate(swarm.robots), _SECTIONS):
+        defaults = {parameter.name: parameter.default for parameter in _SECTIONS[section]}
+        drafts = swarm.source.robots[index].nodes[section]
+        for node, draft in zip(robot.sections[section], drafts, strict=True):
+            served = (serving(swarm.subjects, x) for x in answered_subjects(node.parameters))
+            if policy.name not in served:
+                continue
             path = _key_path(draft)
             values = {**defaults, **node.parameters}
-            if has_subject_labels(values):
+            if not values['detect'] and has_subject_labels(values):
                 values['labels'] = list(policy.labels)
-            entry = entries.get(path, ClassifierEntry(path, node.name, values, robots=()))
+            entry = entries.get(path, ClassifierEntry(section, path, node.name, values, robots=()))
             entries[path] = replace(entry, robots=(*entry.robots, index))
     return tuple(entries.values())
 

@@ -7,7 +7,7 @@ one camera may be alone in seeing an object. With another fusion, they all see t
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 import numpy as np
@@ -15,18 +15,23 @@ import numpy as np
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.rule_names import ANY
 from swarm_consensus.core.settings.swarm import Swarm
+from swarm_consensus.core.subjects.robot_cameras import CAMERA_MARK
 from swarm_consensus.core.transport.errors import KeysError
-from swarm_consensus.inference.subjects.questions import answered_subjects
+from swarm_consensus.inference.subjects.questions import grouped
 from swarm_consensus.operations.calibration.examples import CalibrationError, Indices, Note
 from swarm_consensus.operations.calibration.presence import fit_to_video
-from swarm_consensus.operations.calibration.scoring import SubjectScorer, TimedImage
 from swarm_consensus.operations.calibration.subscriber import CameraScores, play_scores
 from swarm_consensus.operations.calibration.target import (
     CalibrationTarget,
     ClassifierEntry,
     KeyValues,
 )
-from swarm_consensus.operations.calibration.visits import LabelledPeriod, TrueVisits, true_visits
+from swarm_consensus.operations.calibration.visits import (
+    LabelledPeriod,
+    ScoreSeries,
+    TrueVisits,
+    true_visits,
+)
 from swarm_consensus.simulation.robot_settings import RobotSettings, settings_of
 
 
@@ -40,7 +45,7 @@ class KeyTrial:
 
 @value
 class VideoStudy:
-    """The result for one entry of `inference`."""
+    """The result for one entry of `inference` or `detections`."""
 
     entry: ClassifierEntry
     camera: CameraScores
@@ -53,54 +58,56 @@ class VideoRun:
     """
     The calibration of a subject's detectors on one video.
 
-    :param images: yields the images from the start, each time that it is called.
     :raises CalibrationError: the robots cannot run with these settings.
     """
 
     def __init__(
-        self,
-        swarm: Swarm,
-        target: CalibrationTarget,
-        images: Callable[[], Iterable[TimedImage]],
-        note: Note,
+        self, swarm: Swarm, target: CalibrationTarget, periods: Sequence[LabelledPeriod], note: Note
     ) -> None:
-        self._robots = _virtual_robots(swarm)
         self._swarm = swarm
+        self._robots = _virtual_robots(swarm)
         self._target = target
-        self._images = images
+        self._periods = periods
         self._note = note
 
-    def study(self, entry: ClassifierEntry, periods: Sequence[LabelledPeriod]) -> VideoStudy:
-        """Calibrate one entry; raises CalibrationError or ModelError."""
+    def study(self, entry: ClassifierEntry, series: ScoreSeries) -> VideoStudy:
+        """Calibrate one entry; raise CalibrationError if the periods do not fit the series."""
         policy = self._target.policy
-        scorer = SubjectScorer(entry, policy.name, self._note)
-        camera, end_s = scorer.watch(self._images(), self._target.robots[entry.robots[0]])
-        visits = true_visits(periods, end_s)
+        subject, _, name = entry.answered(policy.name).partition(CAMERA_MARK)
+        robot = self._target.robots[entry.robots[0]]
+        camera = CameraScores(robot, series.times_s, series.scores, name=name)
+        visits = true_visits(self._periods, series.end_s)
         keys = fit_to_video(entry, camera, visits, policy.confidence, self._note)
-        before = self._trial(entry, camera, visits, {key: entry.values[key] for key in keys})
-        fitted = before if keys == before.keys else self._trial(entry, camera, visits, keys)
+        before = self._trial(subject, camera, visits, {key: entry.values[key] for key in keys})
+        fitted = before if keys == before.keys else self._trial(subject, camera, visits, keys)
         return VideoStudy(entry, camera, visits, before, fitted)
 
     def _trial(
-        self, entry: ClassifierEntry, camera: CameraScores, visits: TrueVisits, keys: KeyValues
+        self, subject: str, camera: CameraScores, visits: TrueVisits, keys: KeyValues
     ) -> KeyTrial:
-        target = self._target
-        subject = entry.answered(target.policy.name)
         own = replace(
             camera, sighting_score=keys['sighting_score'], absent_after_s=keys['absent_after']
         )
         other = own
-        if target.policy.fusion == ANY:
+        if self._target.policy.fusion == ANY:
             other = replace(own, scores=np.zeros_like(own.scores))
-        cameras = {
-            robot.name: replace(other, robot=robot.name)
-            for robot in self._swarm.robots
-            for node in (*robot.inference, *robot.detections)
-            if subject in answered_subjects(node.parameters)
-        }
-        cameras[own.robot] = own
-        answers = play_scores(self._robots, subject, list(cameras.values()), visits.moments_s)
-        return KeyTrial(keys, answers)
+        cameras = [
+            own
+            if (robot, name) == (own.robot, own.name)
+            else replace(other, robot=robot, name=name)
+            for robot, name in _cameras(self._swarm, subject)
+        ]
+        return KeyTrial(keys, play_scores(self._robots, subject, cameras, visits.moments_s))
+
+
+def _cameras(swarm: Swarm, subject: str) -> Iterator[tuple[str, str]]:
+    """Yield the robot and the name of each camera on a subject; see `CameraScores`."""
+    for robot in swarm.robots:
+        for node in (*robot.inference, *robot.detections):
+            for answered in grouped(node.parameters.get('detect', ())):
+                own_subject, _, name = answered.partition(CAMERA_MARK)
+                if own_subject == subject:
+                    yield robot.name, name
 
 
 def _virtual_robots(swarm: Swarm) -> tuple[RobotSettings, ...]:
@@ -109,8 +116,6 @@ def _virtual_robots(swarm: Swarm) -> tuple[RobotSettings, ...]:
     if all(values.get('level') != 'agreed' for values in swarm.subjects.values()):
         swarm = replace(swarm, keys_folder='')
     try:
-        robots = settings_of(swarm, with_missions=False)
+        return settings_of(swarm, with_missions=False)
     except (ValueError, KeysError) as error:
         raise CalibrationError(f'{swarm.file.name}: {error}') from error
-    # One series of scores stands for all cameras of a robot.
-    return tuple(replace(robot, config=replace(robot.config, cameras=())) for robot in robots)

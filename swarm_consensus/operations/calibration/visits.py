@@ -1,10 +1,12 @@
-"""Reads the table of the times at which an object was there, and makes a series of it."""
+"""The series of a video: its scores, and the truth from a table of the times with an object."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import combinations
+import math
 from pathlib import Path
+from typing import TypeVar
 
 import numpy as np
 
@@ -20,6 +22,19 @@ STEP_S = 0.05
 EDGE_S = 0.5
 # A period may end this long after the video, as when a player rounds its length up.
 _OVERHANG_S_MAX = 2.0
+# The filter hardly depends on the rate, and each image takes time.
+RATE_MAX_HZ = 10.0
+
+_Image = TypeVar('_Image')
+
+
+@value
+class ScoreSeries:
+    """The best scores that would reach a robot's filter, and the time of the last image."""
+
+    times_s: Floats
+    scores: Floats
+    end_s: float
 
 
 @value
@@ -41,7 +56,7 @@ class TrueVisits:
     @property
     def moments_s(self) -> Floats:
         """Return the time of each moment."""
-        return np.arange(len(self.truth)) * STEP_S
+        return np.arange(len(self.truth), dtype=np.float64) * STEP_S
 
     @property
     def numbers(self) -> Indices:
@@ -60,6 +75,18 @@ class TrueVisits:
     def time_s(self, truth: int) -> float:
         """Return the scored time with this truth."""
         return int((self.truth == truth).sum()) * STEP_S
+
+
+def due_images(
+    images: Iterable[tuple[float, _Image]], rate_max_hz: float
+) -> Iterator[tuple[float, _Image]]:
+    """Yield the first image of each period of `rate_max`, or of RATE_MAX_HZ if that is lower."""
+    rate_hz = min(rate_max_hz or math.inf, RATE_MAX_HZ)
+    period = -1
+    for time_s, image in images:
+        if round(time_s * rate_hz) > period:
+            period = round(time_s * rate_hz)
+            yield time_s, image
 
 
 def missed_visits(numbers: Indices, answers: Indices) -> int:

@@ -7,10 +7,12 @@ import numpy as np
 import pytest
 from rclpy.serialization import serialize_message
 from swarm_testing.presence import colour_detector, scene
+from vision_msgs.msg import Detection2D, Detection2DArray, ObjectHypothesisWithPose
 
 from swarm_consensus.cli._feed.messages import image_message
 from swarm_consensus.cli._feed.source import IMAGE
 from swarm_consensus.cli._feed.video import VideoWriter
+from swarm_consensus.cli._support.recorded_beliefs import DETECTIONS_TYPE
 from swarm_consensus.cli.main import main
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.settings.swarm_file import load_swarm
@@ -190,6 +192,40 @@ def test_recording_needs_its_camera_named_and_dark_images_give_no_all_clear(caps
     assert '16 of 40 images give no evidence' in output
     assert row(output, 'in the file') == (0, 0, 0)
     assert FILE.read_text() == SWARM
+
+
+def test_each_camera_of_a_robot_is_fitted_while_the_others_see_nothing(capsys):
+    entries = (
+        '[{model: yolo.onnx, name: front, topic: a}, {model: yolo.onnx, name: rear, topic: b}]'
+    )
+    FILE.write_text(SWARM.replace('\n  - model: yolo.onnx', f' {entries}'))
+    film((4, 0.0), (4, 0.9))
+    TABLE.write_text('start,end\n4,8\n')
+    output = calibrate(capsys, 'cell.mp4 --truth times.csv --write')
+    shares = [float(share) for share in re.findall(r'in the file 0.5 1.3 s (\S+)%', output)]
+    assert len(shares) == 2 and min(shares) > 80
+    assert FILE.read_text().count('absent_after') == 2
+
+
+def test_own_detector_is_fitted_to_a_recording_of_its_topic(capsys):
+    bag = Bag(Path('run.mcap'))
+    for number, score in enumerate(scores_of((6, 0.0), (6, 0.3), (6, 0.0))):
+        result = ObjectHypothesisWithPose()
+        result.hypothesis.class_id = '0'
+        result.hypothesis.score = float(score)
+        message = Detection2DArray(detections=[Detection2D(results=[result])] if score else [])
+        bag.write('/boxes', DETECTIONS_TYPE, serialize_message(message), number * SECOND // RATE_HZ)
+    bag.close()
+    TABLE.write_text('start,end\n6,12\n')
+    FILE.write_text(
+        SWARM.replace('inference', 'detections').replace('model: yolo.onnx', 'topic: b')
+    )
+    assert 'is a number, but' in calibrate(capsys, 'run.mcap --truth times.csv', code=2)
+    FILE.write_text(FILE.read_text().replace('# mine', '\n    labels: [person, car]'))
+    assert 'detections: # add' in calibrate(capsys, 'run.mcap --truth times.csv --write')
+    assert load_swarm(FILE).robots[0].detections[0].parameters['sighting_score'] <= 0.3
+    Path('cell.mp4').touch()
+    assert 'a recording of its topic' in calibrate(capsys, 'cell.mp4 --truth times.csv', code=2)
 
 
 @pytest.mark.parametrize(
