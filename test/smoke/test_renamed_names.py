@@ -38,6 +38,9 @@ subjects:
   hatch: {labels: [open, closed], evidence_age_max: 0}
   level: {numbers: [height], tolerance: 0.1}
   place: {numbers: [x, y], tolerance: 0.1}
+  intruder: {detect: person}
+detections:
+  - {subject: intruder, topic: boxes}
 measurements:
   - {subject: level, topic: range, fields: range, deviation: 0.02}
 inference:
