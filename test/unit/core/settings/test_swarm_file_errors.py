@@ -524,7 +524,7 @@ CASES = {
     'rule that the level agreed does not have': (
         with_policy('level: agreed\n    fusion: mediam'),
         "swarm.yaml:7: subjects.sign.fusion is 'mediam', must be one of log_linear, linear, "
-        'plurality, weighted_plurality, median, trimmed_mean, or package.module:function; '
+        'plurality, weighted_plurality, median, trimmed_mean, any, or package.module:function; '
         'did you mean "median"?',
     ),
     'average at another level': (
