@@ -174,7 +174,13 @@ def _presence_policy(subject: EntryDraft, observers: int, robots: int) -> dict[s
         quorum = str((observers or robots) // 2 + 1)
     else:
         quorum = str(observers) if 0 < observers < robots else 'all'
-    return {'labels': list(PRESENCE_LABELS), 'fusion': ANY, 'quorum': quorum}
+    # A guess of `absent` would reach the programs that take any answer.
+    return {
+        'labels': list(PRESENCE_LABELS),
+        'fusion': ANY,
+        'quorum': quorum,
+        'on_deadline': 'give_up',
+    }
 
 
 def _subject_problems(

@@ -81,9 +81,9 @@ def promised_policy(question: SmallestSubject, level: Level, robots: int) -> Pol
         correlation=0.9,
     )
     if question is SmallestSubject.DETECT:
-        return replace(policy, fusion=ANY, quorum=robots)
+        return replace(policy, fusion=ANY, quorum=robots, decide_at_deadline=False)
     if question is SmallestSubject.DETECT_IN_ONE_PLACE:
-        return replace(policy, fusion=ANY)
+        return replace(policy, fusion=ANY, decide_at_deadline=False)
     if question is SmallestSubject.NUMBERS:
         fusion = 'median' if level is Level.AGREED else 'log_linear'
         hashed = numbers_hash([RANGE.name])

@@ -55,6 +55,7 @@ def test_detect_becomes_an_ordinary_policy_that_needs_every_robot_for_absence():
         'labels': ['absent', 'present'],
         'fusion': 'any',
         'quorum': 'all',
+        'on_deadline': 'give_up',
     }
 
 
