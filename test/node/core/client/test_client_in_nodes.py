@@ -106,9 +106,9 @@ def test_client_subscriptions_have_no_qos_event_handlers(home: Home) -> None:
     for watch in (client.on_decision, client.on_key_event, client.shared.on_change):
         watch('any', lambda _: None)
     subscriptions = list(home.node.subscriptions)
-    # There is one for each of the four calls, plus one with which on_decision detects a lagging
-    # robot, one for refused topics, and one for the offer of the local channel.
-    assert len(subscriptions) == 7
+    # There is one for each of the four calls, plus two with which on_decision detects a lagging
+    # or silent robot, one for refused topics, and one for the offer of the local channel.
+    assert len(subscriptions) == 8
     assert not [each.topic_name for each in subscriptions if each.event_handlers]
     home.turn(status.done)
     client.close()
