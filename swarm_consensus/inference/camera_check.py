@@ -30,6 +30,9 @@ EDGE_MIN = 5.0
 OUTLIERS = 4
 # In a row of random bytes, pixels that are two columns apart differ by this on average.
 GARBAGE_STEP_MIN = 40.0
+# Pure noise has a larger median step than this in each region of a grid.
+SMOOTH_STEP_MAX = 20.0
+NOISE_REGIONS = 8
 # Delay before a fault is reported, so that auto-exposure has time to settle.
 LASTING_S = 1.5
 
@@ -111,13 +114,18 @@ class CameraCheck:
 
 def _is_garbage(samples: NDArray[np.uint8], beside: NDArray[np.uint8], needs_detail: bool) -> bool:
     """Return whether the image is noise, or rows of noise above a filling, as a JPEG file gives."""
-    steps = np.abs(samples.astype(np.int16) - beside).reshape(SAMPLES, -1).mean(axis=1)
-    is_noise = steps >= GARBAGE_STEP_MIN
-    is_filling = steps == 0
+    steps = np.abs(samples.astype(np.int16) - beside)
+    row_steps = steps.reshape(SAMPLES, -1).mean(axis=1)
+    is_noise = row_steps >= GARBAGE_STEP_MIN
+    is_filling = row_steps == 0
     if not is_noise.any() or np.count_nonzero(~(is_noise | is_filling)) > OUTLIERS:
         return False
-    has_filling = bool(is_filling[-1] and is_noise[:2].any())
-    return has_filling or (needs_detail and not is_filling.any())
+    if is_filling[-1] and is_noise[:2].any():
+        return True
+    # A fine texture is like noise too, but leaves a smooth region somewhere.
+    side = SAMPLES // NOISE_REGIONS
+    region_steps = np.median(steps.reshape(NOISE_REGIONS, side, NOISE_REGIONS, -1), axis=(1, 3))
+    return needs_detail and bool(region_steps.min() > SMOOTH_STEP_MAX)
 
 
 def _exposure_fault(luma: NDArray[np.float32], needs_detail: bool) -> CameraFault | None:

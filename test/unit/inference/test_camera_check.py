@@ -179,6 +179,13 @@ def test_jpeg_file_in_a_raw_message_is_garbage(encoding, pixel_bytes, photo, nee
     assert CameraCheck(needs_detail=needs_detail).check(pixels, 0.0) is CameraFault.GARBLED
 
 
+def test_fine_texture_with_a_smooth_region_is_no_garbage():
+    image = np.random.default_rng(1).integers(0, 256, (480, 640, 3), np.uint8)
+    image[:60, :80] = 120
+    pixels = message_pixels(image.tobytes(), 'rgb8', 3)
+    assert CameraCheck(needs_detail=True).check(pixels, 0.0) is not CameraFault.GARBLED
+
+
 def test_random_bytes_show_no_absence_but_a_noisy_scene_does():
     random = np.random.default_rng(1)
     garbage = message_pixels(random.bytes(480 * 640 * 2), 'yuv422', 2)
