@@ -540,7 +540,8 @@ def test_qos_can_be_overridden(processes, probe, model):
 
 
 def test_auto_reliability_follows_the_qos_of_the_camera_publishers(processes, probe, model):
-    start(processes, model=str(model), reliability='auto').wait_for_output(READY)
+    node = start(processes, model=str(model), reliability='auto', blind_camera='ignore')
+    node.wait_for_output(READY)
     sensor = Sensor(probe, Image, qos=1)
 
     def wait_until(reliability: str) -> None:

@@ -108,6 +108,8 @@ def test_custom_gazebo_world_handles_wheel_slip_reset_and_crashes(processes, tmp
         drive(math.nan, lambda: 'the velocity is not finite' in run.output)
         drive(-50.0, lambda: place(wheels[-1])[0] < -2.5)
         drive(0.0, lambda: all(abs(each.twist.twist.linear.x) < 1e-3 for each in wheels[-20:]))
+        # The gate holds a robot while another node publishes to its base.
+        probe.node.destroy_publisher(command)
         speeds = [(seconds(each.header.stamp), each.twist.twist.linear.x) for each in wheels]
         assert min(speed for _, speed in speeds) == pytest.approx(-0.8, abs=0.02)
         assert max(abs(b - a) / (t - s) for (s, a), (t, b) in itertools.pairwise(speeds)) < 2.2

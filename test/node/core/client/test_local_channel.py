@@ -96,7 +96,10 @@ async def everything(swarm, prefix):
         except (ValueError, TypeError) as error:
             outcomes.append(repr(error).replace(prefix, ''))
             continue
-        if hasattr(answer, 'items'):
+        is_read = hasattr(type(answer), 'items')
+        if is_read and not answer:
+            outcomes.append(answer)
+        elif is_read:
             items = [(each.value, each.version, each.lease == lease) for each in answer.items]
             outcomes.append((replace(answer, items=(), applied_index=0), items))
         else:

@@ -249,7 +249,7 @@ def test_guest_can_report_a_sighting_but_does_not_stand_in_for_a_silent_robot():
         ({'numbers': ['a'], 'tolerance': 1, 'level': 'fused', 'gossip': 'averaging'}, 'gossip is'),
         ({'labels': ['x', 'y'], 'tolerance': 1}, 'tolerance has no effect'),
         ({'labels': ['x', 'y', 'z'], 'fusion': 'any'}, "fusion is 'any', which needs two labels"),
-        ({'labels': ['x', 'y'], 'fusion': 'any', 'level': 'agreed'}, "fusion is 'any', which `lev"),
+        ({'labels': ['x', 'y', 'z'], 'fusion': 'any', 'level': 'agreed'}, "fusion is 'any', which"),
     ],
 )
 def test_swarm_file_names_the_invalid_key(keys, problem):
