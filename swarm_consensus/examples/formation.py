@@ -20,13 +20,7 @@ from rclpy.executors import ExternalShutdownException
 from rclpy.node import Node
 from rclpy.time import Time
 
-from swarm_consensus.client import (
-    NoAnswerError,
-    NumberEstimate,
-    RobotNotFoundError,
-    Status,
-    SwarmClient,
-)
+from swarm_consensus.client import NumberEstimate, Status, SwarmClient, SwarmClientError
 
 RADIUS_M = 2.0
 DEVIATION_M = 0.05  # of the sensor's noise
@@ -68,7 +62,7 @@ class FormationNode(Node):
                 age_ns = (self.get_clock().now() - Time.from_msg(seen.header.stamp)).nanoseconds
                 await self.swarm.measure('target', values, DEVIATION_M, age=max(0, age_ns) / 1e9)
             answer = (await self.swarm.read('target', linearizable=False)).decision
-        except (RobotNotFoundError, NoAnswerError) as error:
+        except SwarmClientError as error:
             self.get_logger().warning(str(error))
             return
         # An expired answer is UNDECIDED.

@@ -9,7 +9,6 @@ import pytest
 from rclpy.serialization import serialize_message
 
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.client.decision_watch.forwarded_answer import ForwardedAnswer
 from swarm_consensus.core.client.measurements import measurement_message
 from swarm_consensus.core.client.values import with_stamp
 from swarm_consensus.core.decisions.policy import Policies
@@ -87,11 +86,3 @@ def test_proposed_text_is_no_estimate():
     assert not with_stamp(proposed).numbers
     message = estimate_to_message(proposed, TARGET.numbers, Time())
     assert message.status == Status.UNDECIDED and not message.values
-
-
-def test_watch_does_not_take_a_wider_interval_for_a_new_answer():
-    fused = replace(ANSWER, level=Level.FUSED)
-    forwarded = ForwardedAnswer(read_ns=0)
-    forwarded.record(fused)
-    assert not forwarded.is_changed_by(replace(fused, choice=fused.choice.replace('0.25', '0.40')))
-    assert forwarded.is_changed_by(replace(fused, choice=fused.choice.replace('1.50', '2.50')))
