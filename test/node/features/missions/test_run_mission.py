@@ -66,7 +66,7 @@ def test_cancelling_the_call_cancels_the_mission_but_a_timeout_does_not(swarm, t
             assert 'run_mission was cancelled' in found.missions[0].reason
             # With `cancel_mission`, the call waits until compensation has finished.
             waiting = asyncio.create_task(client.run_mission('n', 'again', goal))
-            while not (await client.mission('n')).missions:
+            while not await client.mission('n'):
                 await asyncio.sleep(0.1)
             assert (await client.cancel_mission('n', 'enough')).done
             run = await asyncio.wait_for(waiting, WAIT_S)
