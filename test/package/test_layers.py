@@ -86,7 +86,7 @@ PURE = re.compile(
 WITH_ROS = re.compile(
     r'(cli|client|examples|operations|inference\.node|simulation\.(node|gazebo))\b'
     r'|views\.(live|console|http\.(api|backend|call|node|openapi|operation|polling|resources))\b'
-    r'|core\.(ros|node|link|client(?!\.(answers|errors))|cli)\b'
+    r'|core\.(ros|node|link|client|cli)\b'
     r'|core\.patches\.(?!catalog|findings|interface_imports|machine_id|native)'
     r'|features\.(\w+\.(node|client|cli)|tasks\.worker|agents\.(assistant|cameras))\b'
     r'|features\.routes\.(driver_node|wire)\b'

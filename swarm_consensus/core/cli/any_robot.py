@@ -14,8 +14,8 @@ from swarm_consensus.core.channel.wire import OFFER_TOPIC, ChannelOffer
 from swarm_consensus.core.cli.own_node import create_own_node
 from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
 from swarm_consensus.core.client.discovery import SETTLED_S, discovered_namespaces
-from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.core.ros.qos import latched_qos
+from swarm_consensus.core.runtime_types.client_errors import RobotNotFoundError
 from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.msg import SwarmStatus
 

@@ -176,7 +176,10 @@ def ask(
         from swarm_consensus.core.base.requester import user_at_host
         from swarm_consensus.core.client.asyncio_base_client import AsyncioBaseClient
         from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
-        from swarm_consensus.core.client.errors import RobotNotFoundError, SwarmClientError
+        from swarm_consensus.core.runtime_types.client_errors import (
+            RobotNotFoundError,
+            SwarmClientError,
+        )
 
     async def connect_and_ask() -> int:
         async with AsyncioBaseClient(

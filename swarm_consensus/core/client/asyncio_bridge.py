@@ -21,7 +21,6 @@ from typing import Any, Generic, TypeVar
 
 from rclpy.node import Node
 
-from swarm_consensus.core.client.errors import ClientClosedError, forked_client_error
 from swarm_consensus.core.client.watches import (
     BACKLOG_MAX,
     Perishable,
@@ -34,6 +33,7 @@ from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.core.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.context import SPIN_PERIOD, make_context, make_executor
 from swarm_consensus.core.ros.ordered_tasks import OrderedTasks
+from swarm_consensus.core.runtime_types.client_errors import ClientClosedError, forked_client_error
 
 T = TypeVar('T')
 

@@ -27,7 +27,6 @@ from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.calls import DiscoveryCall, FirstMessageCall, GoalCall
 from swarm_consensus.core.client.channels import Channels
 from swarm_consensus.core.client.discovery import not_found_error, vendor_mismatch
-from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.core.client.failover import RobotFailover, watch_robots
 from swarm_consensus.core.client.given import message_builder, namespace_of
 from swarm_consensus.core.client.limits import Measure
@@ -41,6 +40,7 @@ from swarm_consensus.core.patches.action_client import ActionClient
 from swarm_consensus.core.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.message_fields import fit
 from swarm_consensus.core.ros.qos import REQUESTS
+from swarm_consensus.core.runtime_types.client_errors import RobotNotFoundError
 from swarm_consensus.msg import SwarmStatus
 from swarm_consensus.srv import Read
 

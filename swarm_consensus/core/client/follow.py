@@ -14,9 +14,9 @@ from typing import Any, Generic, TypeVar
 from rclpy.callback_groups import CallbackGroup
 
 from swarm_consensus.core.client.connection import RobotConnection
-from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.core.client.loops import Deadline, Job, Loop
 from swarm_consensus.core.client.watches import Watch, WatchIterator
+from swarm_consensus.core.runtime_types.client_errors import RobotNotFoundError
 from swarm_consensus.msg import SwarmStatus
 
 T = TypeVar('T')

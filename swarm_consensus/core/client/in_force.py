@@ -25,12 +25,12 @@ from swarm_consensus.core.client.decision_watch.changes import (
     may_be_forgotten,
 )
 from swarm_consensus.core.client.decision_watch.forwarded_answer import ForwardedAnswer
-from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.core.client.values import Decision, Reading
 from swarm_consensus.core.client.watches import BACKLOG_MAX
 from swarm_consensus.core.decisions import types
 from swarm_consensus.core.decisions.revisions import position
 from swarm_consensus.core.decisions.types import Level, Status
+from swarm_consensus.core.runtime_types.client_errors import RobotNotFoundError
 from swarm_consensus.core.runtime_types.events import RobotStatus
 
 # A linearizable read needs a quorum; after this timeout, the robot's local state is used.

@@ -22,10 +22,10 @@ from swarm_consensus.core.channel.endpoint import ChannelEndpoint
 from swarm_consensus.core.client.attempts import Attempts, Resend, UnknownIds
 from swarm_consensus.core.client.calls import GRACE_S, Call
 from swarm_consensus.core.client.channels import Channels, RobotChannel, Step
-from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.core.client.failover import RobotFailover
 from swarm_consensus.core.client.given import message_builder
 from swarm_consensus.core.client.limits import Measure, size_refusal
+from swarm_consensus.core.runtime_types.client_errors import RobotNotFoundError
 from swarm_consensus.core.transport.errors import EncodeError, MalformedError
 
 T = TypeVar('T')

@@ -8,7 +8,6 @@ from functools import partial
 
 from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.client.answers import Answer, Outcome, content
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.given import checked_text, json_of
 from swarm_consensus.core.client.limits import Measure, measure_text
@@ -17,6 +16,7 @@ from swarm_consensus.core.client.twins import Twin, service_twin
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.same_fields import from_message
+from swarm_consensus.core.runtime_types.answers import Answer, Outcome, content
 from swarm_consensus.core.settings.size_limits import VALUE
 from swarm_consensus.features.dispatch.messages import (
     NAME_IN_USE,

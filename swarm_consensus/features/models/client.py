@@ -10,9 +10,7 @@ from typing import Any
 from numpy.typing import ArrayLike, NDArray
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.client.answers import content
 from swarm_consensus.core.client.attempts import Resend
-from swarm_consensus.core.client.errors import NoAnswerError
 from swarm_consensus.core.client.given import checked_text
 from swarm_consensus.core.client.limits import NAME_CHARACTERS_MAX, Measure, measure_text
 from swarm_consensus.core.client.methods import ClientMethods
@@ -20,6 +18,8 @@ from swarm_consensus.core.client.twins import Twin, awaited
 from swarm_consensus.core.client.values import Decision, decision_from, with_stamp
 from swarm_consensus.core.decisions.types import Level, Status, no_answer
 from swarm_consensus.core.patches.polling_future import PollingFuture
+from swarm_consensus.core.runtime_types.answers import content
+from swarm_consensus.core.runtime_types.client_errors import NoAnswerError
 from swarm_consensus.core.settings.size_limits import SizeLimit
 from swarm_consensus.inference.parameter_file import arrays_from_bytes, arrays_to_bytes
 from swarm_consensus.srv import ContributeModel, MergeModel, ReadModel

@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Any
 import uuid
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.client.answers import Answer, Outcome, content
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.calls import poll_timeout
 from swarm_consensus.core.client.given import checked_text, octets
@@ -21,6 +20,7 @@ from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.core.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.convert import seconds_to_ns, stamp_from_ns, stamp_to_ns
 from swarm_consensus.core.ros.same_fields import from_message
+from swarm_consensus.core.runtime_types.answers import Answer, Outcome, content
 from swarm_consensus.core.settings.size_limits import SizeLimit
 from swarm_consensus.features.recall.protocol import messages as recall
 from swarm_consensus.features.site.client import with_locations

@@ -12,7 +12,6 @@ import msgspec
 
 from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
 from swarm_consensus.core.base.values import replace, value
-from swarm_consensus.core.client.answers import Outcome
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.given import checked_text, octets
 from swarm_consensus.core.client.limits import Measure, measure_request_id, measure_text
@@ -22,6 +21,7 @@ from swarm_consensus.core.client.twins import Twin, awaited, coroutine_twin
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.same_fields import from_message
+from swarm_consensus.core.runtime_types.answers import Outcome
 from swarm_consensus.core.settings.size_limits import VALUE
 from swarm_consensus.features.rollout.agreement import disagreement
 from swarm_consensus.features.rollout.messages import (

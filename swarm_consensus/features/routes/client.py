@@ -14,7 +14,6 @@ from rclpy.clock import Clock, ClockType
 from swarm_consensus import msg
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.client.answers import LocalAnswer, Outcome, content
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.given import checked_text
 from swarm_consensus.core.client.methods import ClientMethods
@@ -23,6 +22,7 @@ from swarm_consensus.core.client.watches import Watch, WatchIterator
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.same_fields import from_message
+from swarm_consensus.core.runtime_types.answers import LocalAnswer, Outcome, content
 from swarm_consensus.features.routes import wire
 from swarm_consensus.features.routes.listing import ClosedArea, RouteState
 from swarm_consensus.features.routes.messages import PATH_TIMEOUT_NS, HeldPath, RouteGoal, RoutePose

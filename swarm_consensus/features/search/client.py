@@ -10,9 +10,7 @@ import os
 from typing import Any
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.client.answers import Answer, LocalAnswer, Outcome, content
 from swarm_consensus.core.client.attempts import Resend
-from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.core.client.given import checked_text
 from swarm_consensus.core.client.loops import Deadline, Loop
 from swarm_consensus.core.client.methods import ClientMethods
@@ -20,6 +18,8 @@ from swarm_consensus.core.client.twins import Twin, awaited, coroutine_twin
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.same_fields import from_message
+from swarm_consensus.core.runtime_types.answers import Answer, LocalAnswer, Outcome, content
+from swarm_consensus.core.runtime_types.client_errors import RobotNotFoundError
 from swarm_consensus.features.search.listing import QuestionState, SearchState
 from swarm_consensus.features.search.protocol.rows import QuestionImage, SearchPhase
 from swarm_consensus.features.site.client import with_locations

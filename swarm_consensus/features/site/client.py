@@ -7,7 +7,6 @@ from contextvars import copy_context
 from typing import TypeVar
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.client.answers import Outcome, content
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.connection import RobotConnection
 from swarm_consensus.core.client.given import checked_text
@@ -15,6 +14,7 @@ from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.twins import Twin, awaited
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.patches.polling_future import PollingFuture
+from swarm_consensus.core.runtime_types.answers import Outcome, content
 from swarm_consensus.features.site.locations import NAME_SHOWN_MAX, Location, find_location
 from swarm_consensus.srv import ListLocations
 

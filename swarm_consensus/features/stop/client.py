@@ -8,7 +8,6 @@ import os
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.values import replace, value
-from swarm_consensus.core.client.answers import Outcome
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.calls import poll_timeout
 from swarm_consensus.core.client.connection import RobotConnection
@@ -17,6 +16,7 @@ from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.twins import Twin, awaited
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.patches.polling_future import PollingFuture
+from swarm_consensus.core.runtime_types.answers import Outcome
 from swarm_consensus.features.stop.protocol.messages import (
     OWNER_CHARACTERS_MAX,
     Motion,

@@ -8,12 +8,12 @@ import json
 
 import msgspec
 
-from swarm_consensus.core.client.answers import Outcome
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.twins import Twin, awaited
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.patches.polling_future import PollingFuture
+from swarm_consensus.core.runtime_types.answers import Outcome
 from swarm_consensus.features.tuning.listing import PolicyListing
 from swarm_consensus.srv import KeyValue, Range
 

@@ -11,10 +11,10 @@ from diagnostic_msgs.msg import DiagnosticArray
 
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.connection import RobotConnection
-from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.core.client.watches import Watch
 from swarm_consensus.core.patches.polling_future import PollingFuture
 from swarm_consensus.core.raft.quorum import majority
+from swarm_consensus.core.runtime_types.client_errors import RobotNotFoundError
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.features.access.history.changes import is_attested_by
 from swarm_consensus.features.access.history.key_history import KeyHistory

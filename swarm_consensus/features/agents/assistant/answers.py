@@ -18,8 +18,8 @@ from typing import Any
 from mcp.server.mcpserver.exceptions import ToolError
 
 from swarm_consensus.core.cli.printing import escaped
-from swarm_consensus.core.client.errors import SwarmClientError
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime_types.client_errors import SwarmClientError
 from swarm_consensus.features.agents.texts import quoted
 from swarm_consensus.features.event_log.client.values import LogRecord
 

@@ -7,7 +7,7 @@ import asyncio
 import sys
 
 from swarm_consensus.core.cli.asking import add_robot_arguments, choose_robot
-from swarm_consensus.core.client.errors import RobotNotFoundError
+from swarm_consensus.core.runtime_types.client_errors import RobotNotFoundError
 from swarm_consensus.core.settings.swarm_checks import rule_warnings
 from swarm_consensus.features.agents.settings import AssistantSettings
 

@@ -11,7 +11,6 @@ from rclpy.serialization import serialize_message
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
 from swarm_consensus.core.client.connection import RobotConnection
-from swarm_consensus.core.client.errors import NoAnswerError
 from swarm_consensus.core.client.given import checked_text
 from swarm_consensus.core.client.limits import NAME_CHARACTERS_MAX, Measure, measure_text
 from swarm_consensus.core.client.methods import ClientMethods
@@ -22,6 +21,7 @@ from swarm_consensus.core.ros.convert import seconds_to_ns
 from swarm_consensus.core.ros.definitions import type_name
 from swarm_consensus.core.ros.message_fields import utf8
 from swarm_consensus.core.ros.same_fields import to_message
+from swarm_consensus.core.runtime_types.client_errors import NoAnswerError
 from swarm_consensus.core.settings.size_limits import SizeLimit
 from swarm_consensus.features.event_log.channel import (
     APPEND,

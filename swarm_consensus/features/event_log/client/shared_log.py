@@ -7,10 +7,10 @@ from dataclasses import replace
 import re
 from typing import Any
 
-from swarm_consensus.core.client.errors import NoAnswerError, RobotNotFoundError
 from swarm_consensus.core.client.given import checked_text
 from swarm_consensus.core.client.loops import Deadline, Loop
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime_types.client_errors import NoAnswerError, RobotNotFoundError
 from swarm_consensus.features.event_log.client.consumers import Consumer
 from swarm_consensus.features.event_log.client.epochs import SHARED, Epochs
 from swarm_consensus.features.event_log.client.producers import Lanes

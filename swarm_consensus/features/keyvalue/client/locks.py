@@ -22,7 +22,6 @@ from types import TracebackType
 from typing import Any, Protocol, Self
 import uuid
 
-from swarm_consensus.core.client.errors import LockLostError, OverrunError, SwarmClientError
 from swarm_consensus.core.client.loops import (
     Deadline,
     Interruption,
@@ -33,6 +32,11 @@ from swarm_consensus.core.client.loops import (
     wait_for_first,
 )
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime_types.client_errors import (
+    LockLostError,
+    OverrunError,
+    SwarmClientError,
+)
 from swarm_consensus.features.keyvalue.client.values import KeyChange, KeyEventKind, KeyRange
 from swarm_consensus.features.keyvalue.protocol.operations import ResultStatus
 

@@ -14,7 +14,6 @@ import uuid
 from swarm_consensus.action import RunMission
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.calls import LastingGoalCall
-from swarm_consensus.core.client.errors import SwarmClientError
 from swarm_consensus.core.client.follow import follow_states
 from swarm_consensus.core.client.given import checked_text, json_of
 from swarm_consensus.core.client.limits import Measure, measure_request_id, measure_text
@@ -24,6 +23,7 @@ from swarm_consensus.core.client.twins import Twin, awaited, coroutine_twin, ite
 from swarm_consensus.core.client.watches import WatchIterator
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.patches.polling_future import PollingFuture
+from swarm_consensus.core.runtime_types.client_errors import SwarmClientError
 from swarm_consensus.core.settings.size_limits import SizeLimit
 from swarm_consensus.features.missions.client.pages import MissionPages
 from swarm_consensus.features.missions.client.values import (

@@ -245,8 +245,8 @@ async def _release_at(
     from swarm_consensus.core.base.requester import user_at_host
     from swarm_consensus.core.client.asyncio_base_client import AsyncioBaseClient
     from swarm_consensus.core.client.attributes import methods_of
-    from swarm_consensus.core.client.errors import SwarmClientError
     from swarm_consensus.core.decisions.types import Status
+    from swarm_consensus.core.runtime_types.client_errors import SwarmClientError
     from swarm_consensus.features.stop.client import AsyncioFleet
 
     released: set[str] = set()

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Awaitable, Iterable
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.client.answers import Answer, content
-from swarm_consensus.core.client.errors import SwarmClientError
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime_types.answers import Answer, content
+from swarm_consensus.core.runtime_types.client_errors import SwarmClientError
 from swarm_consensus.features.tasks.protocol.explanations import (
     TaskCause,
     TaskExplanation,

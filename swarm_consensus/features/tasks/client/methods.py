@@ -10,7 +10,6 @@ from typing import Any
 from rcl_interfaces.srv import GetParameters
 
 from swarm_consensus.core.base.values import replace, value
-from swarm_consensus.core.client.answers import Outcome
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.follow import follow_states
 from swarm_consensus.core.client.given import as_bytes, checked_text, octets
@@ -28,6 +27,7 @@ from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.message_fields import fit
 from swarm_consensus.core.ros.same_fields import from_message, to_message
+from swarm_consensus.core.runtime_types.answers import Outcome
 from swarm_consensus.core.settings.size_limits import VALUE
 from swarm_consensus.features.keyvalue.client.methods import KeyValueMethods
 from swarm_consensus.features.keyvalue.client.values import KeyRange

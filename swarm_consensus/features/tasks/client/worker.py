@@ -16,9 +16,9 @@ import time
 from typing import Any, ParamSpec
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.client.errors import SwarmClientError
 from swarm_consensus.core.client.loops import Job, Loop, finally_await, race, wait_for_all
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime_types.client_errors import SwarmClientError
 from swarm_consensus.features.tasks.client.worker_calls import Handler, WorkerCalls
 from swarm_consensus.features.tasks.node.convert import SEE_STEP
 from swarm_consensus.features.tasks.protocol.execution.assignment import AssignedTask, TaskEnd

@@ -11,12 +11,12 @@ from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.client import calls, service_calls
 from swarm_consensus.core.client.attempts import Attempts, Resend
 from swarm_consensus.core.client.channels import Channels
-from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.core.client.failover import RobotFailover
 from swarm_consensus.core.client.limits import measure_text
 from swarm_consensus.core.client.service_calls import ServiceCall, ServiceRoutes
 from swarm_consensus.core.decisions.ledger import Ledger
 from swarm_consensus.core.decisions.types import Command, Level, Status, no_answer
+from swarm_consensus.core.runtime_types.client_errors import RobotNotFoundError
 from swarm_consensus.features.keyvalue.client.values import KeyChange
 from swarm_consensus.features.keyvalue.protocol.operations import ResultStatus
 from swarm_consensus.features.stop.client import Fleet, FleetMotion

@@ -12,7 +12,6 @@ from swarm_testing.expiries import expiry_of, return_of, supported
 
 from swarm_consensus.core.client import watches
 from swarm_consensus.core.client.decision_watch.selectors import PastDecisionSelector
-from swarm_consensus.core.client.errors import NoAnswerError, OverrunError
 from swarm_consensus.core.client.values import Decision, decision_from, with_stamp
 from swarm_consensus.core.client.watches import (
     Perishable,
@@ -23,6 +22,7 @@ from swarm_consensus.core.client.watches import (
 )
 from swarm_consensus.core.decisions.types import Level, Status, no_answer
 from swarm_consensus.core.ros.convert import decision_to_message
+from swarm_consensus.core.runtime_types.client_errors import NoAnswerError, OverrunError
 from swarm_consensus.msg import Decision as DecisionMessage
 
 MADE = Decision(

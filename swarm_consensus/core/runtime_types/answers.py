@@ -10,8 +10,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, Self, TypeVar
 
-from swarm_consensus.core.client.errors import NoAnswerError
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime_types.client_errors import NoAnswerError
 
 ClassT = TypeVar('ClassT', bound=type)
 
