@@ -17,13 +17,7 @@ from swarm_consensus.core.client.decision_watch.selectors import (
     NewDecisionSelector,
     PastDecisionSelector,
 )
-from swarm_consensus.core.client.decision_watch.subscriptions import (
-    unless_outdated,
-    watch_decisions,
-)
-from swarm_consensus.core.client.decision_watch.watched_answers import WatchStart
 from swarm_consensus.core.client.given import as_bytes, checked_text, octets
-from swarm_consensus.core.client.in_force import CurrentDecisionSelector
 from swarm_consensus.core.client.limits import Measure, measure_request_id, measure_text
 from swarm_consensus.core.client.measurements import MEASUREMENTS_DEPTH, measurement_message
 from swarm_consensus.core.client.methods import ClientMethods
@@ -301,6 +295,8 @@ class DecisionMethods(ClientMethods):
         :returns: the subscription; `close()` ends it.
         """
         group = self._connection.node.default_callback_group
+        from swarm_consensus.core.client.decision_watch.subscriptions import unless_outdated
+
         receive = unless_outdated(callback)
         return self._watch_decisions(receive, group, subject, past, answered_only)
 
@@ -325,22 +321,30 @@ class DecisionMethods(ClientMethods):
         past: bool | None,
         answered_only: bool,
     ) -> Watch:
+        # A program that watches nothing does not load these.
+        from swarm_consensus.core.client.decision_watch.subscriptions import watch_decisions
+        from swarm_consensus.core.client.decision_watch.watched_answers import WatchStart
+        from swarm_consensus.core.client.in_force import CurrentDecisionSelector
+
         self._connection.check_open()
         subject = checked_text(subject)
         selector: DecisionSelector
         if past is None:
             selector = CurrentDecisionSelector(self, subject)
+            start = WatchStart.PRESENT
+        elif past:
+            selector = PastDecisionSelector()
+            start = WatchStart.PAST
         else:
-            selector = PastDecisionSelector() if past else NewDecisionSelector(self)
+            selector = NewDecisionSelector(self)
+            start = WatchStart.NOTHING
         return watch_decisions(
             self._connection,
             selector,
             callback,
             group,
             subject=subject,
-            start={None: WatchStart.PRESENT, True: WatchStart.PAST, False: WatchStart.NOTHING}[
-                past
-            ],
+            start=start,
             answered_only=answered_only,
         )
 

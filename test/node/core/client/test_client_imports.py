@@ -34,7 +34,8 @@ VALUES = {
     *('frame', 'kinds', 'messages', 'operations', 'policy', 'record', 'records', 'settings'),
     *('explanations', 'itinerary', 'lazy_records', 'member_parameters', 'status', 'types'),
     *('assignment', 'phase', 'plans', 'replicated_type', 'rows', 'values'),
-    *('control_values', 'directive', 'estimates', 'rule_names'),
+    *('control_values', 'directive', 'estimates', 'rule_names', 'revisions'),
+    *('answers', 'client_errors'),
     # The local channel encodes these values.
     *('chunks', 'codec', 'schema', 'validation'),
 }
