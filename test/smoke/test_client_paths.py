@@ -21,7 +21,7 @@ from swarm_testing.client_paths import CHANNEL, PATHS, SERVICES, only_path, star
 from swarm_testing.patience import WAIT_S
 from swarm_testing.unicode_texts import texts
 
-from swarm_consensus.client import LoadResolution, Status, SwarmClient
+from swarm_consensus.client import LoadResolution, NoAnswerError, Status, SwarmClient
 from swarm_consensus.core.channel.endpoint import channel_endpoints
 from swarm_consensus.core.client import calls as client_calls
 from swarm_consensus.features.access.history.messages import KeyringChange
@@ -254,10 +254,9 @@ async def results(calls: Sequence[Call]) -> list[Any]:
         for each in calls:
             try:
                 answer = await attrgetter(each.method)(swarm)(*each.arguments, **each.options)
-            except ValueError as error:
-                found.append(str(error))
-            else:
                 found.append(comparable(asdict(answer)))
+            except (ValueError, NoAnswerError) as error:
+                found.append(LONG_NUMBER.sub('', str(error)))
     return found
 
 

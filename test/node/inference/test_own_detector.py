@@ -4,11 +4,13 @@ from diagnostic_msgs.msg import DiagnosticArray
 import numpy as np
 from rclpy.qos import qos_profile_sensor_data
 from sensor_msgs.msg import Image
+from swarm_testing.finding_codes import produces
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.presence import SIDE, colour_detector, scene
 from swarm_testing.robot_processes import RobotProcesses
 from vision_msgs.msg import Detection2D, Detection2DArray, ObjectHypothesisWithPose
 
+from swarm_consensus.core.health.finding import findings_from_text
 from swarm_consensus.msg import Decision
 
 SWARM = """
@@ -35,6 +37,7 @@ def detections(class_ids):
     return message
 
 
+@produces('label-never-detected', 'detections-unusable')
 def test_one_sighting_is_enough_and_absent_needs_each_camera(processes, tmp_path):
     colour_detector(tmp_path / 'yolo.onnx')
     RobotProcesses.from_text(processes, tmp_path, SWARM).start_all()
@@ -72,10 +75,12 @@ def test_one_sighting_is_enough_and_absent_needs_each_camera(processes, tmp_path
 
         def found(words):
             return lambda: any(
-                words in pair.value
+                words in f'{finding.code} {finding.text} {finding.fix}'
                 for message in diagnostics
                 for status in message.status
                 for pair in status.values
+                if pair.key == 'findings'
+                for finding in findings_from_text(pair.value)
             )
 
         show_until(found('silence is no evidence of absence'), [], None)

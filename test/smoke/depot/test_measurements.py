@@ -4,6 +4,7 @@ import pytest
 from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.client import Status
+from swarm_consensus.core.subjects.live_estimates import NOISE_ROOM
 
 
 async def test_measurements_of_three_robots_give_an_interval(robot_1, robot_2, robot_3):
@@ -13,4 +14,4 @@ async def test_measurements_of_three_robots_give_an_interval(robot_1, robot_2, r
     assert (decision.status, decision.robots) == (Status.DECIDED, 3)
     height = decision.numbers['height']
     assert height.value == pytest.approx(1.2)
-    assert height.margin == pytest.approx(1.96 * 0.02 / 3**0.5, rel=0.01)
+    assert height.margin == pytest.approx(NOISE_ROOM * 1.96 * 0.02 / 3**0.5, rel=0.01)

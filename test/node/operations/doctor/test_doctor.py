@@ -129,13 +129,16 @@ def test_doctor_reports_differing_models(fleet: Fleet, probe: NodeProbe) -> None
         # A file for each robot, since both nodes of a robot read it, each at its own start.
         name = f'm{number}.onnx'
         fleet.model(number, name)
-        fleet.write(2, SUBJECTS + CAMERA.replace('camera/image', '/camera').replace('m.onnx', name))
+        fleet.write(2, SUBJECTS + CAMERA.replace('m.onnx', name))
         fleet.start(number)
     fleet.wait()
-    camera = probe.publisher(Image, '/camera')
-    meanwhile(
-        probe, lambda: camera.publish(image(probe)), lambda: fleet.expect(verdicts.differing_models)
-    )
+    cameras = [probe.publisher(Image, f'/robot_{number}/camera/image') for number in (1, 2)]
+
+    def show() -> None:
+        for camera in cameras:
+            camera.publish(image(probe))
+
+    meanwhile(probe, show, lambda: fleet.expect(verdicts.differing_models))
 
 
 @pytest.mark.soak

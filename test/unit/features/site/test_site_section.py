@@ -84,7 +84,8 @@ def plus(line: str, site: str = SITE) -> str:
 
 def test_site_reaches_the_nodes_with_absolute_paths(tmp_path):
     swarm = load_swarm(written(tmp_path / 'a'))
-    specs = [*compose(swarm, 'r1'), compose_view(swarm)]
+    nodes = [each for each in compose(swarm, 'r1') if each.executable != 'velocity_gate']
+    specs = [*nodes, compose_view(swarm)]
     assert [each.parameters['site_map'] for each in specs] == [str(tmp_path / 'a/map.yaml')] * 3
     site = site_settings(swarm).load()
     assert site.locations[:2] == (Location('west', 1, 2), Location('dock', 1, 3, math.pi / 2, True))
