@@ -222,7 +222,7 @@ RECORDED: dict[Bug, tuple[int, str]] = {
     slower_robot_is_never_counted: (4229, 'steady answer'),
     steady_scene_flips_the_decision: (2474, 'steady answer'),
     same_answer_is_decided_again: (65, 'no writes'),
-    decision_outlives_its_evidence: (17, 'expiry'),
+    decision_outlives_its_evidence: (5, 'expiry'),
     expiry_is_not_published: (2018, 'topic'),
     renewal_is_published: (45, 'no flips'),
     support_is_too_young: (2018, 'age'),
