@@ -20,6 +20,7 @@ import numpy as np
 
 from swarm_consensus.cli.replay import describe
 from swarm_consensus.core.decisions.pooling import POOLING, Rows, Weights, bounded, pool
+from swarm_consensus.core.decisions.rule_names import ANY
 from swarm_consensus.core.decisions.settings import SubjectSettings
 from swarm_consensus.core.node.consensus_settings import policy_from
 from swarm_consensus.core.node.recording import runtime_factory
@@ -87,7 +88,7 @@ def _poolings(rule: str) -> str:
     random = Random(1)
     digest = hashlib.sha256()
     for _ in range(POOLINGS_PER_RULE):
-        labels = range(random.randint(2, 8))
+        labels = range(2 if rule == ANY else random.randint(2, 8))
         weights = [random.uniform(0.1, 2.0) for _ in range(random.randint(3, 7))]
         rows = [bounded([random.uniform(-9.0, 0.0) for _ in labels]) for _ in weights]
         digest.update(repr(pool(rule, rows, weights, trim=1)).encode())
