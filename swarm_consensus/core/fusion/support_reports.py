@@ -32,6 +32,7 @@ from swarm_consensus.core.subjects.support_report import (
 
 # Factor on the time between reports in a crowded swarm (overlay.py).
 CROWDED_STRETCH = 2
+UNEXPLAINED = 'the leader has evidence against it; the voters know who says what'
 
 
 @dataclass(slots=True)
@@ -133,7 +134,7 @@ class SupportReports:
                 continue
             contest = self._coordinator.subjects.leading_labels_fusion(subject, now_ns)
             told = tuple(_as_reported(support, now_ns) for support in supports)
-            objection = _as_reported_objection(self._objections.get(subject), now_ns)
+            objection = _as_reported_objection(self._objections.get(subject), is_crowded, now_ns)
             report = SupportReport(subject, policy.labels_hash, told, contest, objection)
             size_bytes = len(MESSAGES.encode(report))
             if is_crowded and sent_bytes and sent_bytes + size_bytes > PAYLOAD_BYTES:
@@ -218,17 +219,21 @@ def _age_us(born_ns: int, now_ns: int) -> int:
     return max(0, -(-(now_ns - born_ns) // 1000))
 
 
-def _as_reported_objection(objection: Objection | None, now_ns: int) -> ReportedObjection | None:
+def _as_reported_objection(
+    objection: Objection | None, is_crowded: bool, now_ns: int
+) -> ReportedObjection | None:
     if objection is None:
         return None
     delay_us = max(0, objection.due_ns - now_ns) // 1000
-    return ReportedObjection(objection.choice, delay_us, objection.reason[:REASON_CHARACTERS_MAX])
+    # With 32 robots and changing scenes, the texts took a tenth of an access point.
+    reason = '' if is_crowded else objection.reason[:REASON_CHARACTERS_MAX]
+    return ReportedObjection(objection.choice, delay_us, reason)
 
 
 def _as_objection(told: ReportedObjection | None, now_ns: int) -> Objection | None:
     if told is None:
         return None
-    return Objection(told.choice, now_ns + told.delay_us * 1000, told.reason)
+    return Objection(told.choice, now_ns + told.delay_us * 1000, told.reason or UNEXPLAINED)
 
 
 def _is_new_answer(firm_label: str, reported: _Reported | None, policy: Policy) -> bool:
