@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from functools import partial
 from typing import Protocol
 
 from swarm_consensus.core.loop.robot import RobotRuntime
@@ -10,7 +11,7 @@ from swarm_consensus.core.raft.effects import Persist
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import Input
 from swarm_consensus.core.storage.memory import DurabilityPoint, MemoryDisk, SimulatedCrash
-from swarm_consensus.core.transport.frame import Frame
+from swarm_consensus.core.transport.frame import Frame, TrafficClass
 from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.features.models.chunks import MemoryChunks
 from swarm_consensus.simulation.fuse import CrashPoint, Fuse
@@ -116,11 +117,17 @@ class Host:
             world.broadcast(self.place, frames)
             return
 
-        def leave() -> None:
+        def leave(due: Sequence[Frame]) -> None:
             if self.runtime is runtime:
-                world.broadcast(self.place, frames)
+                world.broadcast(self.place, due)
 
-        world.at(self.writes_until_ns, leave)
+        keepalive_ns = world.now_ns + self.config.heartbeat_ticks * self.config.tick_ns
+        if keepalive_ns < self.disk_paused_until_ns:
+            # A step queues its evidence before it writes, so the first keepalive sends it.
+            evidence = [x for x in frames if x.header.traffic_class == TrafficClass.BELIEF]
+            frames = [x for x in frames if x.header.traffic_class != TrafficClass.BELIEF]
+            world.at(keepalive_ns, partial(leave, evidence))
+        world.at(self.writes_until_ns, partial(leave, frames))
 
     def pass_point(self, point: CrashPoint) -> None:
         """

@@ -142,7 +142,11 @@ class NumberChecker(AnswerChecker):
         return has_same_values and published.status is answer.status
 
     def _check_no_flip(self, robot: str, before: Decision | None, answer: Decision) -> None:
-        if not answer.expired:
+        if answer.expired:
+            return
+        # An interval from the first measurements may become much narrower at any time.
+        is_update = before is not None and not before.expired and before.revision == answer.revision
+        if before is None or not is_update or (2 * _margins(answer) > _margins(before)).any():
             self._fail('no flips', robot, answer, 'it is published in a steady scene')
 
     def _has_choice_of(self, expected: ExpectedAnswer, answer: Decision | None) -> bool:
