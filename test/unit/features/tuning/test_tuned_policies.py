@@ -314,7 +314,7 @@ def test_differences_name_the_keys_and_those_that_need_a_restart():
 @pytest.mark.parametrize('seed', range(3))
 def test_agreed_outcomes_are_equal_while_policies_change_and_the_leader_dies(seed):
     random = Random(seed)
-    team = Team('level: agreed, confidence: 0.6', robots=3 + seed % 3, seed=seed)
+    team = Team('level: agreed, confidence: 0.6, revise: never', robots=3 + seed % 3, seed=seed)
     team.world.network.faults = Faults(loss=0.1)
     leader = team.swarm.leader
     subjects = [f'door/{number}' for number in range(20)]
