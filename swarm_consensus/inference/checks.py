@@ -225,8 +225,8 @@ def _unconfirmed_labels(swarm: Swarm) -> list[str]:
     nodes = (node for robot in swarm.robots for node in robot.detections)
     topics = {node.parameters['topic'] for node in nodes if not node.parameters.get('labels')}
     return [
-        f'detections on {topic}: without `labels` or `labels_file`, `detect` cannot be checked; it '
-        'must be the `class_id` that the detector publishes, which is often a number'
+        f'detections on {topic}: without `labels` or `labels_file`, there is no `absent` until '
+        'each label of `detect` has been detected since the start'
         for topic in sorted(topics)
     ]
 
@@ -354,7 +354,7 @@ def _observers(swarm: Swarm) -> Values:
 
 
 def _keys_without_effect(swarm: Swarm) -> Iterator[str]:
-    """Warn of the keys of a classifier on a detector, for which earlier releases fitted them."""
+    """Warn of the keys of a classifier that are set on a detector."""
     detectors = (
         node.parameters
         for robot in swarm.robots

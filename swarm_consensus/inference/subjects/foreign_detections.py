@@ -2,8 +2,8 @@
 Turns the detections of the user's own detector node into beliefs on a subject with `detect`.
 
 Unlike a model file, a topic does not list its classes: a `class_id` is a name or a number. A label
-that cannot match would make every image a miss. So a `class_id` that shows such a mistake stops the
-misses, until a detection of the subject proves that its labels do match.
+that cannot match would make every image a miss. So misses count only once `labels` or a detection
+confirms each label of the subject, and not after a `class_id` that shows a mistake.
 """
 
 from __future__ import annotations
@@ -57,6 +57,10 @@ class ForeignDetections:
         others = f', only {abridged(self._others)}' if self._others else ''
         return f'no detection has had the class_id {abridged(sorted(self._unseen))}{others}'
 
+    @property
+    def _counts_misses(self) -> bool:
+        return not self.problem and not self.unconfirmed
+
     def update(
         self,
         boxes: Sequence[Hypotheses],
@@ -65,12 +69,12 @@ class ForeignDetections:
         absent_after_s: float,
     ) -> tuple[float, float] | None:
         """Take the boxes of an image; return the log-likelihoods of absent and present, if any."""
-        had_problem = bool(self.problem)
+        counted_misses = self._counts_misses
         best = self.best_score(boxes)
-        if self.problem and best < sighting_score:
+        if not self._counts_misses and best < sighting_score:
             # The box may be the object, so `absent` ends now and not when it expires.
             self._presence = PresenceFilter()
-            return None if had_problem else EVEN_ODDS
+            return EVEN_ODDS if counted_misses else None
         self._presence.sighting_score = sighting_score
         self._presence.absent_after_s = absent_after_s
         return self._presence.update(best, stamp_ns)

@@ -41,6 +41,8 @@ class Topic:
 )
 def test_class_id_is_a_number_or_a_name_in_any_hypothesis(wanted, labels, person, car):
     topic = Topic(wanted, labels)
+    if not labels:
+        topic.show(1, [(person, 0.9)])
     assert topic.show(20) < 0.1
     assert topic.show(20, [(car, 0.9), (person, 0.0)]) < 0.1
     assert 0.5 <= topic.show(1, [(car, 0.9)], [(car, 0.7), (person, 0.6)]) < 0.9
@@ -62,8 +64,12 @@ def test_class_id_is_a_number_or_a_name_in_any_hypothesis(wanted, labels, person
 )
 def test_label_that_cannot_match_ends_absent_at_once(wanted, labels, class_id, words):
     topic = Topic(wanted, labels)
-    assert topic.show(20) < 0.1
-    assert topic.show(1, [(class_id, 0.9)]) == 0.5
+    if labels:
+        assert topic.show(20) < 0.1
+        assert topic.show(1, [(class_id, 0.9)]) == 0.5
+    else:
+        assert topic.show(20) is None
+        assert topic.show(1, [(class_id, 0.9)]) is None
     assert topic.show(50) is None
     assert words in topic.source.problem
     # One detection proves the label.
@@ -82,9 +88,9 @@ def test_box_without_a_score_is_no_miss(box):
     assert topic.show(20) < 0.1
 
 
-def test_label_that_was_never_detected_is_reported_with_the_classes_that_were():
+def test_label_that_was_never_detected_gives_no_absent_and_is_reported():
     topic = Topic('human')
-    topic.show(1, [('person', 0.9)])
+    assert topic.show(50, [('person', 0.9)]) is None
     assert topic.source.unconfirmed == "no detection has had the class_id human, only 'person'"
 
 

@@ -71,7 +71,7 @@ class DetectionsNode(TopicNode):
                 yield SubjectStatus(subject, DiagnosticStatus.ERROR, problem, finding)
             elif unconfirmed := source.unconfirmed:
                 finding = LABEL_NEVER_DETECTED.finding(
-                    f"{self._topic}: {unconfirmed}, so '{subject}' may be absent by mistake",
+                    f"{self._topic}: {unconfirmed}, so '{subject}' cannot become absent",
                     "give this entry the detector's `labels` or `labels_file`, or show the object "
                     'to the camera',
                 )
