@@ -163,7 +163,7 @@ def steady_cost(level: str) -> tuple[int, float]:
 
 
 class _WatchedSwarm:
-    """Robots with one subject that have had time to elect a leader, and their programs."""
+    """A swarm with one subject and an elected leader, and a subscriber on each robot."""
 
     def __init__(self, keys: str, level: str, robots: int, seed: int) -> None:
         text = f'swarm: bench\nrobots: {robots}\nsubjects:\n  {SUBJECT}: {{{keys}, level: {level}}}'

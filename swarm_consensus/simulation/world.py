@@ -414,7 +414,8 @@ class World:
         self.at(host.due_ns, partial(self._wake, host, host.due_ns))
 
     def _step_with_waiting_inputs(self, host: Host) -> None:
-        waiting, host.waiting = host.waiting, []
+        waiting = host.waiting
+        host.waiting = []
         inputs = [input_after_wait(item, self.now_ns - since_ns) for item, since_ns in waiting]
         self._step(host, inputs)
 

@@ -145,7 +145,7 @@ class CurrentDecisionSelector:
         return selected
 
     def _follow_failover(self) -> None:
-        """Forget the times of the reads, which are from the clock of another robot."""
+        """Drop the read timestamps, because they come from another robot's clock."""
         if self._has_failed_over:
             self._has_failed_over = False
             for forwarded in self._forwarded.values():

@@ -154,7 +154,7 @@ def test_watch_reports_current_decision_that_is_no_longer_published() -> None:
     assert told(CurrentDecisionSelector(robot, 'mode'), []) == ['mode 1']
 
 
-def test_watch_leaves_a_decision_from_evidence_to_the_topic_of_answers() -> None:
+def test_watch_takes_decisions_from_evidence_only_from_the_answers_topic() -> None:
     robot = Robot('sign', 'sign')
     robot.made[1] = replace(robot.made[1], voters=('r1',))
     watch = CurrentDecisionSelector(robot, 'sign')

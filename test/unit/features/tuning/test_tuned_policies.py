@@ -179,7 +179,7 @@ def test_quorum_that_nobody_wrote_follows_the_detectors_of_the_file():
         ('revise: never', 10, 0),
     ],
 )
-def test_expiry_that_nobody_wrote_follows_a_tuned_age(policy, age_max_s, expires_after_s):
+def test_default_expiry_follows_a_tuned_evidence_age(policy, age_max_s, expires_after_s):
     team = Team(policy)
     edited = swarm_file(f'{policy}, evidence_age_max: {age_max_s}')
     assert team.apply(edited) == {'door': {'evidence_age_max': age_max_s}}

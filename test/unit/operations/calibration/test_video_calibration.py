@@ -155,7 +155,7 @@ def test_only_many_visits_shorten_absent_after():
     assert 1.4 <= fit(visit, visits=VISITS_TO_SHORTEN, gap_s=4)['absent_after'] < 5
 
 
-def test_video_gives_keys_without_its_false_all_clear_and_says_how_little_it_shows(capsys):
+def test_fit_to_a_video_removes_its_false_all_clear_and_states_its_limits(capsys):
     film((8, 0.0), (3, 0.9), (3, 0.0), (2, 0.9), (12, 0.0))
     TABLE.write_text('start,end\n0:08,0:16\n')
     output = calibrate(capsys, 'cell.mp4 --truth times.csv --write')
