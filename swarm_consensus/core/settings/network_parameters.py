@@ -19,6 +19,9 @@ class NetworkSettings(SettingsGroup):
     `off` (nowhere), or `system_default` (as ROS is configured)."""
     static_peers: tuple[str, ...] = ()
     """Addresses of other hosts to look for robots on, in addition to `discovery`."""
+    open: bool = False
+    """Let every host that reaches a robot read and command the swarm. Without it, a swarm on
+    several hosts needs keys, and any other swarm is bound to loopback."""
     interface: str = ''
     """Network interface between the robots, by name or IPv4 address. Empty: all."""
     middleware: Literal['default', 'rmw_fastrtps_cpp', 'rmw_cyclonedds_cpp', 'rmw_zenoh_cpp'] = (
@@ -72,7 +75,7 @@ def link_parameters(network: NetworkSettings) -> dict[str, Value]:
     """Return the values of `LINK_PARAMETERS` that the link needs, unless they are defaults."""
     if network.link == 'shared':
         # The environment of the node holds the other keys.
-        network = NetworkSettings(dscp=network.dscp)
+        network = NetworkSettings(open=network.open, dscp=network.dscp)
     found = {x.name: getattr(network, x.name.removeprefix(_PREFIX)) for x in LINK_PARAMETERS}
     values = {name: list(x) if isinstance(x, tuple) else x for name, x in found.items()}
     return {x.name: values[x.name] for x in LINK_PARAMETERS if values[x.name] != x.default}
