@@ -28,9 +28,6 @@ network:
   #discovery: localhost
   # Addresses of other hosts to look for robots on, in addition to `discovery`.
   #static_peers: []
-  # Let every host that reaches a robot read and command the swarm. Without it, a swarm on several
-  # hosts needs keys, and any other swarm is bound to loopback.
-  #open: false
   # Network interface between the robots, by name or IPv4 address. Empty: all.
   #interface: ""
   # The middleware (RMW_IMPLEMENTATION). `default`: the default of the ROS installation. One of
@@ -66,6 +63,9 @@ network:
   # For `link: zenoh`, whose QUIC connections cannot be marked: also connect peers by plain UDP, for
   # the frames that `dscp` marks. Must be the same on all robots and stations.
   #zenoh_dscp: false
+  # Let every host that reaches a robot read and command the swarm. Without it, a swarm on several
+  # hosts needs keys, and any other swarm is bound to loopback.
+  #open: false
 
 # Where robots keep their data.
 storage:

@@ -19,9 +19,6 @@ class NetworkSettings(SettingsGroup):
     `off` (nowhere), or `system_default` (as ROS is configured)."""
     static_peers: tuple[str, ...] = ()
     """Addresses of other hosts to look for robots on, in addition to `discovery`."""
-    open: bool = False
-    """Let every host that reaches a robot read and command the swarm. Without it, a swarm on
-    several hosts needs keys, and any other swarm is bound to loopback."""
     interface: str = ''
     """Network interface between the robots, by name or IPv4 address. Empty: all."""
     middleware: Literal['default', 'rmw_fastrtps_cpp', 'rmw_cyclonedds_cpp', 'rmw_zenoh_cpp'] = (
@@ -57,6 +54,9 @@ class NetworkSettings(SettingsGroup):
     zenoh_dscp: bool = False
     """For `link: zenoh`, whose QUIC connections cannot be marked: also connect peers by plain UDP,
     for the frames that `dscp` marks. Must be the same on all robots and stations."""
+    open: bool = False
+    """Let every host that reaches a robot read and command the swarm. Without it, a swarm on
+    several hosts needs keys, and any other swarm is bound to loopback."""
 
 
 NETWORK_PARAMETERS = NetworkSettings.parameters()
