@@ -44,7 +44,7 @@ def swarm_up(
         os.environ['ROS_AUTOMATIC_DISCOVERY_RANGE'] = 'SUBNET' if link == SHARED else 'LOCALHOST'
         group.environment = dict(os.environ)
         file = Path(folder) / 'swarm.yaml'
-        network = {'discovery': 'subnet', 'transport': 'udp', **link}
+        network = {'discovery': 'subnet', 'transport': 'udp', 'open': True, **link}
         file.write_text(json.dumps({'swarm': 'radio', 'network': network, **sections}))
         command = [str(Path(sys.executable).with_name('swarm')), 'up', str(file)]
         for host in range(hosts.count - spare_hosts):

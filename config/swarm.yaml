@@ -40,7 +40,8 @@ network:
   #transport: default
   # How frames travel between robots. `shared`: in one ROS graph of all robots. `private`: on a DDS
   # participant of their own, and each robot's graph stays on the robot. `zenoh`: likewise, but by
-  # Zenoh. Must be the same on all robots. One of shared, private, zenoh.
+  # Zenoh. A swarm on several hosts has `private` by default, unless it is `open`. Must be the same
+  # on all robots. One of shared, private, zenoh.
   #link: shared
   # Domain of the link, unless it is `shared`. -1: the domain of the graph plus 50 if that is at
   # most 50, else minus 50. Between -1 and 232.
@@ -79,7 +80,7 @@ storage:
 # Keys with which robots sign their messages.
 keys:
   # Directory with the keys from `swarm keys`, relative to swarm.yaml: `public.yaml` and the robot's
-  # key file. Empty: no keys, and frames are not signed.
+  # key file. Empty: `keys` for a swarm on several hosts, unless it is `open`; else no keys.
   #folder: ""
 
 # Robots and stations that made their own key, each with its role.

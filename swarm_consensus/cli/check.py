@@ -19,6 +19,7 @@ from swarm_consensus.core.decisions.settings import SubjectSettings
 from swarm_consensus.core.processes.domains import domain_for, link_domain
 from swarm_consensus.core.processes.parameter_file import parameter_yaml
 from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.settings.exposure import Exposure, exposure_of
 from swarm_consensus.core.settings.problems import Problem, SwarmFileError
 from swarm_consensus.core.settings.schema import schemas
 from swarm_consensus.core.settings.swarm import Swarm
@@ -31,6 +32,12 @@ from swarm_consensus.operations.network_findings import machine_warnings
 from swarm_consensus.simulation.node.simulated import simulated
 
 GROUP = 'set up'
+
+_EXPOSURES = {
+    Exposure.LOCAL: 'is local: no other host can reach it',
+    Exposure.CLOSED: 'is closed: other hosts need a key',
+    Exposure.OPEN: 'is open: other hosts need no key',
+}
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -127,6 +134,7 @@ def _counted(problems: int) -> str:
 
 def _summary(swarm: Swarm, specs: list[NodeSpec]) -> list[str]:
     lines = [f'{swarm.file.name} is valid: swarm {swarm.name}']
+    lines.append(f'  {_EXPOSURES[exposure_of(swarm.network)]}')
     for robot in swarm.robots:
         nodes = [spec.name for spec in specs if spec.robot == robot.name]
         if nodes:
@@ -144,7 +152,7 @@ def _summary(swarm: Swarm, specs: list[NodeSpec]) -> list[str]:
             f'{link_domain(swarm.network)}; the ROS graph of its nodes is on {where}'
         )
     if swarm.keys_folder:
-        lines.append(f'  signs with the keys in {swarm.keys_folder}')
+        lines.append(f'  signs and encrypts with the keys in {swarm.keys_folder}')
     lines += [f'  decides {subject} {_answers(swarm, subject)}' for subject in swarm.subjects]
     return lines + [f'  {line}' for schema in schemas() for line in schema.summary(swarm)]
 

@@ -8,6 +8,7 @@ from swarm_consensus.cli._support.examining import add_examining_arguments, exam
 from swarm_consensus.core.base.json_text import json_text
 from swarm_consensus.core.cli.printing import print_json
 from swarm_consensus.core.health.finding import Severity
+from swarm_consensus.core.health.finding_kinds import SWARM_OPEN
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.operations.finding_kinds import FILE_INVALID
 
@@ -47,4 +48,5 @@ def run(arguments: argparse.Namespace) -> int:
         from swarm_consensus.operations.doctor.text import diagnosis_lines
 
         print('\n'.join(diagnosis_lines(result)))
-    return 1 if result.findings else 0
+    # A swarm is open only by choice, and a doctor that always fails is of no use in a script.
+    return 1 if any(each.code != SWARM_OPEN.code for each in result.findings) else 0

@@ -406,6 +406,8 @@ def _checked(new: NewSwarm, file: Path) -> NewSwarm:
         if is_single_lane(site.roadmap, points) and _can_take_turns(swarm):
             new = replace(new, right_of_way=True)
             swarm = parse_swarm(swarm_yaml(new), file)
+    # The keys are made after the checks.
+    swarm = replace(swarm, keys_folder='')
     # All robots have the same nodes.
     specs = compose(swarm, names[0])
     require_valid(swarm, specs)

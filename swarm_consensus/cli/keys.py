@@ -6,12 +6,14 @@ import argparse
 from functools import partial
 import os
 from pathlib import Path
+import secrets
 import sys
 
 from swarm_consensus.cli._support.swarm_file import run_with_file
 from swarm_consensus.core.cli.arguments import file_name, seconds
 from swarm_consensus.core.cli.asking import ask
 from swarm_consensus.core.decisions.tolerance import tolerable_faults
+from swarm_consensus.core.settings.exposure import KEYS_FOLDER, Exposure, exposure_of
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import load_swarm
@@ -24,15 +26,17 @@ from swarm_consensus.core.transport.key_files import (
     own_key_names,
     public_key_from,
     write_keys,
+    write_own_key,
 )
+from swarm_consensus.core.transport.rights import OPERATOR, ROBOT
+from swarm_consensus.core.transport.signing import SEED_BYTES, Signer
 from swarm_consensus.features.access.cli.own_key import make_own_key, role_of
 from swarm_consensus.features.access.cli.running import KeyOrder, change_keys, list_keys
-from swarm_consensus.features.access.identity import station_keys
+from swarm_consensus.features.access.identity import members_of, station_keys
 
 GROUP = 'set up'
 MANUAL = 'keys.md'
 
-DEFAULT_FOLDER = 'keys'
 _CHANGES = ('admit', 'revoke', 'replace')
 
 
@@ -44,7 +48,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         type=file_name,
         metavar='DIR',
         help='output directory (default: `keys: {folder: ...}` of the swarm.yaml, or '
-        f'{DEFAULT_FOLDER}/ beside it)',
+        f'{KEYS_FOLDER}/ beside it)',
     )
     parser.add_argument(
         '--guests',
@@ -60,7 +64,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     group = parser.add_argument_group(
         'single keys',
-        'Without one of the first five options, the keys of all robots are generated.',
+        'Without one of the first five options, keys are generated for all robots and an operator.',
     )
     action = group.add_mutually_exclusive_group()
     action.add_argument('--own', metavar='NAME', help='make the key of this robot or person')
@@ -102,7 +106,7 @@ def run(arguments: argparse.Namespace) -> int:
         print(error, file=sys.stderr)
         return 2
     named = Path(swarm.keys_folder) if swarm.keys_folder else None
-    folder = named or swarm.file.parent / DEFAULT_FOLDER
+    folder = named or swarm.file.parent / KEYS_FOLDER
     if arguments.out is not None:
         folder = Path(arguments.out).expanduser().absolute()
     try:
@@ -118,9 +122,11 @@ def run(arguments: argparse.Namespace) -> int:
         print(error, file=sys.stderr)
         return 2
     if named is None or named.resolve() != folder.resolve():
-        base = swarm.file.parent
-        place = folder.relative_to(base) if folder.is_relative_to(base) else folder
-        print(f'To use them, write in {swarm.file.name}:\n\nkeys:\n  folder: {place}')
+        print(
+            f'To use them, write in {swarm.file.name}:\n\nkeys:\n  folder: {_place(swarm, folder)}'
+        )
+    if exposure_of(swarm.network) is Exposure.OPEN:
+        print(f'The swarm stays open until you remove `open: true` from {swarm.file.name}.')
     return 0
 
 
@@ -184,18 +190,39 @@ def _deal(swarm: Swarm, folder: Path, arguments: argparse.Namespace) -> None:
     if taken := [name for name in names if name in own or name in swarm.members]:
         raise ValueError(f'{taken[0]} has made its own key; remove it first, or leave it out')
     faults_max = min(_faults_max(swarm), len(names) - 1) if swarm.members else _faults_max(swarm)
-    dealt = deal(swarm.name, names, faults_max)
+    secret = secrets.token_bytes(SEED_BYTES)
+    has_operator = _needs_operator(swarm, names) and (arguments.force or OPERATOR not in own)
+    operator = Signer(secret).public_key if has_operator else b''
+    dealt = deal(swarm.name, names, faults_max, operator=operator)
     write_keys(folder, dealt, replace=arguments.force)
-    shown = _shown(folder)
+    uses = {PUBLIC_FILE: 'for every robot'} | {key_file(x): f'for {x} alone' for x in dealt}
+    for name in sorted(set(dealt_files(folder)) - set(uses)):
+        uses[name] = 'belongs to an earlier key set and is obsolete'
+    if has_operator:
+        write_own_key(folder, swarm.name, OPERATOR, secret)
+        uses[key_file(OPERATOR)] = 'for you; it stays on this machine'
     print(f'keys of swarm {swarm.name}, for {len(dealt)} robots; {_coin(faults_max)}')
-    width = max(map(len, (PUBLIC_FILE, *map(key_file, dealt))))
-    print(f'  {shown}/{PUBLIC_FILE.ljust(width)}  for every robot')
-    for robot in dealt:
-        print(f'  {shown}/{key_file(robot).ljust(width)}  for {robot} alone')
-    old = set(dealt_files(folder)) - {PUBLIC_FILE, *map(key_file, dealt)}
-    for name in sorted(old):
-        print(f'  {shown}/{name.ljust(width)}  belongs to an earlier key set and is obsolete')
-    print(f'Copy {PUBLIC_FILE} and its own file to each robot, and none of the others.')
+    width = max(map(len, uses))
+    for name, use in uses.items():
+        print(f'  {_shown(folder)}/{name.ljust(width)}  {use}')
+    place = _place(swarm, Path(swarm.keys_folder or folder))
+    print(
+        f'Copy {PUBLIC_FILE} and its own file to each robot, and none of the others. They go into '
+        f'{place}/' + ('.' if place.is_absolute() else f' beside its {swarm.file.name}.')
+    )
+
+
+def _needs_operator(swarm: Swarm, robots: list[str]) -> bool:
+    """Return whether the file lists no station, and nobody has the name of the operator."""
+    has_stations = any(each.role != ROBOT for each in members_of(swarm))
+    is_free = OPERATOR not in (*robots, *swarm.members)
+    return is_free and not has_stations
+
+
+def _place(swarm: Swarm, folder: Path) -> Path:
+    """Return a directory as swarm.yaml would name it."""
+    base = swarm.file.parent
+    return folder.relative_to(base) if folder.is_relative_to(base) else folder
 
 
 def _faults_max(swarm: Swarm) -> int:

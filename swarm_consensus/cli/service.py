@@ -14,6 +14,7 @@ from swarm_consensus.cli._support.validation import require_valid
 from swarm_consensus.core.base.owners import account_name, sudo_user
 from swarm_consensus.core.cli.arguments import file_name
 from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.settings.exposure import names_other_hosts
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import load_swarm
@@ -127,8 +128,7 @@ def _unit(arguments: argparse.Namespace) -> ServiceUnit:
 
 
 def _require_one_machine(swarm: Swarm) -> None:
-    network = swarm.network
-    if len(swarm.robots) > 1 and (network.discovery == 'subnet' or network.static_peers):
+    if len(swarm.robots) > 1 and names_other_hosts(swarm.network):
         raise ValueError(
             f'the robots of {swarm.file.name} are on a network; name those of this machine, as in '
             f'--robots {swarm.robots[0].name}'

@@ -11,12 +11,14 @@ import os
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.health.finding_kinds import SWARM_OPEN
 from swarm_consensus.core.health.machine import KernelLimits, kernel_limits
 from swarm_consensus.core.patches.findings import patch_findings
 from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.processes.middleware import LOCALHOST_PARTICIPANTS_MAX, SEND_BUFFER_BYTES
 from swarm_consensus.core.runtime_types.config import heartbeat_rate
 from swarm_consensus.core.settings.consensus_parameters import with_defaults
+from swarm_consensus.core.settings.exposure import exposure_findings
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_checks import doubtful_settings, file_warning
@@ -26,7 +28,6 @@ from swarm_consensus.operations.finding_kinds import (
     OTHER_MIDDLEWARE,
     RECEIVE_BUFFER_SMALL,
     SEND_BUFFER_SMALL,
-    SERVICES_OPEN,
     SETTING_DOUBTFUL,
     TOO_MANY_NODES,
     ZENOH_ROUTER,
@@ -49,7 +50,7 @@ def start_warnings(swarm: Swarm, nodes: int) -> list[str]:
 
 def warning_line(swarm: Swarm, finding: Finding) -> str:
     """Return a finding as `swarm check` and `swarm up` print it."""
-    if finding.code in (SETTING_DOUBTFUL.code, SERVICES_OPEN.code):
+    if finding.code in (SETTING_DOUBTFUL.code, SWARM_OPEN.code):
         return file_warning(swarm, '; '.join(filter(None, (finding.text, finding.fix))))
     return f'warning: {finding}' if finding.code == CERTIFICATE_DATE.code else str(finding)
 
@@ -66,6 +67,7 @@ def start_findings(
     """
     network = swarm.network
     return [
+        *exposure_findings(network),
         *_crowded(network, nodes),
         *buffer_findings(network, robots, kernel),
         *_routed(network),
@@ -100,12 +102,6 @@ def check_findings(
         robots = {robot.name for robot in swarm.robots}
         for name, problem in date_problems(swarm.network.certificates, members).items():
             yield CERTIFICATE_DATE.finding(problem, robots=(name,) if name in robots else ())
-    if swarm.keys_folder and swarm.network.link == 'shared':
-        yield SERVICES_OPEN.finding(
-            'the keys protect frames, but services are open: on a shared graph, any program that '
-            'reaches a robot can release a stop, change the members and read private data',
-            'set `network: {link: private}`',
-        )
 
 
 def buffer_findings(

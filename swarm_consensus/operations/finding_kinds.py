@@ -139,12 +139,6 @@ CERTIFICATE_DATE = FindingKind(
     meaning='a Zenoh certificate is not valid now',
     fix='set the clock, or renew the certificate',
 )
-SERVICES_OPEN = FindingKind(
-    'services-open',
-    FindingGroup.FILE,
-    meaning='the swarm has keys, but its services are open on the shared ROS graph',
-    fix='set `network: {link: private}`',
-)
 
 CLOCKS_APART = FindingKind(
     'clocks-apart',

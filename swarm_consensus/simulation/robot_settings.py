@@ -17,6 +17,7 @@ from swarm_consensus.core.node.consensus_settings import robot_from
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.consensus_parameters import with_defaults
+from swarm_consensus.core.settings.exposure import missing_keys
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.features.missions.engine.registry import (
@@ -52,6 +53,9 @@ def settings_of(swarm: Swarm, *, with_missions: bool = True) -> tuple[RobotSetti
     :raises ValueError: the settings are inconsistent or need ROS; the message explains the fix.
     :raises KeysError: the keys are unusable.
     """
+    if missing_keys(swarm):
+        # A simulation reaches no host, so it need not wait for `swarm keys`.
+        swarm = replace(swarm, keys_folder='')
     return tuple(
         _robot(spec.parameters, with_missions)
         for spec in compose(swarm)

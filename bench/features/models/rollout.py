@@ -68,9 +68,8 @@ def rows() -> list[dict[str, Any]]:
         group = stack.enter_context(process_group())
         stack.enter_context(beyond_loopback(group))
         file = with_ballast(DETECTOR, directory / 'large.onnx', size=24_000_000)
-        (directory / 'swarm.yaml').write_text(
-            json.dumps(SWARM | {'network': {'discovery': 'subnet', 'transport': 'udp'}})
-        )
+        network = {'discovery': 'subnet', 'transport': 'udp', 'open': True}
+        (directory / 'swarm.yaml').write_text(json.dumps(SWARM | {'network': network}))
         robots = RobotProcesses.from_file(group, directory / 'swarm.yaml')
         robots.start_all(hosts=hosts)
         calls = {

@@ -17,6 +17,7 @@ from swarm_consensus.core.node.consensus_validation import enabled_parts, valida
 from swarm_consensus.core.settings.compose import PACKAGE
 from swarm_consensus.core.settings.consensus_parameters import with_defaults
 from swarm_consensus.core.settings.draft import Settings, SwarmDraft, text
+from swarm_consensus.core.settings.exposure import missing_keys
 from swarm_consensus.core.settings.problems import MachineError, Problem, SwarmFileError
 from swarm_consensus.core.settings.schema import NamedSection, schemas, sections, sections_of
 from swarm_consensus.core.settings.swarm import Swarm, Values
@@ -42,6 +43,8 @@ class NodeFindings:
 
 def validate_nodes(swarm: Swarm, specs: Iterable[NodeSpec]) -> NodeFindings:
     """Validate the parameters of nodes of a swarm."""
+    if problem := missing_keys(swarm):
+        return NodeFindings([], [problem], [])
     valid = []
     labels: dict[tuple[bool, int, str], list[str]] = {}
     # Nodes run as modules, so they import user code from the working directory.

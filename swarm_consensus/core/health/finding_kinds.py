@@ -15,6 +15,12 @@ NAME_CONFLICT = FindingKind(
     meaning='another swarm uses the same ROS names',
     fix='[use a separate domain](network.md#two-swarms-on-one-network)',
 )
+SWARM_OPEN = FindingKind(
+    'swarm-open',
+    FindingGroup.NETWORK,
+    meaning='swarm.yaml says `open: true`. Since that is a choice, the doctor still exits with 0',
+    fix='[close the swarm](keys.md)',
+)
 PATCH_SKIPPED = FindingKind(
     'patch-skipped',
     FindingGroup.NETWORK,

@@ -33,6 +33,7 @@ from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
 from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.core.runtime_types.events import Misbehaved, RobotStatus, StatusReport
 from swarm_consensus.core.runtime_types.robot_findings import robot_findings
+from swarm_consensus.core.settings.exposure import exposure_findings
 from swarm_consensus.core.settings.network_parameters import network_from
 from swarm_consensus.msg import Misbehaviour, RadioStatus, SwarmStatus
 
@@ -62,9 +63,10 @@ class StatusTopics(NodePart):
         self._writes = context.disk_writes.recent
         self._version = f'{config.profile.version} {config.profile.commit}'.strip()
         # On the shared link, the interface is only in the profile, and not in the parameters.
-        has_interface = names_interface() or link_names_interface(network_from(context.values))
-        skipped_patches = tuple(patch_findings(names_interface=has_interface))
-        context.findings.append(lambda: (*self._machine.findings(), *skipped_patches))
+        network = network_from(context.values)
+        has_interface = names_interface() or link_names_interface(network)
+        lasting = (*patch_findings(names_interface=has_interface), *exposure_findings(network))
+        context.findings.append(lambda: (*self._machine.findings(), *lasting))
         self._logged_link_problems: tuple[str, ...] = ()
         self._status: RobotStatus | None = None
         self._address_watch: AddressWatch | None = None

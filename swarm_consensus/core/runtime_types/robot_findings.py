@@ -19,6 +19,7 @@ from swarm_consensus.core.health.finding_kinds import (
     NO_SPARE_VOTER,
     ROBOT_LIED,
     SENDER_LIMITED,
+    SWARM_OPEN,
     TASK_PROBLEM,
 )
 from swarm_consensus.core.raft.quorum import majority
@@ -46,7 +47,7 @@ def robot_findings(
         *([NAME_CONFLICT.finding(conflict, severity=Severity.ERROR)] if conflict else []),
         *(LINK_PROBLEM.finding(text) for text in link_problems),
         *([MEMBERS_DIFFER.finding(status.admission)] if status.admission else []),
-        *status.findings,
+        *(finding for finding in status.findings if finding.code != SWARM_OPEN.code),
         *filter(None, [quorum_finding(status)]),
         *_log_findings(status),
         *_radio_findings(status),
@@ -55,6 +56,8 @@ def robot_findings(
         *(BELIEFS_UNUSED.finding(text) for text in status.sight_problems),
         *(SENDER_LIMITED.finding(sender.problem) for sender in status.limited if sender.problem),
         *_voter_findings(status),
+        # Last, since it never ends and would hide the others in a summary.
+        *(finding for finding in status.findings if finding.code == SWARM_OPEN.code),
     )
 
 

@@ -32,7 +32,8 @@ class NetworkSettings(SettingsGroup):
     link: Literal['shared', 'private', 'zenoh'] = 'shared'
     """How frames travel between robots. `shared`: in one ROS graph of all robots. `private`: on a
     DDS participant of their own, and each robot's graph stays on the robot. `zenoh`: likewise, but
-    by Zenoh. Must be the same on all robots."""
+    by Zenoh. A swarm on several hosts has `private` by default, unless it is `open`. Must be the
+    same on all robots."""
     link_domain_id: Annotated[int, Option(-1, 232)] = -1
     """Domain of the link, unless it is `shared`. -1: the domain of the graph plus 50 if that is at
     most 50, else minus 50."""
@@ -101,11 +102,12 @@ STORAGE_PARAMETERS = StorageSettings.parameters()
 
 
 class KeysSettings(SettingsGroup):
-    """The keys with which robots sign their frames."""
+    """The keys with which robots sign and encrypt their frames."""
 
     folder: str = ''
     """Directory with the keys from `swarm keys`, relative to swarm.yaml: `public.yaml` and the
-    robot's key file. Empty: no keys, and frames are not signed."""
+    robot's key file. Empty: `keys` for a swarm on several hosts, unless it is `open`; else
+    no keys."""
 
 
 KEYS_PARAMETERS = KeysSettings.parameters()

@@ -25,6 +25,7 @@ from swarm_consensus.core.settings.draft import (
     texts,
     value_of,
 )
+from swarm_consensus.core.settings.exposure import check_exposure
 from swarm_consensus.core.settings.network_mistakes import network_mistakes
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.settings.problems import Problem, did_you_mean
@@ -393,7 +394,7 @@ def _check_link(draft: SwarmDraft) -> Iterator[Problem]:
         if network.link == 'private' and network.discovery == 'system_default':
             wrong['discovery'] = (
                 'is "system_default", but the private link does not use the configuration of ROS; '
-                'use `subnet` or `static_peers`'
+                'use `subnet` or `static_peers`, or `link: shared` with `open: true`'
             )
     for key in ('routers', 'certificates', 'zenoh_config', 'zenoh_dscp'):
         if network.link != 'zenoh' and getattr(network, key):
@@ -436,4 +437,5 @@ _CHECKS = (
     _check_fault_tolerance,
     _check_network,
     _check_link,
+    check_exposure,
 )

@@ -15,6 +15,7 @@ from typing import Any
 from swarm_consensus.core.base.parameter import Value
 from swarm_consensus.core.graph.name_rules import NameKind, name_problem
 from swarm_consensus.core.settings.draft import RobotDraft, SwarmDraft, plain_values, text
+from swarm_consensus.core.settings.exposure import with_closed_defaults
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.settings.problems import Problem, SwarmFileError, did_you_mean, listed
 from swarm_consensus.core.settings.schema import (
@@ -76,7 +77,7 @@ def parse_swarm(
     reader = SwarmReader(file.parent)
     for schema in schemas():
         tree = schema.prepare(tree, reader)
-    draft = reader.draft(tree, shown)
+    draft = with_closed_defaults(reader.draft(tree, shown))
     for schema in schemas():
         draft = schema.complete(draft, reader)
     draft = with_subject_defaults(draft)

@@ -20,6 +20,8 @@ def deal(
     robots: Iterable[str],
     faults_max: int,
     random_bytes: Callable[[int], bytes] = secrets.token_bytes,
+    *,
+    operator: bytes = b'',
 ) -> dict[str, Keys]:
     """
     Generate the keys of each robot of a swarm.
@@ -28,6 +30,7 @@ def deal(
     :param faults_max: the f of the agreement: this many colluding robots must not be able to
         predict the coin.
     :param random_bytes: source of random bytes; must be unpredictable, except in tests.
+    :param operator: as in `PublicKeys`.
     :raises ValueError: there are no robots, a name is duplicated, or faults_max is out of range.
     """
     names = list(robots)
@@ -54,5 +57,6 @@ def deal(
         {robot: Signer(seed).public_key for robot, seed in seeds.items()},
         faults_max,
         tuple(curve.base_times(coefficient) for coefficient in coefficients),
+        operator,
     )
     return {robot: Keys(robot, public, seeds[robot], shares[robot]) for robot in sorted(names)}

@@ -29,6 +29,7 @@ from swarm_consensus.core.transport.errors import KeysError
 from swarm_consensus.core.transport.keyring import KeyHolder
 from swarm_consensus.core.transport.keys import Keys, PublicKeys
 from swarm_consensus.core.transport.member_parameters import MemberSettings
+from swarm_consensus.core.transport.rights import OPERATOR
 from swarm_consensus.core.transport.signing import SEED_BYTES
 
 PUBLIC_FILE = 'public.yaml'
@@ -220,7 +221,7 @@ def load_public(folder: Path, swarm: str, robots: Iterable[str]) -> PublicKeys:
             f'copy {PUBLIC_FILE} and the key file of each robot to it',
         )
     path = folder / PUBLIC_FILE
-    fields = _Fields(path, _root(path, _read(path)), _PUBLIC_FIELDS)
+    fields = _Fields(path, _root(path, _read(path)), _PUBLIC_FIELDS, optional=(OPERATOR,))
     fields.check_version()
     found, line = fields.text('swarm')
     if found != swarm:
@@ -245,8 +246,9 @@ def load_public(folder: Path, swarm: str, robots: Iterable[str]) -> PublicKeys:
     coin = fields.fields('coin', _COIN_FIELDS)
     faults_max = coin.number('faults_max')
     commitments = coin.hex_list('commitments', curve.POINT_BYTES)
+    operator = fields.hex_bytes(OPERATOR, curve.POINT_BYTES) if OPERATOR in fields.names else b''
     try:
-        public = PublicKeys(swarm, keys, faults_max, commitments)
+        public = PublicKeys(swarm, keys, faults_max, commitments, operator)
         # Evaluate now, so that an invalid polynomial is reported as an error in the file.
         _ = public.share_points
         return public
@@ -318,10 +320,16 @@ class _Fields:
     A YAML mapping whose scalars are read as raw text.
 
     :param names: the exact set of required fields; None accepts any.
+    :param optional: further fields that may be there.
     """
 
     def __init__(
-        self, path: Path, node: yaml.Node, names: tuple[str, ...] | None, place: str = ''
+        self,
+        path: Path,
+        node: yaml.Node,
+        names: tuple[str, ...] | None,
+        place: str = '',
+        optional: tuple[str, ...] = (),
     ) -> None:
         self._path = path
         self._place = place
@@ -333,7 +341,7 @@ class _Fields:
             name = key.value if isinstance(key, yaml.ScalarNode) else ''
             if name in self._nodes:
                 raise self._error(name, 'appears twice', _line(key))
-            if names is not None and name not in names:
+            if names is not None and name not in (*names, *optional):
                 raise self._error(name[:100], 'is not known', _line(key))
             self._nodes[name] = (value, _line(key))
         for name in names or ():
@@ -475,7 +483,7 @@ def write_own_key(folder: Path, swarm: str, name: str, signing_key: bytes) -> Pa
     """
     path = folder / key_file(name)
     lines = [
-        f'# Secret key of {json.dumps(name)}, made by `swarm keys --own`. Keep it on this machine,',
+        f'# Secret key of {json.dumps(name)}, made by `swarm keys`. Keep it on this machine,',
         '# readable by its user alone (mode 0600).',
         f'version: {VERSION}',
         f'swarm: {_quoted(swarm)}',
@@ -511,6 +519,7 @@ def _public_text(public: PublicKeys) -> str:
         f'swarm: {_quoted(public.swarm)}',
         'robots:',
         *(f"  {_quoted(robot)}: '{key.hex()}'" for robot, key in sorted(public.robots.items())),
+        *([f"{OPERATOR}: '{public.operator.hex()}'"] if public.operator else []),
         'coin:',
         f'  faults_max: {public.faults_max}',
         '  commitments:',

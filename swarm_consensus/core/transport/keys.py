@@ -16,6 +16,7 @@ from itertools import starmap
 from swarm_consensus.core.transport import curve
 from swarm_consensus.core.transport.keyring import KeyHolder, Keyring
 from swarm_consensus.core.transport.macs import Macs
+from swarm_consensus.core.transport.rights import OPERATOR
 from swarm_consensus.core.transport.signing import PUBLIC_KEY_BYTES, Signer, Verifier
 
 _TAG = b'swarm_consensus/keys/1'
@@ -32,6 +33,7 @@ class PublicKeys:
         nothing.
     :param commitments: the base point times each coefficient of the polynomial whose value at 0
         is the secret of the coin; faults_max + 1 points (Feldman 1987).
+    :param operator: public key of the station `operator`; b'' if none was dealt.
     :raises ValueError: the keys are inconsistent; the message says which.
     """
 
@@ -39,6 +41,7 @@ class PublicKeys:
     robots: Mapping[str, bytes]
     faults_max: int
     commitments: tuple[bytes, ...]
+    operator: bytes = b''
 
     def __post_init__(self) -> None:
         if not self.robots:
@@ -60,6 +63,8 @@ class PublicKeys:
             if key in owner:
                 raise ValueError(f"robots '{owner[key]}' and '{robot}' have the same key")
             owner[key] = robot
+        if self.operator and (OPERATOR in self.robots or not curve.is_point(self.operator)):
+            raise ValueError('the key of the operator is invalid')
         for number, point in enumerate(self.commitments):
             if not curve.is_point(point):
                 raise ValueError(f'commitment {number} is not a point of the group')
@@ -82,9 +87,16 @@ class PublicKeys:
         for robot in sorted(self.robots):
             parts += [robot.encode(), self.robots[robot]]
         parts += self.commitments
+        if self.operator:
+            parts += [OPERATOR.encode(), self.operator]
         for part in parts:
             state.update(len(part).to_bytes(4, 'big') + part)
         return state.digest()
+
+    def holders(self) -> list[KeyHolder]:
+        """Return the robots, and the operator if there is one."""
+        stations = [KeyHolder(OPERATOR, self.operator, OPERATOR)] if self.operator else []
+        return [*starmap(KeyHolder, self.robots.items()), *stations]
 
     def _point(self, place: int) -> bytes:
         # Horner's scheme, on points.
@@ -149,8 +161,8 @@ class Keys:
 
     def keyring(self) -> Keyring:
         """Return a new keyring with the members that the files name."""
-        dealt = {} if self.public is None else self.public.robots
-        return Keyring([*starmap(KeyHolder, dealt.items()), *self.members], self.roles)
+        dealt = () if self.public is None else self.public.holders()
+        return Keyring([*dealt, *self.members], self.roles)
 
     def authentication(self, keyring: Keyring) -> tuple[Signer, Verifier, Macs]:
         """Return what this member needs to send and check frames; they follow the keyring."""

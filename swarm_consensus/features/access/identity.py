@@ -11,7 +11,7 @@ from swarm_consensus.core.transport.key_files import key_file, key_holder, load_
 from swarm_consensus.core.transport.keyring import KeyHolder
 from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.core.transport.member_parameters import MemberSettings, RoleSettings
-from swarm_consensus.core.transport.rights import ROBOT
+from swarm_consensus.core.transport.rights import OPERATOR, ROBOT
 
 
 def members_of(swarm: Swarm) -> tuple[KeyHolder, ...]:
@@ -45,7 +45,14 @@ def station_keys(swarm: Swarm, name: str = '') -> Keys | None:
         found = [each for each in own_key_names(folder) if each not in robots]
         if not found:
             command = f'swarm keys {swarm.file.name} --own NAME'
-            raise KeysError(folder, f'has no key of a station; make yours with `{command}`')
+            raise KeysError(
+                folder,
+                f'has no key of a station; make yours with `{command}`, or use the machine that '
+                f'has {key_file(OPERATOR)}',
+            )
+        if OPERATOR not in swarm.members:
+            # Whoever has made a key of their own means that one, and not the dealt one.
+            found = [each for each in found if each != OPERATOR] or found
         if len(found) > 1:
             raise KeysError(folder, f'has the keys of {", ".join(found)}; choose one with --as')
         (name,) = found

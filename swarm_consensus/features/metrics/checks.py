@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from swarm_consensus.core.base.parameter import Parameter, Value
-from swarm_consensus.core.settings.draft import SwarmDraft, text, value_of
-from swarm_consensus.core.settings.network_parameters import NETWORK_PARAMETERS
+from swarm_consensus.core.settings.draft import SwarmDraft, plain_values, text, value_of
+from swarm_consensus.core.settings.exposure import names_other_hosts
+from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.settings.problems import Problem
 from swarm_consensus.core.settings.schema import ParameterTable, Section, YamlSchema
 from swarm_consensus.core.settings.swarm import Robot, Swarm, Values
@@ -47,10 +48,7 @@ def _derived(swarm: Swarm, robot: Robot) -> Values:
 
 def _ports_are_valid(draft: SwarmDraft) -> Iterator[Problem]:
     network, section = draft.sections['network'], draft.sections[METRICS.key]
-    one_machine = (
-        value_of(network, NETWORK_PARAMETERS, 'discovery') == 'localhost'
-        and not {'static_peers', 'routers', 'zenoh_config'} & network.keys()
-    )
+    one_machine = not names_other_hosts(NetworkSettings.from_values(plain_values(network)))
     users: dict[tuple[object, int], str] = {}
     for index, robot in enumerate(draft.robots):
         own = robot.consensus.get('metrics_port')

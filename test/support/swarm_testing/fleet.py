@@ -34,7 +34,7 @@ def beyond_loopback(processes: ProcessGroup) -> Iterator[None]:
     before = dict(os.environ)
     for name in ('CYCLONEDDS_URI', *UNWANTED):
         os.environ.pop(name, None)
-    network = NetworkSettings(-1, 'subnet', (), '', 'default', 'udp')
+    network = NetworkSettings(-1, 'subnet', (), '', 'default', 'udp', open=True)
     try:
         with tempfile.TemporaryDirectory() as folder:
             os.environ |= network_variables(network, Path(folder), ROBOTS)

@@ -243,8 +243,9 @@ def guarded_swarm(
     :param hosts: HOSTS hosts, with their context already entered.
     """
     file = folder / 'swarm.yaml'
+    network = f'link: {link}, open: {link == "shared"}, discovery: subnet, transport: udp'
     file.write_text(
-        f'{_SETTINGS}network: {{link: {link}, discovery: subnet, transport: udp}}\n'
+        f'{_SETTINGS}network: {{{network}}}\n'
         f'storage: {{folder: {folder / "storage"}}}\n'
         + write_keys_section(folder, SWARM, ROBOTS, STATIONS)
     )

@@ -32,13 +32,13 @@ def start_robot(
 
     :param folder: directory for the files of all robots.
     :param prefix: words before the command.
-    :param network: keys of the section `network`, besides `discovery: subnet`.
+    :param network: keys of the section `network`, besides `discovery: subnet` and `open`.
     """
     content = {
         'swarm': 'field',
         'robots': robots,
         'storage': {'folder': 'state'},
-        'network': {'discovery': 'subnet', **network},
+        'network': {'discovery': 'subnet', 'open': True, **network},
         'subjects': {'mode': {'level': 'committed'}},
     }
     robot = f'robot_{host + 1}'

@@ -18,7 +18,7 @@ FILE = """\
 swarm: field
 robots: [robot_1, robot_2]
 storage: {folder: state}
-network: {discovery: subnet}
+network: {discovery: subnet, open: true}
 velocity_gate: {enabled: true, message: twist, silence: 0 s}
 subjects:
   sign: {labels: [a, b, c]}

@@ -141,7 +141,7 @@ def test_cyclone_starts_without_its_interface_and_resolves_a_peer_name_late(proc
 def test_cloned_host_is_ready_before_its_interface_is_up_and_then_joins(processes, tmp_path, link):
     """Both hosts have the /etc/machine-id of this machine."""
     file = tmp_path / 'swarm.yaml'
-    network = f'{{discovery: subnet, interface: {Namespaces.INTERFACE}, link: {link}}}'
+    network = f'{{discovery: subnet, interface: {Namespaces.INTERFACE}, link: {link}, open: true}}'
     file.write_text(f'swarm: depot\nrobots: 2\nstorage: {{folder: state}}\nnetwork: {network}\n')
     with (
         on_hosts(processes, Namespaces(2)) as hosts,

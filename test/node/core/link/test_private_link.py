@@ -167,7 +167,7 @@ def test_robot_with_another_link_type_is_reported(processes, tmp_path, network, 
 def test_only_the_link_restarts_for_a_late_network_and_a_new_address(processes, tmp_path):
     mean_colour_model(tmp_path / 'mean.onnx', ['n', 3, 8, 8])
     file = tmp_path / 'swarm.yaml'
-    file.write_text(FILE.replace('{discovery: subnet}', '{discovery: subnet, link: private}'))
+    file.write_text(FILE.replace('discovery: subnet', 'discovery: subnet, link: private'))
     with on_hosts(processes, Namespaces(2)) as hosts:
 
         def start(host, *words):

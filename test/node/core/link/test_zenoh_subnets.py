@@ -48,7 +48,7 @@ class TwoSubnets(Namespaces):
 def test_zenoh_traffic_crosses_a_router_encrypted_and_rejects_unknown_peers(processes, tmp_path):
     make_certificates(tmp_path, ROUTER)
     file = tmp_path / 'swarm.yaml'
-    network = {'link': 'zenoh', 'routers': [ROUTER], 'certificates': 'tls'}
+    network = {'link': 'zenoh', 'routers': [ROUTER], 'certificates': 'tls', 'open': True}
     file.write_text(json.dumps({'swarm': 'test', 'robots': 3, 'network': network}))
     with on_hosts(processes, TwoSubnets()) as hosts:
         # The commands must find the graph of their host, as in a terminal on a robot.

@@ -244,7 +244,7 @@ def test_doctor_reports_storage_on_tmpfs(fleet: Fleet) -> None:
 def test_doctor_reports_small_kernel_socket_buffers(
     fleet: Fleet, limit: str, verdict: Verdict
 ) -> None:
-    fleet.write(2, network='static_peers: [127.0.0.1]')
+    fleet.write(2, network='static_peers: [127.0.0.1], open: true')
     sysctl = fleet.directory / 'net'
     for name in ('core/wmem_max', 'core/rmem_max', 'ipv4/neigh/default/unres_qlen_bytes'):
         (sysctl / name).parent.mkdir(parents=True, exist_ok=True)

@@ -50,7 +50,7 @@ class Field:
         for name in (*UNWANTED, 'CYCLONEDDS_URI', 'ROS_AUTOMATIC_DISCOVERY_RANGE'):
             os.environ.pop(name, None)
         processes.environment = dict(os.environ)
-        self.network = {'discovery': 'subnet', 'domain_id': 42}
+        self.network = {'discovery': 'subnet', 'domain_id': 42, 'open': True}
         self.named = dict(zip(BOTH, PEERS, strict=True))
 
     def file(self, host=LAPTOP, **network):
