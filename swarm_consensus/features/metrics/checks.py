@@ -11,6 +11,7 @@ from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.settings.problems import Problem
 from swarm_consensus.core.settings.schema import ParameterTable, Section, YamlSchema
 from swarm_consensus.core.settings.swarm import Robot, Swarm, Values
+from swarm_consensus.features.metrics.listener import parse_address
 from swarm_consensus.features.metrics.settings import PORT_MAX, MetricsSettings
 
 _PARAMETERS = (
@@ -85,6 +86,10 @@ def _summary(swarm: Swarm) -> Iterator[str]:
     if ports := _ports(swarm):
         low, high = min(ports), max(ports)
         yield f'serves metrics on TCP port {low}' + (f' to {high}' if high > low else '')
+    endpoints = [endpoint_of(swarm, robot) for robot in swarm.robots]
+    addresses = [parse_address(each.metrics_address) for each in endpoints if each.metrics_port]
+    if not all(address.is_loopback for address in addresses):
+        yield 'everybody on the network can read the metrics, without a key or token'
 
 
 SCHEMA = YamlSchema(

@@ -17,6 +17,7 @@ import yaml
 
 from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.swarm_file import load_swarm
+from swarm_consensus.features.metrics.checks import SCHEMA
 from swarm_consensus.features.metrics.cli.monitoring import RULES
 from swarm_consensus.features.metrics.listener import listen, robot_header
 from swarm_consensus.features.metrics.server import THREADS, EndpointServer
@@ -127,6 +128,13 @@ metrics: {first_port: 9600, address: 0.0.0.0}
     assert swarm(*command)[0] == 2
     assert (folder / 'alerts.yml').read_text() == 'edited'
     assert swarm(*command, '--force')[0] == 0
+
+
+@pytest.mark.parametrize(('address', 'is_open'), [('', False), (', address: 0.0.0.0', True)])
+def test_check_says_whether_the_network_can_read_the_metrics(tmp_path, address, is_open):
+    file = written(tmp_path, f'robots: 2\nmetrics: {{first_port: 9600{address}}}')
+    lines = SCHEMA.summary(load_swarm(file))
+    assert any('everybody on the network can read' in line for line in lines) is is_open
 
 
 def test_monitoring_says_how_to_enable_the_endpoints(tmp_path):
