@@ -4,12 +4,16 @@ from __future__ import annotations
 
 import argparse
 import asyncio
+from collections.abc import Callable
+from functools import partial
 import os
 from pathlib import Path
 import signal
+import socket
 import ssl
 import sys
 from typing import TYPE_CHECKING
+from urllib.parse import urlsplit
 
 from swarm_consensus.core.cli.asking import add_file_arguments, add_swarm_argument
 from swarm_consensus.core.cli.silence import warn_of_silence
@@ -52,8 +56,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         '--token-file',
         type=Path,
-        help='file with the token for the buttons, created if missing; '
-        f'or set {TOKEN_VARIABLE}. Without a token: read only',
+        help=f"file with the operator's token, created if missing; or set {TOKEN_VARIABLE} "
+        '(default: a new token, printed as a link)',
     )
     parser.add_argument(
         '--role-token',
@@ -65,8 +69,16 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         '--no-page', action='store_true', help='serve only /v1/, where reads then need a token too'
     )
-    parser.add_argument(
-        '--private', action='store_true', help='require a token for all reads, also of the page'
+    reads = parser.add_mutually_exclusive_group()
+    reads.add_argument(
+        '--public',
+        action='store_true',
+        help='let everybody who reaches the page read it and /v1/ without a token',
+    )
+    reads.add_argument(
+        '--private',
+        action='store_true',
+        help='require a token for reads on loopback too, as on other addresses and behind a proxy',
     )
     parser.add_argument(
         '--public-url',
@@ -122,46 +134,82 @@ def run(arguments: argparse.Namespace) -> int:
     except ImportError:
         print(NO_AIOHTTP, file=sys.stderr)
         return 2
-    from swarm_consensus.views.live.access import (
-        Access,
-        AccessError,
-        read_role_tokens,
-        tls_context,
-        token_from,
-    )
+    from swarm_consensus.views.live.access import AccessError, tls_context
 
     if bool(arguments.certificate) != bool(arguments.key):
         print('give --certificate and --key together', file=sys.stderr)
         return 2
     try:
-        token = os.environ.get(TOKEN_VARIABLE, '')
-        if arguments.token_file is not None:
-            token = token_from(arguments.token_file)
         http = _http_settings(arguments)
-        access = Access(token, read_role_tokens(http))
-        if arguments.no_page and not access.tokens:
-            raise AccessError('--no-page needs a token: give --role-token or --token-file')
-        if arguments.private and not arguments.no_page and access.read_only:
-            raise AccessError("--private needs an operator's token: give --token-file")
+        access, login = _access(arguments, http)
         tls = tls_context(http)
         map_options = _map_options(arguments)
     except (AccessError, OSError, ValueError) as error:
         print(error, file=sys.stderr)
         return 2
-    is_exposed = not is_loopback(arguments.host)
-    if (is_exposed or http.public_url) and not (arguments.no_page or arguments.private):
-        print('everybody on the network can read this page; see --private', file=sys.stderr)
-    if is_exposed and tls is None and access.tokens:
+    if arguments.public and _is_on_network(arguments):
+        print('--public: everybody on the network can read this page and /v1/', file=sys.stderr)
+    if not is_loopback(arguments.host) and tls is None:
         print(
             'everybody on the network can intercept the token: give --certificate and --key, '
             'or serve at loopback behind `ssh -L` or a proxy',
             file=sys.stderr,
         )
     try:
-        return asyncio.run(_serve(arguments, access, tls, map_options, http))
+        return asyncio.run(_serve(arguments, access, login, tls, map_options, http))
     except OSError as error:
         print(f'cannot serve at {arguments.host}:{arguments.port}: {error}', file=sys.stderr)
         return 1
+
+
+def _is_on_network(arguments: argparse.Namespace) -> bool:
+    return bool(arguments.public_url) or not is_loopback(arguments.host)
+
+
+def _is_private(arguments: argparse.Namespace) -> bool:
+    """Return whether reads need a token."""
+    return bool(arguments.private) or (_is_on_network(arguments) and not arguments.public)
+
+
+def _access(
+    arguments: argparse.Namespace, http: HttpSettings
+) -> tuple[Access, Callable[[str], str]]:
+    """Return the tokens, and a function that says how to log in at a URL."""
+    from swarm_consensus.views.live.access import (
+        Access,
+        AccessError,
+        login_link,
+        new_token,
+        read_role_tokens,
+        token_from,
+    )
+
+    token = os.environ.get(TOKEN_VARIABLE, '')
+    if arguments.token_file is not None:
+        token = token_from(arguments.token_file)
+    access = Access(token, read_role_tokens(http))
+    if arguments.no_page:
+        if arguments.public:
+            raise AccessError('with --no-page, reads always need a token; remove --public')
+        if not access.tokens:
+            raise AccessError('--no-page needs a token: give --role-token or --token-file')
+    elif access.read_only:
+        token = new_token()
+        return Access(token, access.tokens), partial(login_link, token=token)
+    # A given token outlives this process, so it must stay out of a journal or a log file.
+    if token and sys.stdout.isatty():
+        return access, partial(login_link, token=token)
+    return access, lambda url: f"{url} with the operator's token"
+
+
+def _page_url(served_url: str, public_url: str) -> str:
+    """Return the URL at which browsers reach the page."""
+    if public := public_address(public_url):
+        return f'{public.url}/'
+    parts = urlsplit(served_url)
+    if parts.hostname in (None, '0.0.0.0', '::'):
+        return f'{parts.scheme}://{socket.gethostname()}:{parts.port}/'
+    return served_url
 
 
 def _http_settings(arguments: argparse.Namespace) -> HttpSettings:
@@ -201,6 +249,7 @@ def _map_options(arguments: argparse.Namespace) -> FleetMapOptions:
 async def _serve(
     arguments: argparse.Namespace,
     access: Access,
+    login: Callable[[str], str],
     tls: ssl.SSLContext | None,
     map_options: FleetMapOptions,
     http: HttpSettings,
@@ -218,7 +267,7 @@ async def _serve(
         hosts=hosts,
         map_options=map_options,
         page=not arguments.no_page,
-        private=arguments.private,
+        private=_is_private(arguments),
         http=http,
     )
     with Listener(arguments.swarm, follows_work=settings.page) as listener:
@@ -229,8 +278,8 @@ async def _serve(
         try:
             async with served(app, arguments.host, arguments.port, tls) as url:
                 print(url, flush=True)
-                if not access.tokens:
-                    print('read only: there is no token', file=sys.stderr, flush=True)
+                if settings.page:
+                    print(f'log in at {login(_page_url(url, http.public_url))}', flush=True)
                 await stop.wait()
         finally:
             silence.cancel()

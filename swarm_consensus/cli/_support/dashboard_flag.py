@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import argparse
 from importlib.util import find_spec
-import secrets
 import socket
 import sys
 from typing import TYPE_CHECKING
@@ -46,15 +45,16 @@ def dashboard_command(swarm: str) -> tuple[ProcessCommand, str]:
     """
     Return the command of a dashboard with a new token, and a line with its address.
 
-    The token is passed in the environment, which other users cannot read. In the address it is in
-    the fragment, which browsers do not send.
+    The token is passed in the environment, which other users cannot read.
 
     :raises ValueError: aiohttp is not installed.
     """
     from swarm_consensus.core.processes.child_process import ProcessCommand
+    from swarm_consensus.views.live.access import login_link, new_token
 
     port = dashboard_port()
-    token = secrets.token_urlsafe(18)
+    token = new_token()
     words = (sys.executable, '-m', 'swarm_consensus.cli.main', 'dashboard', '--port', str(port))
     command = ProcessCommand('dashboard', '', (*words, '--swarm', swarm), {TOKEN_VARIABLE: token})
-    return command, f'dashboard: http://{HOST}:{port}/#token={token}'
+    link = login_link(f'http://{HOST}:{port}/', token)
+    return command, f'dashboard: {link}'

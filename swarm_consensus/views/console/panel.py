@@ -114,8 +114,7 @@ class PanelContext:
     async def authorize(self, request: web.Request) -> None:
         """Refuse a request that lacks the token."""
         if self.access.read_only:
-            reason = IN_PROCESS if self.in_process else 'it was started without a token'
-            raise refusal(web.HTTPForbidden, f'read only: {reason}')
+            raise refusal(web.HTTPForbidden, f'read only: {IN_PROCESS}')
         if not self.access.allows(request.headers.get('Authorization', '')):
             await asyncio.sleep(WRONG_TOKEN_S)
             raise refusal(web.HTTPUnauthorized, 'the token is wrong')

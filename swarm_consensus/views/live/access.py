@@ -12,6 +12,7 @@ import secrets
 import ssl
 import stat
 import tempfile
+from urllib.parse import quote
 
 from swarm_consensus.core.settings.size_limits import SizeLimit
 from swarm_consensus.core.transport.rights import BUILT_IN_ROLES, OPERATOR
@@ -77,22 +78,15 @@ class Access:
         token = self.token_in(authorization)
         return token is not None and token.role == OPERATOR
 
-    def read_key(self, authorization: str) -> str:
-        """Return the key for reads that belongs to a valid Authorization header."""
-        token = self.token_in(authorization)
-        assert token is not None
-        return _read_key(token)
 
-    def allows_reading(self, key: str) -> bool:
-        """Return whether a key is the `read_key` of an operator."""
-        given = key.encode(errors='surrogateescape')
-        keys = [_read_key(each) for each in self.tokens if each.role == OPERATOR]
-        return any(hmac.compare_digest(given, each.encode()) for each in keys)
+def new_token() -> str:
+    """Return a random token."""
+    return secrets.token_urlsafe(32)
 
 
-def _read_key(token: RoleToken) -> str:
-    # It outlasts a restart of the server, and ends with its token, which it does not reveal.
-    return hmac.new(token.secret.encode(), b'swarm_consensus/read/1', 'sha256').hexdigest()
+def login_link(url: str, token: str) -> str:
+    """Return a link that logs in. Browsers send a fragment to no server, not even as Referer."""
+    return f'{url}#token={quote(token, errors="surrogateescape")}'
 
 
 def read_role_tokens(settings: HttpSettings) -> list[RoleToken]:
@@ -143,7 +137,7 @@ def token_from(path: Path) -> str:
 def _create_token(path: Path) -> None:
     # Servers that start together may share the file, so it must never be seen empty.
     with tempfile.NamedTemporaryFile('w', dir=path.parent, prefix=f'{path.name}.') as file:
-        file.write(f'{secrets.token_urlsafe(32)}\n')
+        file.write(f'{new_token()}\n')
         file.flush()
         os.fsync(file.fileno())
         with suppress(FileExistsError):

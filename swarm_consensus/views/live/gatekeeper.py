@@ -2,16 +2,21 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Collection
+import re
 from urllib.parse import urlsplit
 
 from aiohttp import web
+from aiohttp.typedefs import Handler
 
 from swarm_consensus.views.console.panel import PanelContext
 from swarm_consensus.views.console.web_requests import refusal, request_fields
 from swarm_consensus.views.http.public_address import PublicAddress
+from swarm_consensus.views.live.access import new_token
 
-READ_COOKIE = 'swarm_read'
+# A further login ends the oldest session. Its tabs that have the token log in again.
+SESSIONS_MAX = 1024
 _PROXY_HINT = 'behind a proxy, give the public URL'
 
 
@@ -20,7 +25,7 @@ class Gatekeeper:
     The checks before each handler.
 
     A browser sends no token with a WebSocket or an image. So the page of a private dashboard gets
-    a cookie for its token, which allows only the reads that are public otherwise.
+    a session for its token: a cookie that allows only the reads that are public otherwise.
 
     :param hosts: allowed host names besides the public one; empty allows any.
     """
@@ -37,6 +42,8 @@ class Gatekeeper:
         self._hosts = hosts
         self._public = public
         self._is_private = is_private
+        # The connections of each session's open reads, by cookie. The oldest session is first.
+        self._sessions: dict[str, set[asyncio.Transport]] = {}
 
     def check_site(self, request: web.Request) -> None:
         """Refuse DNS rebinding and cross-origin requests."""
@@ -53,34 +60,61 @@ class Gatekeeper:
             reason = f'cross-origin requests are not allowed; {_PROXY_HINT}'
             raise refusal(web.HTTPForbidden, reason)
 
-    async def check_read(self, request: web.Request) -> None:
-        """Refuse a read of a private dashboard that has neither a token nor its cookie."""
-        cookie = request.cookies.get(READ_COOKIE, '')
-        if self._is_private and not self._context.access.allows_reading(cookie):
+    async def guard(self, handler: Handler, request: web.Request) -> web.StreamResponse:
+        """Run a handler. A private dashboard first requires a session or the token."""
+        reads = self._sessions.get(_session_of(request))
+        if reads is None and self._is_private:
             await self._context.authorize(request)
+        transport = request.transport
+        # The end of a session must not cut off a change, such as a stop.
+        if reads is None or transport is None or request.method != 'GET':
+            return await handler(request)
+        reads.add(transport)
+        try:
+            return await handler(request)
+        finally:
+            reads.discard(transport)
 
     async def accept_token(self, request: web.Request) -> web.StreamResponse:
-        """Check a token, and give a private page its cookie."""
+        """Check a token, and give a private page a session, which all tabs of a browser share."""
         await self._context.authorize(request)
         response = web.json_response({})
-        if self._is_private:
-            key = self._context.access.read_key(request.headers['Authorization'])
-            self._set_cookie(request, response, key)
+        if self._is_private and _session_of(request) not in self._sessions:
+            if len(self._sessions) >= SESSIONS_MAX:
+                self._end_session(next(iter(self._sessions)))
+            session = new_token()
+            self._sessions[session] = set()
+            _set_cookie(request, response, session)
         return response
 
     async def forget_token(self, request: web.Request) -> web.StreamResponse:
-        """Remove the cookie."""
+        """End the session with its WebSockets, and remove the cookie."""
         await request_fields(request)
+        self._end_session(_session_of(request))
         response = web.json_response({})
-        self._set_cookie(request, response, '')
+        _set_cookie(request, response, '')
         return response
 
-    def _set_cookie(self, request: web.Request, response: web.StreamResponse, key: str) -> None:
-        uses_tls = request.secure or request.headers.get('Origin', '').startswith('https:')
-        # Without a path, the cookie is for the directory /api, also below the path of a proxy.
-        attributes = ['HttpOnly', 'SameSite=Strict']
-        if uses_tls:
-            attributes.append('Secure')
-        if not key:
-            attributes.append('Max-Age=0')
-        response.headers['Set-Cookie'] = '; '.join((f'{READ_COOKIE}={key}', *attributes))
+    def _end_session(self, session: str) -> None:
+        for transport in self._sessions.pop(session, ()):
+            transport.abort()
+
+
+def _cookie_name(request: web.Request) -> str:
+    # Browsers share cookies between the ports of a host, so the name has the port.
+    return re.sub(r'[^A-Za-z0-9]', '_', f'swarm_read_{request.host}')
+
+
+def _session_of(request: web.Request) -> str:
+    return request.cookies.get(_cookie_name(request), '')
+
+
+def _set_cookie(request: web.Request, response: web.StreamResponse, session: str) -> None:
+    uses_tls = request.secure or request.headers.get('Origin', '').startswith('https:')
+    # Without a path, the cookie is for the directory /api, also below the path of a proxy.
+    attributes = ['HttpOnly', 'SameSite=Strict']
+    if uses_tls:
+        attributes.append('Secure')
+    if not session:
+        attributes.append('Max-Age=0')
+    response.headers['Set-Cookie'] = '; '.join((f'{_cookie_name(request)}={session}', *attributes))

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Collection
+from functools import partial
 from importlib.util import find_spec
 import logging
 from pathlib import Path
@@ -201,12 +202,7 @@ class Dashboard:
 
     def _guarded(self, route: web.RouteDef) -> web.RouteDef:
         handler: Any = route.handler
-
-        async def guarded(request: web.Request) -> web.StreamResponse:
-            await self._gatekeeper.check_read(request)
-            response: web.StreamResponse = await handler(request)
-            return response
-
+        guarded = partial(self._gatekeeper.guard, handler)
         return web.route(route.method, route.path, guarded, **route.kwargs)
 
     async def _shut_down(self, _app: web.Application) -> None:

@@ -91,7 +91,8 @@ def test_stop_works_and_each_end_is_seen_once_through_a_restart(processes, tmp_p
     swarm = RobotProcesses.from_text(processes, tmp_path, SWARM)
     swarm.start_all()
     proxy = Proxy(processes, tmp_path, locations)
-    served = proxy.serve('--public-url', proxy.url)
+    # An EventSource cannot send a token.
+    served = proxy.serve('--public-url', proxy.url, '--public')
     wait_until_ready(swarm)
     api = Api(proxy.url, served.token)
     api.wait_until_ready()
@@ -111,7 +112,7 @@ def test_stop_works_and_each_end_is_seen_once_through_a_restart(processes, tmp_p
         # The second error is nginx's own answer.
         wait_until(lambda: seen('errors') >= 2)
         stale = seen('stale')
-        proxy.serve('--public-url', proxy.url)
+        proxy.serve('--public-url', proxy.url, '--public')
         wait_until(lambda: seen('stale') > stale)
         swarm.start_all()
         add_and_cancel(api, ORDERS[30:])
@@ -141,7 +142,7 @@ def test_page_says_what_a_proxy_lacks_and_a_private_one_asks_for_the_token(
         keep_screenshot(page, 'script-not-loaded')
         served.process.kill()
 
-        served = proxy.serve('--public-url', proxy.url, '--private')
+        served = proxy.serve('--public-url', proxy.url)
         page.goto(f'{bare_url}?again#token={served.token}')
         page.wait_for_selector('#outage:has-text("A proxy must forward WebSockets")')
         assert page.is_enabled('#stop') and not page.query_selector('#unloaded')

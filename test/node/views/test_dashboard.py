@@ -51,7 +51,7 @@ def test_dashboard_rejects_a_short_token_and_an_unusable_address(ros_environment
     assert code == 2 and 'No such file' in error
     code, error = dashboard('--host', '192.0.2.1', '--port', '1', SWARM_DASHBOARD_TOKEN='x' * 16)
     assert code == 1
-    assert 'everybody on the network can read this page' in error
+    assert 'can read this page' not in error
     assert 'can intercept the token' in error
     assert 'cannot serve at 192.0.2.1:1' in error
 
@@ -194,9 +194,6 @@ def test_dashboard_shows_link_metrics_and_leaves_unmeasured_ones_blank(processes
         page.dispatch_event('#links button', 'click')
         best = node.wait_for(lambda: rows(10))[-1]
         assert best.split('\t') == ['r1', 'r2', '25 %', '0 %', '4.0 ms', '0', '']
-        # This dashboard has no token.
-        page.wait_for_selector('#access-state:text-is("Read only")')
-        assert page.is_disabled('#stop') and page.is_hidden('#propose')
 
 
 @pytest.mark.every_third_run

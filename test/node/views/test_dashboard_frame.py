@@ -89,8 +89,9 @@ def test_stop_and_release_work_on_every_page_of_a_phone(console: Console) -> Non
         page.click('#release')
         page.wait_for_selector('#motion:has-text("Released")')
         page.wait_for_selector('#release', state='hidden')
-        page.click('#forget')
-        page.reload()
+        with page.expect_navigation():
+            page.click('#forget')
+        wait_until_live(page)
         page.click('#stop')
         page.wait_for_selector('#motion:has-text("Stop not sent")')
 

@@ -45,8 +45,10 @@ def browser_page() -> Iterator[Any]:
     with api.sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=program, args=arguments)
         try:
-            page = browser.new_page(viewport=SIZE)
-            page.set_default_timeout(WAIT_S * 1000.0)
+            # A context of its own lets a test open further tabs.
+            context = browser.new_context(viewport=SIZE)
+            context.set_default_timeout(WAIT_S * 1000.0)
+            page = context.new_page()
             wrong: list[str] = []
             page.on('pageerror', lambda error: wrong.append(str(error)))
             refused: list[str] = []

@@ -32,7 +32,9 @@ class Served:
             command += ['--token-file', str(token_file)]
         self.process: Process = processes.start(command, 'dashboard', environment)
         self.url = self.process.wait_for_output('http://127.0.0.1:').strip().rstrip('/')
-        self.token = '' if token_file is None else token_file.read_text().strip()
+        self.login = self.process.wait_for_output('log in at ').strip().removeprefix('log in at ')
+        made_token = self.login.partition('#token=')[2]
+        self.token = made_token if token_file is None else token_file.read_text().strip()
 
     @property
     def headers(self) -> dict[str, str]:

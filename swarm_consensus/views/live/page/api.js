@@ -3,7 +3,6 @@
 // rate limit that scripts share, and takes names such as `..`, which a browser removes from a path.
 
 import { address } from './address.js';
-import { collection } from './store.js';
 
 const TIMEOUT_MS = 30_000;
 
@@ -35,10 +34,7 @@ export const mayChange = () => !access.read_only && access.token !== '';
 
 /** Return what the user must do before changes are possible, or ''. */
 export function whyReadOnly() {
-  if (collection('swarm').get('')?.in_process) {
-    return 'Changes need a simulation with --ros or --gazebo.';
-  }
-  if (access.read_only) return 'Changes need a dashboard with --token-file.';
+  if (access.read_only) return 'Changes need a simulation with --ros or --gazebo.';
   return access.token ? '' : 'Enter the token at the top of the page to make changes.';
 }
 

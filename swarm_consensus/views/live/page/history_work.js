@@ -61,7 +61,7 @@ function sourceLine({ kept_since: keptSince, read_from: robots }) {
   return make('p', `${kept}; read from ${robots.join(', ')}. Times are in your time zone.`, 'muted');
 }
 
-/** Save a response as a file. A plain link would not send the token that `--private` needs. */
+/** Save a response as a file. A plain link would not send the token that a private dashboard needs. */
 async function download(path, name) {
   const response = await request(path);
   const content = await response.blob().catch((error) => {

@@ -22,8 +22,7 @@ import { startSummary } from './summary.js';
 import { startToken } from './token.js';
 
 // The stop comes before the pages, so that it works even if one of them fails.
-connect();
-startToken();
+startToken().then(connect);
 startStop();
 startPark();
 byId('unloaded').remove();

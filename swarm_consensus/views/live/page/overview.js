@@ -75,7 +75,7 @@ function showConnection(swarm, robots) {
   if (!connected && !failed) {
     [tone, word] = ['unknown', 'Connecting'];
   } else if (!connected && access.private && !access.token) {
-    [tone, word, outage] = ['bad', 'Locked', 'This dashboard is private. Enter the token to see the swarm.'];
+    [tone, word, outage] = ['bad', 'Locked', 'This dashboard is private. Enter the token, or open the link that “swarm dashboard” has printed.'];
   } else if (!connected) {
     const age = updatedAt === null ? '' : ` What you see is from ${clock(updatedAt)}.`;
     const hint = access.answers && updatedAt === null ? ' A proxy must forward WebSockets.' : '';

@@ -38,7 +38,6 @@ function caption(image) {
 /** Return why no image may be fetched, or ''. */
 function hindrance() {
   if (collection('swarm').get('')?.in_process) return 'The in-process simulation serves no images.';
-  if (access.read_only) return 'Camera images are private: start the dashboard with --token-file to see them.';
   return access.token ? '' : 'Camera images are private: enter the token at the top of the page to see them.';
 }
 

@@ -1,10 +1,13 @@
 """The public address of a dashboard, and one that is private."""
 
+import asyncio
 from contextlib import contextmanager
 import re
 
+import aiohttp
 import httpx
 import pytest
+from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.views.http.public_address import public_address
 from swarm_consensus.views.http.settings import HttpSettings
@@ -125,3 +128,47 @@ def test_cookie_of_a_private_dashboard_allows_only_reads():
         assert client.post('api/stop', json={}).status_code == 401
         assert client.post('api/forget', json={}).is_success
         assert client.get('api/picture').status_code == 401
+        copied = {'Cookie': cookie.partition(';')[0]}
+        assert client.get('api/picture', headers=copied).status_code == 401
+
+
+async def log_in(browser):
+    async with browser.post('/api/token', headers=AUTHORIZED) as response:
+        assert response.ok
+
+
+def new_browser(url):
+    # By default the jar refuses the cookies of an IP address.
+    return aiohttp.ClientSession(url, cookie_jar=aiohttp.CookieJar(unsafe=True))
+
+
+def test_forgetting_closes_all_live_data_of_that_browser_only():
+    async def use(url):
+        async with new_browser(url) as leaving, new_browser(url) as staying:
+            await log_in(staying)
+            kept = await staying.ws_connect('/api/live')
+            tabs = []
+            for path in ('/api/live', '/api/changes', '/api/changes/consensus'):
+                await log_in(leaving)
+                tabs.append(await leaving.ws_connect(path))
+            assert (await leaving.post('/api/forget', json={})).ok
+            for tab in tabs:
+                async for _ in tab:
+                    pass
+            assert (await staying.get('/api/picture')).ok
+            await kept.ping()
+            assert 'robots' in await kept.receive_json()
+
+    with served_in_thread(new_app(private=True), '127.0.0.1', 0) as url:
+        asyncio.run(asyncio.wait_for(use(url), WAIT_S))
+
+
+def test_a_login_beyond_the_limit_ends_the_oldest_session(monkeypatch):
+    monkeypatch.setattr('swarm_consensus.views.live.gatekeeper.SESSIONS_MAX', 2)
+    with client_of(new_app(private=True)) as client:
+        cookies = []
+        for _ in range(3):
+            cookies.append(client.post('api/token', headers=AUTHORIZED).headers['Set-Cookie'])
+            client.cookies.clear()
+        reads = [client.get('api/picture', headers={'Cookie': x.split(';')[0]}) for x in cookies]
+        assert [each.status_code for each in reads] == [401, 200, 200]
