@@ -1,4 +1,8 @@
-# Three robots with computers of their own. The same file lies on each; each starts itself:
+# Three robots with computers of their own. Make their keys once, and copy them as it says:
+#
+#   swarm keys hardware.yaml
+#
+# The same file lies on each robot; each starts itself:
 #
 #   ros2 launch swarm_consensus robot.launch.py swarm_file:=/etc/swarm/hardware.yaml robot:=scout
 #   swarm up /etc/swarm/hardware.yaml --robots scout

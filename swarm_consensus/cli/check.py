@@ -33,12 +33,6 @@ from swarm_consensus.simulation.node.simulated import simulated
 
 GROUP = 'set up'
 
-_EXPOSURES = {
-    Exposure.LOCAL: 'is local: no other host can reach it',
-    Exposure.CLOSED: 'is closed: other hosts need a key',
-    Exposure.OPEN: 'is open: other hosts need no key',
-}
-
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
@@ -134,7 +128,6 @@ def _counted(problems: int) -> str:
 
 def _summary(swarm: Swarm, specs: list[NodeSpec]) -> list[str]:
     lines = [f'{swarm.file.name} is valid: swarm {swarm.name}']
-    lines.append(f'  {_EXPOSURES[exposure_of(swarm.network)]}')
     for robot in swarm.robots:
         nodes = [spec.name for spec in specs if spec.robot == robot.name]
         if nodes:
@@ -145,6 +138,8 @@ def _summary(swarm: Swarm, specs: list[NodeSpec]) -> list[str]:
             'same names,\n'
             f'    separate them with `network: {{domain_id: {domain_for(swarm.name)}}}`'
         )
+    if exposure_of(swarm.network) is Exposure.CLOSED:
+        lines.append('  is closed: other hosts need a key')
     if swarm.network.link != 'shared':
         where = swarm.network.graph_interface or 'loopback'
         lines.append(

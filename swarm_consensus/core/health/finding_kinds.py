@@ -18,7 +18,7 @@ NAME_CONFLICT = FindingKind(
 SWARM_OPEN = FindingKind(
     'swarm-open',
     FindingGroup.NETWORK,
-    meaning='swarm.yaml says `open: true`. Since that is a choice, the doctor still exits with 0',
+    meaning='swarm.yaml says `open: true`, so every host can read and command the robots',
     fix='[close the swarm](keys.md)',
 )
 PATCH_SKIPPED = FindingKind(

@@ -12,7 +12,6 @@ import pytest
 from swarm_testing.manual import examples
 from swarm_testing.processes import ProcessGroup
 
-from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.simulation.embedded.arena import Arena, Thing
 from swarm_consensus.simulation.embedded.physics import Physics, missing
 
@@ -39,7 +38,7 @@ def test_detector_guide_leads_to_an_object_map_on_three_robots(
     take_picture(tmp_path / 'view.png')
     monkeypatch.chdir(tmp_path)
     lines = '\n'.join(examples(page, 'sh')).splitlines()
-    check, look, sim, check_robot = (
+    check, look, sim, keys, check_robot = (
         [*COMMAND, *shlex.split(line)[1:]] for line in lines if line.startswith('swarm ')
     )
     assert processes.start(check).wait() == 0
@@ -50,5 +49,8 @@ def test_detector_guide_leads_to_an_object_map_on_three_robots(
     things = processes.start([sys.executable, 'things.py'], 'things')
     for robot in ('robot_1', 'robot_2', 'robot_3'):
         things.wait_for_output(f'{robot}: ')
-    assert processes.start(check_robot).wait() == 0
-    assert parse_swarm(whole + network, tmp_path / 'swarm.yaml').network.discovery == 'subnet'
+    swarm.interrupt()
+    (tmp_path / 'swarm.yaml').write_text(whole + network)
+    assert processes.start(keys).wait() == 0
+    checked = processes.start(check_robot)
+    assert checked.wait() == 0 and 'is closed' in checked.output

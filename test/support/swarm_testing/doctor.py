@@ -42,7 +42,7 @@ def doctor(
     *words: str | Path,
     prefix: Sequence[str] = (),
     environment: Mapping[str, str] | None = None,
-    ignore: Sequence[str] = ('disk-temporary',),
+    ignore: Sequence[str] = ('disk-temporary', 'swarm-open'),
     middleware: str = '',
     capture: Path | None = None,
 ) -> DoctorOutput:
@@ -51,7 +51,8 @@ def doctor(
 
     :param prefix: a command that runs it, such as `ip netns exec NAME`.
     :param environment: its whole environment; None is that of the test.
-    :param ignore: codes to leave out. The robots of tests have temporary directories.
+    :param ignore: codes to leave out. The robots of tests have temporary directories, and those
+        on several hosts are open.
     :param middleware: a middleware that is not installed; the doctor is told that it is in use.
     :param capture: a file for the inputs of the diagnosis; see doctor_views.py.
     """
@@ -68,7 +69,7 @@ def doctor(
     command += map(str, words)
     code, data = _run([*prefix, *command], variables) if prefix else _fork(command, variables)
     output = DoctorOutput.from_json(data)
-    assert bool(code) == bool(output.findings), (code, output)
+    assert bool(code) == bool(set(output.codes) - {'swarm-open'}), (code, output)
     return output
 
 

@@ -195,8 +195,8 @@ def setting_without_effect(output: DoctorOutput) -> None:
 
 
 @verdict()
-def keys_on_shared_graph(output: DoctorOutput) -> None:
-    assert 'link: private' in only(output, 'services-open').fix
+def open_swarm(output: DoctorOutput) -> None:
+    assert 'swarm keys swarm.yaml' in only(output, 'swarm-open').fix
 
 
 @verdict()

@@ -34,7 +34,7 @@ def directory(tmp_path, monkeypatch):
 @pytest.fixture
 def check(capsys):
     def run(network):
-        text = f'swarm: field\nrobots: 3\nnetwork: {{discovery: subnet, {network}}}\n'
+        text = f'swarm: field\nrobots: 3\nnetwork: {{discovery: subnet, open: true, {network}}}\n'
         Path('swarm.yaml').write_text(text)
         return main(['check', 'swarm.yaml', '--robot', 'robot_1']), capsys.readouterr().err
 

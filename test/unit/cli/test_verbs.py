@@ -92,11 +92,11 @@ def test_check_suggests_a_domain_id_for_a_networked_swarm(
     good: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """The domain hint is omitted if the swarm has its own domain or runs on one machine."""
-    good.write_text(GOOD + 'network: {discovery: subnet}\n')
+    good.write_text(GOOD + 'network: {discovery: subnet, open: true}\n')
     assert main(['check', str(good)]) == 0
     said = capsys.readouterr().out
     assert (network := re.search(r'`(network: \{domain_id: \d+\})`', said))
-    good.write_text(GOOD + network[1].replace('{', '{discovery: subnet, ') + '\n')
+    good.write_text(GOOD + network[1].replace('{', '{discovery: subnet, open: true, ') + '\n')
     assert main(['check', str(good)]) == 0
     assert 'domain' not in capsys.readouterr().out
 
@@ -265,18 +265,20 @@ def test_keys_generates_key_files_and_prints_where_to_copy_them(
     assert capsys.readouterr().out == (
         'keys of swarm team, for 4 robots; any 2 of them can compute the common coin together, '
         'and the one robot that may lie cannot\n'
-        '  keys/public.yaml  for every robot\n'
-        '  keys/a.key        for a alone\n'
-        '  keys/b.key        for b alone\n'
-        '  keys/c.key        for c alone\n'
-        '  keys/d.key        for d alone\n'
-        'Copy public.yaml and its own file to each robot, and none of the others.\n'
+        '  keys/public.yaml   for every robot\n'
+        '  keys/a.key         for a alone\n'
+        '  keys/b.key         for b alone\n'
+        '  keys/c.key         for c alone\n'
+        '  keys/d.key         for d alone\n'
+        '  keys/operator.key  for you; it stays on this machine\n'
+        'Copy public.yaml and its own file to each robot, and none of the others. They go into '
+        'keys/ beside its swarm.yaml.\n'
     )
     for robot in 'abcd':
         held = load_keys(signing.parent / 'keys', 'team', robot, 'abcd')
         assert (held.robot, held.public.faults_max) == (robot, 1)
     assert main(['check', str(signing)]) == 0
-    assert f'signs with the keys in {signing.parent}/keys\n' in capsys.readouterr().out
+    assert f'signs and encrypts with the keys in {signing.parent}/keys\n' in capsys.readouterr().out
 
 
 def test_keys_are_overwritten_only_with_force(
@@ -294,7 +296,7 @@ def test_keys_are_overwritten_only_with_force(
     assert main(['keys', str(signing), '--force']) == 0
     said = capsys.readouterr().out
     assert 'each robot can compute the common coin alone, as none may lie' in said
-    assert '  keys/d.key        belongs to an earlier key set and is obsolete\n' in said
+    assert '  keys/d.key         belongs to an earlier key set and is obsolete\n' in said
     assert (signing.parent / 'keys' / 'public.yaml').read_text() != public
     assert main(['check', str(signing)]) == 0
 

@@ -158,7 +158,7 @@ def demo_site(
 ) -> Site:
     """Start the demo's swarm, with a mission, and a station if the link needs one."""
     content = yaml.safe_load(swarm_yaml(DemoOptions(hosts.count - 1, 0, 0.0, 0, folder), model, 0))
-    content['network'] |= {'link': link, 'discovery': 'subnet'}
+    content['network'] |= {'link': link, 'discovery': 'subnet', 'open': link == 'shared'}
     content['inference'][0]['model'] = str(model.path)
     # With the evidence of all robots, each run makes the same decisions.
     content['subjects']['sign'] |= {'quorum': 'all', 'deadline': WAIT_S, 'confidence': 0.3}
@@ -238,6 +238,9 @@ def fields_of(picture: Picture) -> dict[str, object]:
 
     # The links are sorted by their measured quality.
     rows = sorted(picture['link_rows'], key=lambda row: (row['robot'], row['peer']))
+    # A shared graph is open, and says so.
+    for key in ('alarms', 'findings'):
+        picture = {**picture, key: [x for x in picture[key] if 'swarm is open' not in str(x)]}
     return dict(leaves({**picture, 'link_rows': rows, 'stops': bool(picture['stops'])}, ''))
 
 

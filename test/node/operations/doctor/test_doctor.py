@@ -68,6 +68,7 @@ def test_doctor_without_a_station_does_not_report_live_peers_as_absent(fleet: Fl
         network = f'link: private, link_domain_id: {link}'
         fleet.write(2, SUBJECTS + 'keys: {folder: keys}\n', network)
         assert swarm('keys', str(fleet.file))[0] == 0
+        (fleet.directory / 'keys' / 'operator.key').unlink()
         fleet.start(1)
         fleet.start(2, environment={'ROS_DOMAIN_ID': str(graph)})
         fleet.wait()

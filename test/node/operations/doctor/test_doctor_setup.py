@@ -73,12 +73,11 @@ def test_doctor_reports_a_setting_without_effect(fleet: Fleet) -> None:
 
 
 @pytest.mark.soak
-def test_doctor_reports_open_services_when_keys_use_a_shared_graph(fleet: Fleet) -> None:
-    fleet.write(1, SUBJECTS + 'keys: {folder: keys}\n')
-    assert swarm('keys', str(fleet.file))[0] == 0
+def test_doctor_reports_an_open_swarm_without_failing(fleet: Fleet) -> None:
+    fleet.write(1, network='transport: udp, open: true')
     fleet.start(1)
     fleet.wait()
-    fleet.expect(verdicts.keys_on_shared_graph)
+    fleet.expect(verdicts.open_swarm, ignore=('disk-temporary',))
 
 
 @pytest.mark.soak

@@ -29,6 +29,8 @@ def check(tmp_path, capsys):
         file = tmp_path / 'swarm.yaml'
         sections = {'swarm': 'test', 'robots': 2, 'network': {'link': 'zenoh', **network}}
         file.write_text(json.dumps(sections))
+        main(['keys', str(file), '--force'])
+        capsys.readouterr()
         return main(['check', str(file)]), capsys.readouterr().err
 
     return run

@@ -141,7 +141,8 @@ def test_command_hints_work_in_unconfigured_shell() -> None:
         assert 'members_commands' not in compose(read(SMALL + network))[0].parameters
     content = (
         'swarm: team\nrobots: [a, {name: b, namespace: fleet/b}]\nsubjects: {mode: {}}\n'
-        'network: {discovery: subnet, domain_id: 7, static_peers: [10.0.0.2, 10.0.0.3]}\n'
+        'network: {open: true, discovery: subnet, domain_id: 7,\n'
+        '  static_peers: [10.0.0.2, 10.0.0.3]}\n'
     )
     variables = (
         "ROS_AUTOMATIC_DISCOVERY_RANGE=SUBNET ROS_DOMAIN_ID=7 ROS_STATIC_PEERS='10.0.0.2;10.0.0.3'"
@@ -205,7 +206,7 @@ def test_view_and_sim_nodes_get_topic_remappings(tmp_path: Path) -> None:
 
 def test_network_section_sets_environment_variables(monkeypatch: pytest.MonkeyPatch) -> None:
     network = (
-        '{domain_id: 42, discovery: subnet, static_peers: [10.0.0.2, base.local], '
+        '{open: true, domain_id: 42, discovery: subnet, static_peers: [10.0.0.2, base.local], '
         'middleware: rmw_fastrtps_cpp, transport: udp}'
     )
     without_a_profile_of_the_users(monkeypatch)
@@ -267,7 +268,7 @@ def test_cyclone_is_not_restricted_to_loopback_with_static_peers(
 ) -> None:
     """With static peers, ROS configures Cyclone's discovery, so loopback is not enforced."""
     without_a_profile_of_the_users(monkeypatch)
-    peers = 'middleware: rmw_cyclonedds_cpp, transport: udp, static_peers: [10.0.0.2]'
+    peers = 'open: true, middleware: rmw_cyclonedds_cpp, transport: udp, static_peers: [10.0.0.2]'
     environment = environment_of(f'{{{peers}}}')
     assert environment['ROS_AUTOMATIC_DISCOVERY_RANGE'] == 'LOCALHOST'
     assert environment['ROS_STATIC_PEERS'] == '10.0.0.2'
@@ -283,9 +284,9 @@ def test_discovery_setting_overrides_ros_localhost_only(
     monkeypatch: pytest.MonkeyPatch, reach: str, said: str | None
 ) -> None:
     monkeypatch.delenv('ROS_LOCALHOST_ONLY', raising=False)
-    assert 'ROS_LOCALHOST_ONLY' not in environment_of(f'{{discovery: {reach}}}')
+    assert 'ROS_LOCALHOST_ONLY' not in environment_of(f'{{open: true, discovery: {reach}}}')
     monkeypatch.setenv('ROS_LOCALHOST_ONLY', '1')
-    assert environment_of(f'{{discovery: {reach}}}').get('ROS_LOCALHOST_ONLY') == said
+    assert environment_of(f'{{open: true, discovery: {reach}}}').get('ROS_LOCALHOST_ONLY') == said
 
 
 def fake_rclpy(monkeypatch: pytest.MonkeyPatch, installed: str) -> None:
@@ -316,7 +317,9 @@ def test_interface_setting_applies_to_both_middlewares(
     monkeypatch: pytest.MonkeyPatch, interface: str, key: str
 ) -> None:
     fake_rclpy(monkeypatch, '9.1.2')
-    spec = compose(read(SMALL + f'network: {{discovery: subnet, interface: {interface}}}\n'))[0]
+    spec = compose(
+        read(SMALL + f'network: {{open: true, discovery: subnet, interface: {interface}}}\n')
+    )[0]
     uri = ElementTree.fromstring(spec.environment['CYCLONEDDS_URI'])
     entry, loopback = uri.findall('Domain/General/Interfaces/NetworkInterface')
     assert entry.attrib == {key: interface, 'presence_required': 'false'}
@@ -361,7 +364,7 @@ def without_a_profile_of_the_users(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.parametrize(
-    'network', ['{}', '{transport: udp}', '{discovery: subnet, interface: wlan0}']
+    'network', ['{}', '{transport: udp}', '{open: true, discovery: subnet, interface: wlan0}']
 )
 def test_consensus_node_ignores_local_endpoints(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, network: str
@@ -382,12 +385,12 @@ def test_consensus_node_ignores_local_endpoints(
     ('network', 'shell', 'spared'),
     [
         ('{}', {}, True),
-        ('{discovery: subnet}', {}, True),
-        ('{discovery: subnet, static_peers: [10.0.0.2]}', {}, True),
+        ('{open: true, discovery: subnet}', {}, True),
+        ('{open: true, discovery: subnet, static_peers: [10.0.0.2]}', {}, True),
         ('{transport: shared_memory}', {}, False),
-        ('{discovery: subnet, transport: shared_memory}', {}, False),
+        ('{open: true, discovery: subnet, transport: shared_memory}', {}, False),
         # A profile cannot express these settings.
-        ('{static_peers: [10.0.0.2]}', {}, False),
+        ('{open: true, static_peers: [10.0.0.2]}', {}, False),
         ('{}', {'ROS_STATIC_PEERS': '10.0.0.2'}, False),
         ('{}', {'RMW_IMPLEMENTATION': 'rmw_connextdds'}, False),
     ],
@@ -481,7 +484,9 @@ def test_profile_raises_initial_peers_range_for_static_peers(
     without_a_profile_of_the_users(monkeypatch)
     fake_rclpy(monkeypatch, '9.1.2')
     monkeypatch.chdir(tmp_path)
-    network = read(SMALL + 'network: {discovery: subnet, static_peers: [10.0.0.2]}\n').network
+    network = read(
+        SMALL + 'network: {open: true, discovery: subnet, static_peers: [10.0.0.2]}\n'
+    ).network
     (profile,) = middleware.files(network).values()
     assert '<maxInitialPeersRange>32</maxInitialPeersRange>' in profile
     # Clients and commands get their static peers from the environment.
@@ -512,10 +517,10 @@ def test_local_cyclone_needs_no_profile() -> None:
 @pytest.mark.parametrize(
     ('network', 'sends'),
     [
-        ('{discovery: subnet}', ['UDPv4']),
-        ('{discovery: subnet, transport: shared_memory}', ['UDPv4', 'SHM']),
-        ('{discovery: system_default, transport: udp}', ['UDPv4']),
-        ('{discovery: subnet, interface: wlan0, transport: udp}', ['UDPv4']),
+        ('{open: true, discovery: subnet}', ['UDPv4']),
+        ('{open: true, discovery: subnet, transport: shared_memory}', ['UDPv4', 'SHM']),
+        ('{open: true, discovery: system_default, transport: udp}', ['UDPv4']),
+        ('{open: true, discovery: subnet, interface: wlan0, transport: udp}', ['UDPv4']),
     ],
 )
 def test_dds_sends_do_not_block_on_unreachable_peer(
@@ -541,17 +546,17 @@ def test_dds_sends_do_not_block_on_unreachable_peer(
 @pytest.mark.parametrize(
     ('network', 'robots', 'said', 'cyclone'),
     [
-        ('{discovery: subnet}', 2, ('1', '0'), ['1.0 s']),
-        ('{discovery: subnet}', 10, ('1', '0'), ['1.0 s']),
-        ('{discovery: subnet}', 15, ('2', '250000000'), ['1.5 s']),
-        ('{discovery: subnet}', 20, ('2', '0'), ['2.0 s']),
-        ('{discovery: subnet, static_peers: [10.0.0.2]}', 100, ('4', '0'), ['3.0 s']),
-        ('{discovery: subnet}', 100, ('3', '0'), ['3.0 s']),
+        ('{open: true, discovery: subnet}', 2, ('1', '0'), ['1.0 s']),
+        ('{open: true, discovery: subnet}', 10, ('1', '0'), ['1.0 s']),
+        ('{open: true, discovery: subnet}', 15, ('2', '250000000'), ['1.5 s']),
+        ('{open: true, discovery: subnet}', 20, ('2', '0'), ['2.0 s']),
+        ('{open: true, discovery: subnet, static_peers: [10.0.0.2]}', 100, ('4', '0'), ['3.0 s']),
+        ('{open: true, discovery: subnet}', 100, ('3', '0'), ['3.0 s']),
         # On a single host, Cyclone DDS needs no interval, because it replies to newcomers.
         ('{}', 2, ('0', '300000000'), []),
         ('{transport: udp}', 15, ('1', '500000000'), []),
         # Each peer costs as much as 32 robots.
-        ('{static_peers: [10.0.0.2]}', 2, ('3', '0'), ['3.0 s']),
+        ('{open: true, static_peers: [10.0.0.2]}', 2, ('3', '0'), ['3.0 s']),
     ],
 )
 def test_discovery_announcement_period_grows_with_swarm_size(
@@ -574,7 +579,9 @@ def test_discovery_announcement_period_grows_with_swarm_size(
     (period,) = (n for n in profile.iter() if n.tag.endswith('leaseAnnouncement'))
     assert tuple(node.text for node in period) == said
     multicast = [n.text for n in profile.iter() if n.tag.endswith('avoid_builtin_multicast')]
-    assert multicast == (['false'] if network == '{discovery: subnet}' and robots > 16 else [])
+    assert multicast == (
+        ['false'] if network == '{open: true, discovery: subnet}' and robots > 16 else []
+    )
     uri = ElementTree.fromstring(consensus.environment['CYCLONEDDS_URI'])
     assert [node.text for node in uri.findall('Domain/Discovery/SPDPInterval')] == cyclone
     # Nodes that do not communicate with other robots keep the default announcement period.
@@ -588,7 +595,7 @@ def test_user_transport_settings_take_precedence(monkeypatch: pytest.MonkeyPatch
     monkeypatch.setenv('FASTDDS_BUILTIN_TRANSPORTS', 'LARGE_DATA')
     users = '<CycloneDDS><Domain><Tracing/></Domain></CycloneDDS>'
     monkeypatch.setenv('CYCLONEDDS_URI', users)
-    spec = compose(read(SMALL + 'network: {discovery: subnet}\n'))[0]
+    spec = compose(read(SMALL + 'network: {open: true, discovery: subnet}\n'))[0]
     assert 'transport_descriptor' not in ''.join(spec.files.values())
     # The last of several documents takes precedence.
     assert spec.environment['CYCLONEDDS_URI'].endswith(f'</CycloneDDS>,{users}')
@@ -624,8 +631,8 @@ def test_too_many_localhost_nodes_cause_warning(
         ('{discovery: subnet}', 3, 212_992, 0),
         ('{discovery: subnet}', 4, 212_992, 319_488),
         ('{discovery: subnet, middleware: rmw_cyclonedds_cpp}', 4, 212_992, 319_488),
-        ('{discovery: subnet}', 100, 10_543_104, 0),
-        ('{discovery: subnet}', 1_000, 16 << 20, 0),
+        ('{open: true, discovery: subnet}', 100, 10_543_104, 0),
+        ('{open: true, discovery: subnet}', 1_000, 16 << 20, 0),
     ],
 )
 def test_small_kernel_send_buffer_causes_warning(
@@ -673,7 +680,7 @@ def test_rmw_mismatch_between_shell_and_robots_causes_warning(
 
 def test_system_default_discovery_defers_to_environment(monkeypatch: pytest.MonkeyPatch) -> None:
     without_a_profile_of_the_users(monkeypatch)
-    environment = environment_of('{discovery: system_default}')
+    environment = environment_of('{open: true, discovery: system_default}')
     assert environment.pop('ROS_AUTOMATIC_DISCOVERY_RANGE') == 'SYSTEM_DEFAULT'
     assert environment.keys() == {'CYCLONEDDS_URI'}
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import pytest
 
-from swarm_consensus.cli.main import main
 from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.processes.domains import DOMAIN_IDS, link_domain
 from swarm_consensus.core.settings.compose import compose
@@ -48,8 +47,9 @@ def test_discovery_settings_apply_to_link_and_nodes_stay_on_loopback(link, used,
             assert '<interfaceWhiteList><address>127.0.0.1</address>' in settings
 
 
-def test_the_shared_link_adds_no_parameter():
-    assert not [name for name in nodes(FAR)[0].parameters if name.startswith('network.')]
+def test_the_shared_link_adds_no_parameter_of_discovery():
+    parameters = nodes(f'open: true, {FAR}')[0].parameters
+    assert [name for name in parameters if name.startswith('network.')] == ['network.open']
 
 
 def test_default_link_domain_is_safe_and_differs_from_swarm_domain(monkeypatch):
@@ -65,7 +65,7 @@ def test_default_link_domain_is_safe_and_differs_from_swarm_domain(monkeypatch):
     ('network', 'message'),
     [
         ('link_domain_id: 4', 'link_domain_id has no effect with `link: shared`'),
-        ('graph_interface: eth0', 'graph_interface has no effect with `link: shared`'),
+        ('open: true, graph_interface: eth0', 'graph_interface has no effect with `link: shared`'),
         ('link: private, domain_id: 4, link_domain_id: 4', 'link_domain_id is the domain of the'),
         (f'link: private, {FAR}, graph_interface: wlan0', 'graph_interface is the interface of'),
         ('link: private, discovery: system_default', 'discovery is "system_default", but'),
@@ -83,7 +83,7 @@ def test_invalid_link_setting_yields_one_error_message(network, message):
     [
         ('', 'its router accepts every host'),
         ('link: private, discovery: subnet', 'its router accepts every host'),
-        ('discovery: subnet', 'ignores `discovery`'),
+        ('open: true, discovery: subnet', 'ignores `discovery`'),
     ],
 )
 def test_rmw_zenoh_is_accepted_with_a_warning(network, warning):
@@ -92,15 +92,6 @@ def test_rmw_zenoh_is_accepted_with_a_warning(network, warning):
         assert node.environment['RMW_IMPLEMENTATION'] == 'rmw_zenoh_cpp'
         assert not node.files and 'CYCLONEDDS_URI' not in node.environment
     assert any(warning in each for each in start_warnings(swarm, 2))
-
-
-@pytest.mark.parametrize(('link', 'warns'), [('shared', True), ('private', False)])
-def test_check_warns_that_services_stay_open_on_shared_link(link, warns, tmp_path, capsys):
-    file = tmp_path / 'swarm.yaml'
-    file.write_text(FILE % f'link: {link}' + 'keys: {folder: keys}\n')
-    assert main(['keys', str(file)]) == 0
-    assert main(['check', str(file)]) == 0
-    assert ('services are open' in capsys.readouterr().err) is warns
 
 
 @pytest.mark.parametrize('link', ['shared', 'private', 'zenoh'])

@@ -474,12 +474,14 @@ CASES = {
         'use `localhost` or `subnet`',
     ),
     'peers that the system does not know': (
-        with_section('network: {discovery: system_default, static_peers: [10.0.0.2]}\n'),
+        with_section(
+            'network: {discovery: system_default, static_peers: [10.0.0.2], open: true}\n'
+        ),
         'swarm.yaml:5: network.static_peers are ignored by ROS with `discovery: system_default`; '
         'use `localhost` or `subnet`',
     ),
     'peers beyond the loopback': (
-        with_section('network: {transport: udp, static_peers: [10.0.0.2]}\n'),
+        with_section('network: {transport: udp, static_peers: [10.0.0.2], open: true}\n'),
         'swarm.yaml:5: network.static_peers are out of reach with `discovery: localhost` and '
         '`transport: udp`; use `discovery: subnet`, or leave out `transport`',
     ),

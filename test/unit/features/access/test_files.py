@@ -152,13 +152,17 @@ def test_check_reports_mismatched_key_file(file, capsys, name):
 
 def test_station_must_be_named_if_several_station_keys_exist(file, capsys):
     assert main(['keys', str(file)]) == 0
-    with pytest.raises(KeysError, match='has no key of a station'):
-        station_keys(load_swarm(file))
-    for name in ('olga', 'otto'):
-        make_own(file, capsys, name, '--role', 'observer')
+    assert station_keys(load_swarm(file)).robot == 'operator'
+    make_own(file, capsys, 'olga', '--role', 'observer')
+    assert station_keys(load_swarm(file)).robot == 'olga'
+    make_own(file, capsys, 'otto', '--role', 'observer')
     with pytest.raises(KeysError, match='olga, otto; choose one with --as'):
         station_keys(load_swarm(file))
     assert station_keys(load_swarm(file), 'otto').robot == 'otto'
+    for name in ('operator', 'olga', 'otto'):
+        (file.parent / 'keys' / f'{name}.key').unlink()
+    with pytest.raises(KeysError, match='has no key of a station'):
+        station_keys(load_swarm(file))
 
 
 @pytest.mark.parametrize(

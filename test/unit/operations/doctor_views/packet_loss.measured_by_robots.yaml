@@ -1,11 +1,11 @@
 file:
   text: '{"swarm": "field", "robots": ["robot_1", "robot_2"], "network": {"discovery": "subnet", "domain_id":
-    42}, "consensus": {"memory": true}, "subjects": {"mode": {"level": "committed"}}}'
+    42, "open": true}, "consensus": {"memory": true}, "subjects": {"mode": {"level": "committed"}}}'
   domain_id: 42
   link_domain_id: 42
 shell: {ROS_DOMAIN_ID: '25'}
 environment: {ROS_AUTOMATIC_DISCOVERY_RANGE: SUBNET, ROS_DOMAIN_ID: '42', RMW_IMPLEMENTATION: rmw_fastrtps_cpp}
-ignore: [disk-temporary]
+ignore: [disk-temporary, swarm-open]
 observation:
   swarm: field
   view:

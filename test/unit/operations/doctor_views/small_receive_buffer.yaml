@@ -3,14 +3,14 @@ file:
     swarm: ward
     robots: 2
     storage: {folder: storage}
-    network: {static_peers: [127.0.0.1]}
+    network: {static_peers: [127.0.0.1], open: true}
     subjects: {sign: {labels: [stop, go]}}
   domain_id: 54
   link_domain_id: 54
 shell: {ROS_AUTOMATIC_DISCOVERY_RANGE: SUBNET, ROS_DOMAIN_ID: '54'}
 environment: {ROS_AUTOMATIC_DISCOVERY_RANGE: LOCALHOST, ROS_DOMAIN_ID: '54', ROS_STATIC_PEERS: 127.0.0.1,
   RMW_IMPLEMENTATION: rmw_fastrtps_cpp}
-ignore: [disk-temporary]
+ignore: [disk-temporary, swarm-open]
 observation:
   swarm: ward
   view:

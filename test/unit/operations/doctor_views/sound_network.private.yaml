@@ -1,12 +1,12 @@
 file:
   text: '{"swarm": "field", "robots": [{"name": "robot_1", "host": "10.77.0.1"}, {"name": "robot_2", "host":
-    "10.77.0.2"}], "network": {"discovery": "subnet", "domain_id": 42, "link": "private"}, "consensus":
+    "10.77.0.2"}], "network": {"discovery": "subnet", "domain_id": 42, "open": true, "link": "private"}, "consensus":
     {"memory": true}, "subjects": {"mode": {"level": "committed"}}}'
   domain_id: 42
   link_domain_id: 92
 shell: {ROS_DOMAIN_ID: '24'}
 environment: {ROS_AUTOMATIC_DISCOVERY_RANGE: SYSTEM_DEFAULT, ROS_DOMAIN_ID: '28', RMW_IMPLEMENTATION: rmw_fastrtps_cpp}
-ignore: [disk-temporary]
+ignore: [disk-temporary, swarm-open]
 observation:
   swarm: field
   view:

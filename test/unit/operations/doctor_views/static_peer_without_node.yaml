@@ -1,13 +1,13 @@
 file:
   text: '{"swarm": "field", "robots": ["robot_1", "robot_2"], "network": {"discovery": "subnet", "domain_id":
-    42, "static_peers": ["10.77.0.1", "10.77.0.2"]}, "consensus": {"memory": true}, "subjects": {"mode":
+    42, "open": true, "static_peers": ["10.77.0.1", "10.77.0.2"]}, "consensus": {"memory": true}, "subjects": {"mode":
     {"level": "committed"}}}'
   domain_id: 42
   link_domain_id: 42
 shell: {ROS_DOMAIN_ID: '87'}
 environment: {ROS_AUTOMATIC_DISCOVERY_RANGE: SUBNET, ROS_DOMAIN_ID: '42', ROS_STATIC_PEERS: 10.77.0.1;10.77.0.2,
   RMW_IMPLEMENTATION: rmw_fastrtps_cpp}
-ignore: [disk-temporary]
+ignore: [disk-temporary, swarm-open]
 observation:
   swarm: field
   view:

@@ -3,9 +3,8 @@ file:
     swarm: ward
     robots: 1
     storage: {folder: storage}
-    network: {transport: udp}
+    network: {transport: udp, open: true}
     subjects: {sign: {labels: [stop, go]}}
-    keys: {folder: keys}
   domain_id: 64
   link_domain_id: 64
 shell: {ROS_AUTOMATIC_DISCOVERY_RANGE: SUBNET, ROS_DOMAIN_ID: '64'}
