@@ -11,6 +11,7 @@ import sys
 import threading
 from typing import TYPE_CHECKING
 
+from swarm_consensus.core.base.private_files import make_private_folder
 from swarm_consensus.core.cli.arguments import seconds
 from swarm_consensus.core.cli.asking import add_file_arguments
 
@@ -83,7 +84,7 @@ def _record(
         )
         return 1
     try:
-        path.parent.mkdir(parents=True, exist_ok=True)
+        make_private_folder(path.parent)
         bag = Bag(path)
     except FileExistsError:
         print(f'{path}: File exists, and is not overwritten; name a new one', file=sys.stderr)

@@ -14,6 +14,7 @@ import zipfile
 
 from swarm_consensus.cli._support.examining import add_examining_arguments, examine
 from swarm_consensus.cli._support.version import version_lines
+from swarm_consensus.core.base.private_files import create_private
 from swarm_consensus.core.cli.arguments import file_name
 from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.features.shift.protocol.figures import HOURS_DEFAULT, HOURS_KEPT
@@ -77,7 +78,7 @@ def run(arguments: argparse.Namespace) -> int:
             name = each.name.encode(errors='replace').decode()
             archive.writestr(f'swarm-report/{name}', each.text.encode(errors='backslashreplace'))
     try:
-        with output.open('xb') as file:
+        with create_private(output) as file:
             file.write(packed.getvalue())
     except OSError as error:
         print(f'cannot write {output}: {error.strerror}', file=sys.stderr)

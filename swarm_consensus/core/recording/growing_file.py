@@ -14,6 +14,7 @@ from pathlib import Path
 import struct
 import threading
 
+from swarm_consensus.core.base.private_files import open_private
 from swarm_consensus.core.storage.folder import sync_folder
 
 # Minimum interval between disk syncs.
@@ -25,14 +26,14 @@ END = struct.pack('<BQI', 0x0F, 4, 0) + struct.pack('<BQQQI', 0x02, 20, 0, 0, 0)
 
 class GrowingFile:
     """
-    A new file for a `mcap.writer.Writer`; never overwrites an existing file.
+    A new private file for a `mcap.writer.Writer`; never overwrites an existing file.
 
     :raises OSError: if the file cannot be created.
     """
 
     def __init__(self, path: Path) -> None:
         flags = os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC
-        self._descriptor = os.open(path, flags, 0o666)
+        self._descriptor = open_private(path, flags)
         try:
             sync_folder(path.parent)
         except OSError as error:

@@ -7,6 +7,7 @@ import os
 from pathlib import Path
 import shutil
 
+from swarm_consensus.core.base.private_files import create_private
 from swarm_consensus.core.recording.growing_file import END, MAGIC
 from swarm_consensus.core.recording.journal import McapInput
 
@@ -31,7 +32,7 @@ def mend(path: Path) -> Path | None:
         if not whole:
             raise ValueError(f'{path}: not a recording, or it has no readable data')
         rest = path.with_name(f'{path.name}.rest')
-        with open(rest, 'xb') as behind:
+        with create_private(rest) as behind:
             file.seek(whole)
             shutil.copyfileobj(file, behind)
             behind.flush()

@@ -9,6 +9,7 @@ from random import Random, SystemRandom
 import time
 from typing import Any
 
+from swarm_consensus.core.base.private_files import make_private_folder
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.loop.builder import input_types
 from swarm_consensus.core.loop.disk_wait import WatchedStorage
@@ -85,7 +86,7 @@ class RecordedRuntime:
         self._path = path
         tape = Tape()
         self._tape = tape
-        path.parent.mkdir(parents=True, exist_ok=True)
+        make_private_folder(path.parent)
         self._journal: JournalWriter | None = JournalWriter(path, f'/{robot}/recording')
         self._problem = ''
         try:

@@ -19,6 +19,7 @@ from typing import IO
 
 import msgspec
 
+from swarm_consensus.core.base.private_files import PRIVATE_FILE_MODE, create_private
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.state.snapshots import SnapshotError, restore_state
@@ -106,7 +107,7 @@ def new_archive(path: Path) -> Iterator[IO[bytes]]:
 
     :raises OSError: the file cannot be written; `path` is unchanged.
     """
-    with atomic_write(path, mode=0o600, shared=True) as file:
+    with atomic_write(path, mode=PRIVATE_FILE_MODE, shared=True) as file:
         file.write(HEAD)
         yield file
 
@@ -188,7 +189,7 @@ class Archive:
             target = folder / path
             make_folder(target.parent)
             directories.add(target.parent)
-            with target.open('xb') as file:
+            with create_private(target) as file:
                 shutil.copyfileobj(self._open(member), file, _BLOCK_BYTES)
                 file.flush()
                 os.fsync(file.fileno())

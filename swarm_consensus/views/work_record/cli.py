@@ -9,6 +9,7 @@ import sys
 import time
 from typing import TYPE_CHECKING, Any
 
+from swarm_consensus.core.base.private_files import create_private
 from swarm_consensus.core.base.quantities import read_time
 from swarm_consensus.core.cli.arguments import file_name, seconds
 from swarm_consensus.core.cli.asking import add_file_arguments, add_swarm_argument
@@ -121,7 +122,7 @@ def _show(history: WorkHistory, arguments: argparse.Namespace) -> int:
         print_bytes(csv_file(history))
     elif arguments.csv:
         try:
-            with Path(arguments.csv).open('xb') as file:
+            with create_private(Path(arguments.csv)) as file:
                 file.write(csv_file(history))
         except OSError as error:
             print(f'cannot write {arguments.csv}: {error.strerror}', file=sys.stderr)

@@ -68,6 +68,7 @@ def report(file: Path, *words: str) -> dict[str, str]:
     output.unlink(missing_ok=True)
     code, out, errors = swarm('report', str(file), '-o', str(output), '--log', str(log), *words)
     assert code == 0, errors
+    assert output.stat().st_mode & 0o777 == 0o600
     with zipfile.ZipFile(output) as archive:
         files = {x.partition('/')[2]: archive.read(x).decode() for x in archive.namelist()}
     for name, text in {**files, 'output': out}.items():

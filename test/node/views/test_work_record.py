@@ -63,6 +63,7 @@ def test_export_lists_each_order_once_and_agrees_with_the_shift(processes, tmp_p
     api = Api(server.url, server.token)
     api.wait_until_ready()
     run_command(f'swarm history --since 1h --csv {tmp_path}/shift.csv')
+    assert (tmp_path / 'shift.csv').stat().st_mode & 0o777 == 0o600
     rows = rows_of((tmp_path / 'shift.csv').read_bytes().decode())
 
     orders = [row for row in rows if row['kind'] == 'order']

@@ -8,6 +8,7 @@ import os
 from pathlib import Path
 from typing import Self, cast
 
+from swarm_consensus.core.base.private_files import create_private
 from swarm_consensus.features.event_log.protocol import chunks, segments
 from swarm_consensus.features.event_log.protocol.records import Channel, StreamRecord
 from swarm_consensus.features.event_log.protocol.segments import Contents, Origin
@@ -26,7 +27,7 @@ class McapFile:
     """
 
     def __init__(self, path: Path, stream: str, profile: str) -> None:
-        self._file = open(path, 'x+b')
+        self._file = create_private(path)
         head = segments.begin(Origin(EPOCH, 0), stream, profile)
         self._file.write(head)
         self._contents = Contents(0, len(head))

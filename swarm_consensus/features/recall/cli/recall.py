@@ -11,6 +11,7 @@ import time
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.confidence import format_confidence_percent
+from swarm_consensus.core.base.private_files import create_private, make_private_folder
 from swarm_consensus.core.base.quantities import read_time
 from swarm_consensus.core.cli.arguments import metres, place_or_name
 from swarm_consensus.core.cli.asking import add_robot_arguments, ask
@@ -146,8 +147,9 @@ def _save(picture: bytes, folder: Path) -> int:
     # Name the file by its content hash, so that it overwrites no other image.
     file = folder / f'{blake2b(picture, digest_size=8).hexdigest()}.jpg'
     try:
-        folder.mkdir(parents=True, exist_ok=True)
-        file.write_bytes(picture)
+        make_private_folder(folder)
+        with create_private(file, overwrite=True) as opened:
+            opened.write(picture)
     except OSError as error:
         print(f'--pictures: {error}', file=sys.stderr)
         return 1

@@ -8,6 +8,7 @@ import sys
 from typing import Any
 from urllib.parse import quote
 
+from swarm_consensus.core.base.private_files import create_private, make_private_folder
 from swarm_consensus.core.cli.asking import add_robot_arguments, ask
 from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.features.search.cli.search import object_text
@@ -46,10 +47,11 @@ def _save(images: tuple[QuestionImage, ...], directory: Path) -> None:
     if not images:
         raise ValueError('there is no image; that needs the phase ASKING and `second_look_camera`')
     try:
-        directory.mkdir(parents=True, exist_ok=True)
+        make_private_folder(directory)
         for each in images:
             file = directory / f'question_{each.number}_{quote(each.robot, safe="")}.jpg'
-            file.write_bytes(each.jpeg)
+            with create_private(file, overwrite=True) as opened:
+                opened.write(each.jpeg)
             print(file)
     except OSError as error:
         raise ValueError(f'cannot save the images: {error}') from None

@@ -121,6 +121,7 @@ class Studio:
             seed=given['random'].getrandbits(256),
             wall_ns=lambda: 0,
         )
+        assert path.stat().st_mode & 0o777 == 0o600
         # The fast world reads the replica of each robot, as it does of a plain runtime.
         recorded.state = recorded._runtime.state
         outputs = self.told[path] = []
