@@ -151,7 +151,7 @@ def _ask_robot(swarm: Swarm, arguments: argparse.Namespace) -> int:
         raise ValueError(
             f'{swarm.file.name} has no `keys`, so the swarm has none to show or change'
         )
-    question = partial(list_keys, timeout=arguments.timeout)
+    question = partial(list_keys, swarm=swarm, timeout=arguments.timeout)
     if not arguments.list:
         name, text = arguments.admit or arguments.replace or (arguments.revoke, None)
         try:

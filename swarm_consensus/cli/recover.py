@@ -8,15 +8,20 @@ import sys
 import time
 from typing import TYPE_CHECKING
 
+from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.cli.arguments import file_name, seconds
+from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.core.recovery.generation import Generation, Standing, stored_generation
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.core.storage.errors import StorageDamaged, StorageError, StorageLocked
-from swarm_consensus.core.transport.errors import MalformedError
+from swarm_consensus.core.transport.errors import KeysError, MalformedError
 from swarm_consensus.core.transport.hashes import FENCED_MARK, GENERATION_MAX
+from swarm_consensus.features.access.history.merging import merge_histories
+from swarm_consensus.features.access.stored_changes import change_records, recorded_changes
+from swarm_consensus.operations.recovery.known_keys import kept_lines, known_changes
 from swarm_consensus.operations.recovery.machine import carry_out, place_of, read_storage
 from swarm_consensus.operations.recovery.plan import RecoveryError, plan_recovery
 from swarm_consensus.operations.recovery.rewriting import join
@@ -86,7 +91,14 @@ def run(arguments: argparse.Namespace) -> int:
             if allowed is not None and robot not in allowed:
                 raise RecoveryError(f"'{robot}' is not a robot of {arguments.file}")
         (_recover if arguments.join is None else _join)(swarm, arguments)
-    except (RecoveryError, StorageError, SwarmFileError, MalformedError, ValueError) as error:
+    except (
+        RecoveryError,
+        StorageError,
+        SwarmFileError,
+        KeysError,
+        MalformedError,
+        ValueError,
+    ) as error:
         sys.stdout.flush()
         print(error, file=sys.stderr)
         return 1
@@ -125,8 +137,9 @@ def _recover(swarm: Swarm, arguments: argparse.Namespace) -> None:
         doubt = 'no running robot was heard: make sure that the others are gone, not out of reach'
         plan = replace(plan, doubts=(*plan.doubts, doubt))
     print('\n'.join(plan.lines()))
+    added = _missing_key_changes(swarm, stored[robot])
     if _confirmed(arguments, f'Recover the swarm {swarm.name} from {robot}?'):
-        aside = carry_out(place_of(swarm, robot), stored[robot], plan)
+        aside = carry_out(place_of(swarm, robot), stored[robot], plan, added)
         print(f'{robot} has founded generation {plan.generation.number}; its old log is in {aside}')
         print(f'Start {robot}. The other survivors follow by themselves.')
 
@@ -213,11 +226,22 @@ def _join(swarm: Swarm, arguments: argparse.Namespace) -> None:
         raise RecoveryError(f'{robot} was fenced by generation {kept.generation.number}')
     if content is None:
         print(f'WARNING: {place.folder} has no log. Is this the machine and user of {robot}?')
-    print(f'{robot} gives up its log, shared state and stops for those of generation {number}.')
+    print(f'{robot} gives up its log and shared state for those of generation {number}.')
+    print('A stop that is active on it stays, and stops the recovered swarm until it is released.')
+    added = _missing_key_changes(swarm, content)
     if _confirmed(arguments, f'Let {robot} join generation {number}?'):
         generation = kept.generation if known else Generation(number)
-        aside = join(place, robot, content, generation, time.time_ns() // MILLISECOND)
+        aside = join(place, robot, content, generation, time.time_ns() // MILLISECOND, added)
         print(f'Start {robot}.' + (f' Its old files are in {aside}' if content else ''))
+
+
+def _missing_key_changes(swarm: Swarm, stored: Recovered | None) -> list[Record]:
+    """Print the changes of keys that this machine knows and a robot lacks; return their records."""
+    own = recorded_changes(stored.records if stored else ())
+    history = merge_histories(swarm.name, own, known_changes(swarm))
+    for line in kept_lines(history):
+        print(escaped(line))
+    return change_records(each.change for each in history.added)
 
 
 def _confirmed(arguments: argparse.Namespace, question: str) -> bool:

@@ -9,6 +9,7 @@ import sys
 
 from swarm_consensus.cli._support.termination import termination_as_interrupt
 from swarm_consensus.core.cli.arguments import file_name
+from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.core.storage.errors import StorageError
@@ -16,6 +17,7 @@ from swarm_consensus.operations.backup.archive import Archive, BackupError
 from swarm_consensus.operations.backup.damage import damaged_files
 from swarm_consensus.operations.backup.description import INCOMPLETE, describe
 from swarm_consensus.operations.backup.restore import left_out, restore
+from swarm_consensus.operations.recovery.known_keys import kept_lines
 from swarm_consensus.operations.setup.account import require_account
 
 GROUP = 'operate'
@@ -50,7 +52,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         '--replace',
         action='store_true',
-        help='move the directories of the stopped robots aside; each robot remembers its load',
+        help='move the directories of the stopped robots aside; loads, stops and revocations stay',
     )
     parser.add_argument(
         '--allow-missing',
@@ -61,6 +63,13 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         '--allow-damaged',
         action='store_true',
         help='accept damaged files; each robot handles them like damage on its own disk',
+    )
+    parser.add_argument(
+        '--allow-revived',
+        action='append',
+        default=[],
+        metavar='NAME',
+        help="if the changes of keys conflict, accept the loss of this member's revocation",
     )
     parser.add_argument(
         '--as-root', action='store_true', help='under sudo, confirm that root runs the robots'
@@ -111,14 +120,27 @@ def _restore(archive: Archive, arguments: argparse.Namespace) -> None:
     named = [robot.name for robot in swarm.robots if robot.name in robots]
     require_account(swarm, named, trust_sudo=arguments.as_root)
     label = arguments.label or secrets.token_hex(4)
-    result = restore(archive, swarm, robots, label, replace_old=arguments.replace)
+    result = restore(
+        archive,
+        swarm,
+        robots,
+        label,
+        replace_old=arguments.replace,
+        revivable=arguments.allow_revived,
+    )
     print()
     for line in lost:
         print(f'warning: {line}', file=sys.stderr)
     for robot, old in result.replaced.items():
         print(f'moved the old directory of {robot} to {old.aside}')
         if old.damaged:
-            print(f'warning: it is damaged; check whether {robot} has a load', file=sys.stderr)
+            print(
+                f'warning: it is damaged, so stops and revocations may be lost; check them, and '
+                f'whether {robot} has a load',
+                file=sys.stderr,
+            )
+        for stop in old.stops:
+            print(escaped(f'kept the stop {stop.name}, which was active on {robot}'))
     for robot, folder in result.folders.items():
         print(f'restored {robot} in {folder}')
     print(
@@ -130,11 +152,19 @@ def _restore(archive: Archive, arguments: argparse.Namespace) -> None:
         'of streams continue from the archive, so restart the programs that remember them'
     )
     print('missions and tasks continue from the archive, and repeat what they did after it')
+    for line in kept_lines(result.keys):
+        print(escaped(line))
+    if swarm.keys_folder:
+        print(
+            'keys: revocations that neither the archive nor this machine knows are lost; after the '
+            f'start, check: swarm keys {shlex.quote(arguments.file)} --list'
+        )
     if result.stopped:
         print('a stop was in force; the robots stay stopped until `swarm stop --release`')
     given = f'{shlex.quote(arguments.archive)} --swarm-file {shlex.quote(arguments.file)}'
     given += f' --label={shlex.quote(label)}' + ' --allow-missing' * bool(lost)
     given += ' --allow-damaged' * arguments.allow_damaged + ' --as-root' * arguments.as_root
+    given += ''.join(f' --allow-revived {shlex.quote(each)}' for each in arguments.allow_revived)
     if arguments.replace:
         given += ' --replace'
     print(f'for a robot on another host, run there: swarm restore {given} --robots NAME')

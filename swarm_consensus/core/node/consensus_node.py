@@ -309,6 +309,8 @@ class ConsensusNode(ManagedNode):
             return self._runtime
 
         try:
+            for part in self._parts:
+                opened = opened.with_records(part.missing_records(opened.records))
             if self._record_folder is None:
                 return create_runtime(clock, transport, opened.storage, SystemRandom())
             settings = dict(self._recorded_settings)

@@ -7,7 +7,7 @@ converts ROS input, passes it to the runtime and publishes the runtime's outputs
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Iterable, Mapping
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 import threading
@@ -17,6 +17,7 @@ from rclpy.callback_groups import CallbackGroup
 from rclpy.qos import QoSProfile
 from rclpy.qos_overriding_options import QoSOverridingOptions
 
+from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.health.disk_writes import DiskWrites
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.loop.driver import Driver
@@ -138,6 +139,10 @@ class NodePart:
         :raises OSError: the directory cannot be used.
         """
         return {}
+
+    def missing_records(self, stored: Sequence[Record]) -> Sequence[Record]:
+        """Return the records to store before the runtime starts; called in its thread."""
+        return ()
 
     def recorded_settings(self) -> dict[str, Any]:
         """Return, as plain data, the settings a replay needs besides the parameters."""

@@ -121,6 +121,15 @@ class RecordRows:
         self._checksums = change.checksums
 
 
+def is_intact(row: Row) -> bool:
+    """Return whether a row of the table, with `id`, matches its own checksum."""
+    slot, key, data, stored = row
+    try:
+        return record_checksum(slot, key, data) == stored  # type: ignore[arg-type]
+    except (struct.error, AttributeError, TypeError, UnicodeError):
+        return False
+
+
 def read_records(rows: Sequence[Row], checksum: int) -> tuple[RecordRows, list[Record]]:
     """
     Return the slot table and all records, sorted by key.
@@ -133,11 +142,7 @@ def read_records(rows: Sequence[Row], checksum: int) -> tuple[RecordRows, list[R
     slots = {}
     checksums = {}
     for slot, key, data, stored in rows:
-        try:
-            intact = record_checksum(slot, key, data) == stored  # type: ignore[arg-type]
-        except (struct.error, AttributeError, TypeError, UnicodeError):
-            intact = False
-        if not intact:
+        if not is_intact((slot, key, data, stored)):
             raise RowError(f'the checksum of row {slot!r}, key {key!r}, does not match its content')
         assert isinstance(slot, int) and isinstance(key, str) and isinstance(data, bytes)
         assert isinstance(stored, int)

@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Protocol
 
 from swarm_consensus.core.base.records import Record, has_generation
-from swarm_consensus.core.base.values import value
+from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.raft.entry import Restored
 from swarm_consensus.core.storage.errors import StorageDamaged
 from swarm_consensus.core.storage.port import Recovered, Storage
@@ -134,6 +134,14 @@ class Opened:
     records: tuple[Record, ...] = ()
     records_lost: bool = False
     before: int = 0
+
+    def with_records(self, records: Sequence[Record]) -> Opened:
+        """Write records to the storage, and return this boot with them."""
+        if not records:
+            return self
+        self.storage.write_records(records)
+        by_key = {each.key: each for each in (*self.records, *records)}
+        return replace(self, records=tuple(by_key[key] for key in sorted(by_key)))
 
 
 def open_recovering(

@@ -13,6 +13,7 @@ The storage of an earlier generation (core/recovery) is replaced in the same way
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import closing, suppress
 from itertools import chain
 from pathlib import Path
 import sqlite3
@@ -25,6 +26,7 @@ from swarm_consensus.core.storage.database import (
     typed_errors,
 )
 from swarm_consensus.core.storage.folder import FolderLock, make_folder, sync_folder
+from swarm_consensus.core.storage.record_rows import is_intact
 from swarm_consensus.core.storage.rows import RowError, read_boot
 from swarm_consensus.core.storage.wal import merge_wal
 
@@ -34,6 +36,7 @@ _NEXT = f'{DATABASE_FILE}.next-'
 BEFORE_RECOVERY = 'before-recovery-'
 # The directory for the old files, by the name of the new database.
 _ASIDE = {_LOST: _DAMAGED, _NEXT: BEFORE_RECOVERY}
+_UNREADABLE = (OSError, sqlite3.Error, RowError, ValueError)
 
 
 def replace_damaged(folder: Path, *, swarm: str, robot: str, incarnation: int, lost: str) -> Path:
@@ -137,12 +140,25 @@ def salvage_incarnation(folder: Path) -> int:
         connection.deserialize(merge_wal(folder / DATABASE_FILE))
         rows = connection.execute('SELECT incarnation, checksum FROM boot').fetchall()
         found.append(read_boot(rows))
-    except (OSError, sqlite3.Error, RowError, ValueError):
+    except _UNREADABLE:
         # Expected for a damaged database; the caller falls back to the wall-clock time.
         pass
     finally:
         connection.close()
     return max(found, default=0)
+
+
+def salvage_records(folder: Path) -> list[Record]:
+    """Return the intact records of a database that may be damaged or in use; it is only read."""
+    records = []
+    # Damage ends the reading, and the rows before it still count.
+    with closing(sqlite3.connect(':memory:')) as connection, suppress(*_UNREADABLE):
+        connection.text_factory = lambda text: text.decode(errors='replace')
+        connection.deserialize(merge_wal(folder / DATABASE_FILE))
+        for row in connection.execute('SELECT slot, key, data, checksum FROM record'):
+            if is_intact(row):
+                records.append(Record(row[1], row[2]))
+    return records
 
 
 def describe_damaged(folder: Path) -> str:

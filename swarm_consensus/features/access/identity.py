@@ -12,6 +12,7 @@ from swarm_consensus.core.transport.keyring import KeyHolder
 from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.core.transport.member_parameters import MemberSettings, RoleSettings
 from swarm_consensus.core.transport.rights import OPERATOR, ROBOT
+from swarm_consensus.features.access.stored_changes import CHANGES_FILE, read_changes_file
 
 
 def members_of(swarm: Swarm) -> tuple[KeyHolder, ...]:
@@ -60,7 +61,12 @@ def station_keys(swarm: Swarm, name: str = '') -> Keys | None:
 
 
 def key_file_problems(swarm: Swarm) -> Iterator[str]:
-    """Yield what is wrong with the key files of listed stations that are on this machine."""
+    """Yield what is wrong with the key files of listed stations, and the file of changes."""
+    if swarm.keys_folder:
+        try:
+            read_changes_file(Path(swarm.keys_folder) / CHANGES_FILE, swarm.name)
+        except KeysError as error:
+            yield str(error)
     for member in members_of(swarm):
         if member.role != ROBOT and (Path(swarm.keys_folder) / key_file(member.name)).exists():
             try:

@@ -6,14 +6,19 @@ They carry encoded values in the types of the key-value store; docs/wire.md desc
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from functools import partial
 
 from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
+from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.node.node_part import NodePart, PartContext
-from swarm_consensus.core.transport.errors import MalformedError
+from swarm_consensus.core.ros.managed import StartError
+from swarm_consensus.core.settings.swarm_paths import expanded
+from swarm_consensus.core.transport.errors import KeysError, MalformedError
 from swarm_consensus.features.access.history.changes import CHANGES
+from swarm_consensus.features.access.history.merging import merge_histories
 from swarm_consensus.features.access.messages import (
     AFTER_DIGITS_MAX,
     ATTESTATION,
@@ -24,6 +29,12 @@ from swarm_consensus.features.access.messages import (
     KeyChangeResponse,
     KeyReportRequest,
 )
+from swarm_consensus.features.access.stored_changes import (
+    CHANGES_FILE,
+    change_records,
+    read_changes_file,
+    recorded_changes,
+)
 from swarm_consensus.msg import KeyValueItem
 from swarm_consensus.srv import KeyValue, Range
 
@@ -33,8 +44,24 @@ class KeyServices(NodePart):
 
     def __init__(self, context: PartContext) -> None:
         super().__init__(context)
+        self._swarm = context.config.swarm
+        self._changes_file = expanded(context.values['keys_folder']) / CHANGES_FILE
+        try:
+            self._saved = read_changes_file(self._changes_file, self._swarm)
+        except KeysError as error:
+            raise StartError(str(error)) from None
         self._serve(KeyValue, 'change_keys', self._on_change)
         self._serve(Range, 'list_keys', self._on_list)
+
+    def missing_records(self, stored: Sequence[Record]) -> Sequence[Record]:
+        """Return the changes that the key directory has and the storage lacks."""
+        copies = {str(self._changes_file): self._saved}
+        history = merge_histories(self._swarm, recorded_changes(stored), copies)
+        for each in history.added:
+            self._node.get_logger().info(f'keys: kept {each}')
+        for line in history.warnings():
+            self._node.get_logger().error(line)
+        return change_records(each.change for each in history.added)
 
     async def _on_change(
         self, request: KeyValue.Request, response: KeyValue.Response

@@ -13,7 +13,6 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
-from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.raft.quorum import majority
@@ -31,7 +30,6 @@ from swarm_consensus.features.access.history.changes import CHANGES, attestation
 from swarm_consensus.features.access.history.gossip import ROUND_CHANGES, KeyGossip
 from swarm_consensus.features.access.history.key_history import OVERTAKEN, KeyHistory
 from swarm_consensus.features.access.history.messages import KeyNews, KeyringChange, KeyStanding
-from swarm_consensus.features.access.manifest import MANIFEST, RECORD_PREFIX
 from swarm_consensus.features.access.messages import (
     KeyAttestationRequest,
     KeyAttestationResponse,
@@ -42,6 +40,7 @@ from swarm_consensus.features.access.messages import (
     KeyReportResponse,
 )
 from swarm_consensus.features.access.overheard import NewsReader, sent_by_robot
+from swarm_consensus.features.access.stored_changes import change_records, recorded_changes
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest
 from swarm_consensus.features.keyvalue.protocol.operations import (
     RESERVED_PREFIX,
@@ -73,8 +72,7 @@ class AccessFeature(Feature):
     def __init__(self, core: Core) -> None:
         self._core = core
         self._config = config = core.config
-        records = sorted(MANIFEST.own_records(core.boot.records), key=lambda record: record.key)
-        kept = [CHANGES.decode(record.data) for record in records if record.data is not None]
+        kept = recorded_changes(core.boot.records)
         # Stored changes load this feature even if swarm.yaml no longer has keys.
         self._history = KeyHistory(config.swarm, core.credentials.keyring or Keyring(), kept)
         self._gossip = KeyGossip(config.robot, self._history)
@@ -278,10 +276,9 @@ class AccessFeature(Feature):
 
     def _store(self) -> None:
         if new := self._history.changes[self._stored :]:
-            records = [Record(f'{RECORD_PREFIX}{x.number:09d}', CHANGES.encode(x)) for x in new]
             # Retried at the next tick, and reported as a problem until then.
             with suppress(StorageFull):
-                self._core.storage.write_records(records)
+                self._core.storage.write_records(change_records(new))
                 self._stored = self._history.count
 
     def _find_problems(self, alive: dict[str, int]) -> tuple[str, ...]:

@@ -7,15 +7,14 @@ restored. So each robot gets the union of what all robots knew, and none of thei
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from random import SystemRandom
 
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.runtime.wire import record_codec
 from swarm_consensus.core.state.replicated import ReplicatedState
-from swarm_consensus.features.access.history.changes import CHANGES
-from swarm_consensus.features.access.manifest import MANIFEST as ACCESS
+from swarm_consensus.features.access.stored_changes import recorded_changes
 from swarm_consensus.features.agreed.manifest import MANIFEST as AGREED
 from swarm_consensus.features.agreed.protocol.effects import SubjectKept
 from swarm_consensus.features.agreed.runtime.accusations import Accusation
@@ -45,30 +44,30 @@ class MergedRecords:
     """
     The union of the records of all robots.
 
-    :ivar key_changes: the longest history of keys.
+    :ivar key_histories: the changes of keys of each robot.
     :ivar stops: the newest stop of each series.
     :raises MalformedError: a record is invalid.
     """
 
-    def __init__(self, robots: Iterable[Sequence[Record]]) -> None:
-        self.key_changes: list[Record] = []
+    def __init__(self, robots: Mapping[str, Sequence[Record]]) -> None:
+        self.key_histories = {robot: recorded_changes(each) for robot, each in robots.items()}
         self.stops: dict[Series, Stop] = {}
         self._subjects: dict[str, SubjectKept] = {}
         self._accusations: dict[str, Record] = {}
         self._shared = ReplicaState()
         # The replica of the highest level, from which robots without one start.
         self._newest: Image | None = None
-        for records in robots:
+        for records in robots.values():
             self._add(records)
 
-    def _add(self, records: Sequence[Record]) -> None:
-        changes = ACCESS.own_records(records)
-        for record in changes:
-            CHANGES.decode(record.data or b'')
-        self.key_changes = max(self.key_changes, changes, key=len)
-        for stop in kept_stops(records):
+    def add_stops(self, stops: Iterable[Stop]) -> None:
+        """Add active stops, unless newer ones of their series are known."""
+        for stop in stops:
             if stop.order >= self.stops.get(stop.series, stop).order:
                 self.stops[stop.series] = stop
+
+    def _add(self, records: Sequence[Record]) -> None:
+        self.add_stops(kept_stops(records))
         for record in AGREED.own_records(records):
             kept = _AGREED.decode(record.data or b'')
             if isinstance(kept, Accusation):
@@ -84,12 +83,11 @@ class MergedRecords:
 
     def of(self, robot: str, own: Sequence[Record], incarnation: int) -> Iterator[Record]:
         """
-        Yield the records of a robot of the new swarm.
+        Yield the records of a robot of the new swarm, except for the changes of keys.
 
         :param own: its records in the archive.
         :param incarnation: a number above its earlier boots.
         """
-        yield from self.key_changes
         yield stops_record(tuple(self.stops.values())[:STOPS_MAX])
         yield from self._accusations.values()
         yield from (Record(kept.key, _AGREED.encode(kept)) for kept in self._subjects.values())

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from contextlib import closing
 from pathlib import Path
 
+from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.storage.database import DATABASE_FILE
 from swarm_consensus.core.storage.folder import default_folder, robot_folder
@@ -41,11 +43,14 @@ def read_storage(place: SqlitePlace) -> Recovered | None:
         return storage.load()
 
 
-def carry_out(place: SqlitePlace, stored: Recovered, plan: RecoveryPlan) -> Path:
+def carry_out(
+    place: SqlitePlace, stored: Recovered, plan: RecoveryPlan, added: Sequence[Record] = ()
+) -> Path:
     """
     Copy the storage, then recover from it; return the directory of the copy.
 
     :param stored: the content that the plan was made for.
+    :param added: records that the robot lacks.
     :raises RecoveryError, StorageError: the storage is unchanged.
     """
     with closing(place.open()) as storage:
@@ -53,5 +58,5 @@ def carry_out(place: SqlitePlace, stored: Recovered, plan: RecoveryPlan) -> Path
             raise RecoveryError(f'{place.robot} has run in the meantime: repeat the command')
         aside = place.folder / f'{BEFORE_RECOVERY}{plan.generation.number}'
         storage.copy_to(aside)
-        recover(storage, stored, plan)
+        recover(storage, stored, plan, added)
     return aside

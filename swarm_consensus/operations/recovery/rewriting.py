@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from swarm_consensus.core.base.records import INDEX_GAP, RECORDS_LOST_KEY, Record
 from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.raft.entry import EntryKind
@@ -21,15 +23,18 @@ from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.operations.recovery.plan import RecoveryError, RecoveryPlan
 
-# A joining robot stays bound by what it said in agreements, and keeps the changes of keys and its
-# load. Its shared state and stops go, since it may have them from the old generation alone.
-_FEATURES_KEPT = ('agreed', 'access', 'tasks')
+# A joining robot stays bound by what it said in agreements, and keeps the changes of keys, its
+# stops and its load. Its shared state goes, since it may have that from the old generation alone.
+_FEATURES_KEPT = ('agreed', 'access', 'stop', 'tasks')
 
 
-def recover(storage: Storage, stored: Recovered, plan: RecoveryPlan) -> None:
+def recover(
+    storage: Storage, stored: Recovered, plan: RecoveryPlan, added: Sequence[Record] = ()
+) -> None:
     """
     Apply the whole log, and make its state the beginning of a new generation.
 
+    :param added: records that the robot lacks.
     :raises RecoveryError: this release cannot do that; the storage is unchanged.
     """
     state = _final_state(stored)
@@ -39,7 +44,7 @@ def recover(storage: Storage, stored: Recovered, plan: RecoveryPlan) -> None:
         entries = max(0, kept.generation.last_index - state.index) + INDEX_GAP
         state.skip_entries(entries, max(0, kept.generation.last_term - state.term) + TERM_GAP)
     try:
-        found_generation(storage, state, plan.generation, plan.membership)
+        found_generation(storage, state, plan.generation, plan.membership, added)
     except ValueError as error:
         raise RecoveryError(str(error)) from None
 
@@ -74,16 +79,19 @@ def join(
     stored: Recovered | None,
     generation: Generation,
     now_ms: int,
+    added: Sequence[Record] = (),
 ) -> str:
     """
     Set a robot's storage aside, so that it joins a generation without a log.
 
     :param stored: the content of the storage; None if there is none.
+    :param added: records that the robot lacks.
     :returns: where the old files are.
     """
     stored = stored or Recovered(records_lost=True)
     features = (each for each in manifests() if each.name in _FEATURES_KEPT)
     records = [record for each in features for record in each.own_records(stored.records)]
+    records += added
     if stored.records_lost:
         records.append(Record(RECORDS_LOST_KEY, b''))
     records.append(GenerationRecord(generation, Standing.JOINING).record())

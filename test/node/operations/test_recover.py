@@ -119,4 +119,4 @@ def test_a_swarm_is_recovered_and_its_old_voters_are_fenced(processes, tmp_path,
     code, text = fleet.ask(old[0], 'kv', 'list')
     assert code == 0 and re.findall('after|before|old|late', text) == ['after', 'before'], text
     assert fleet.ask(first, 'state', 'get', 'old')[0] == 1
-    assert 'this robot stops' not in fleet[first].output
+    fleet[first].wait_for_output(f'this robot stops: {old[0]}')

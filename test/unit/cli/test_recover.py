@@ -184,7 +184,7 @@ def test_recover_aborts_if_the_robot_ran_during_the_prompt(machine, monkeypatch)
     assert not stored_generation(machine.load('r1').records).generation.number
 
 
-def test_joining_fenced_robot_keeps_agreements_and_drops_state_and_stop_records(machine):
+def test_joining_fenced_robot_keeps_agreements_and_stops_and_drops_shared_state(machine):
     fence = GenerationRecord(Generation(70, origin=3), Standing.FENCED)
     before = machine.store('r1', records=(*RECORDS, fence.record()))
     assert '--join 70' in machine.recover('--yes')[2]
@@ -195,7 +195,7 @@ def test_joining_fenced_robot_keeps_agreements_and_drops_state_and_stop_records(
     after = machine.load('r1')
     assert after.hard_state.lost and not after.entries and after.incarnation > before.incarnation
     joining = GenerationRecord(fence.generation, Standing.JOINING)
-    assert after.records == (joining.record(), RECORDS[0])
+    assert after.records == (joining.record(), RECORDS[0], RECORDS[2])
     assert machine.copies('r1') == [before]
 
 

@@ -16,6 +16,7 @@ from swarm_consensus.core.raft.quorum import majority
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.core.transport.rights import ROBOT
+from swarm_consensus.features.access.cli.key_directory import compare_with_file, save_changes
 from swarm_consensus.features.access.history.changes import describe, digest, signed
 from swarm_consensus.features.access.history.key_history import KeyHistory
 from swarm_consensus.features.access.history.messages import KeyringChange, KeyStanding
@@ -49,7 +50,7 @@ class KeyOrder:
     trust: str = ''
 
 
-async def list_keys(client: AsyncioBaseClient, timeout: float) -> int:
+async def list_keys(client: AsyncioBaseClient, swarm: Swarm, timeout: float) -> int:
     """Print the keys as one robot knows them."""
     report = await _read(client, timeout)
     lines = [f'valid keys, as {report.robot} knows them:']
@@ -58,6 +59,9 @@ async def list_keys(client: AsyncioBaseClient, timeout: float) -> int:
     if report.count:
         lines += _confirmations(report, report.count)
     lines += [f'WARNING: {problem}' for problem in report.problems]
+    saved = compare_with_file(swarm, report.changes)
+    lines += [f'WARNING: {report.robot} lacks {each}; repeat its command' for each in saved.added]
+    lines += [f'WARNING: {line}' for line in saved.warnings()]
     print('\n'.join(map(escaped, lines)))
     return 0
 
@@ -89,6 +93,7 @@ async def _change(
     report: KeyReport,
     timeout: float,
 ) -> int:
+    report = await _repeat_lost_changes(client, swarm, order, report, timeout)
     history = KeyHistory(swarm.name, keys.keyring())
     history.extend(report.changes)
     verified = history.count == report.count
@@ -97,6 +102,7 @@ async def _change(
     # An admission is signed again if that vouches for changes which this swarm.yaml cannot verify.
     if (done := _done_by(order, report)) and (verified or not order.key):
         print(escaped(f'change {done.number} is committed already: {describe(done)}'))
+        save_changes(swarm, history.changes)
         return await _await_confirmations(client, report, done.number, timeout)
     change = signed(swarm.name, _draft(history, keys.robot, order, report), keys.signing_key)
     if not order.force and (doubt := next(_doubts(report, change), '')):
@@ -110,6 +116,7 @@ async def _change(
         await watch_announcements(client, digest(swarm.name, change), holders.update)
     await _commit(client, change, report.robot, holders, timeout, cut_off)
     print(f'change {change.number} is committed: {describe(change)}', flush=True)
+    save_changes(swarm, [*history.changes, change])
     for note in _notes(swarm, report, change):
         print(escaped(note))
     if not cut_off:
@@ -118,6 +125,33 @@ async def _change(
     await _wait(lambda: holders.issuperset(robots), CONFIRM_S)
     standings = tuple(KeyStanding(x, change.number if x in holders else -1) for x in robots)
     return _print_confirmations(replace(report, robots=standings), change.number)
+
+
+async def _repeat_lost_changes(
+    client: AsyncioBaseClient, swarm: Swarm, order: KeyOrder, report: KeyReport, timeout: float
+) -> KeyReport:
+    """
+    Commit the changes that only the key directory still has, and return the new report.
+
+    The robots lose changes in a restore on empty disks. A new change would become their rival.
+
+    :raises ValueError: such a change failed, and the order has no `force`.
+    """
+    for lost in compare_with_file(swarm, report.changes).added:
+        problem = '' if order.force else next(_doubts(report, lost.change), '')
+        if not problem:
+            answer = await _keys(client).commit(lost.change, timeout=timeout)
+            if answer.status is not Status.DECIDED:
+                problem = f'{answer.status.name}: {answer.reason}'
+        if problem and order.force:
+            break
+        if problem:
+            advice = "Copy that file to a robot's keys and restart the robot, or add --force"
+            text = f'{report.robot} lacks {lost}. Repeating it failed: {problem}. {advice}'
+            raise ValueError(escaped(text))
+        print(escaped(f'the robots had lost {lost}; it is committed again'))
+        report = await _read(client, timeout)
+    return report
 
 
 async def _confirmed_history(

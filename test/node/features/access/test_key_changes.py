@@ -6,11 +6,14 @@ import re
 import subprocess
 
 import pytest
+from swarm_testing.key_changes import key_change
 from swarm_testing.keyed_swarm import OBSERVER, OPERATOR, holder, write_keys_section
 from swarm_testing.patience import WAIT_S
 from swarm_testing.patient import PATIENT_SWARM, with_support
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_processes import shared_processes
+
+from swarm_consensus.features.access.stored_changes import CHANGES_FILE, write_changes_file
 
 ROBOTS = ['robot_1', 'robot_2']
 SWARM = """
@@ -58,6 +61,8 @@ def test_keys_are_admitted_and_revoked_without_a_restart(link, tmp_path):
         assert code == 1 and 'lacks the right `manage_keys`' in text, text
         code, text = as_operator(*admit)
         assert code == 0 and 'change 1 holds on: robot_1, robot_2\n' in text, text
+        # The guest has no copy of the operator's file, and learns the change from the robots.
+        (tmp_path / 'keys' / CHANGES_FILE).unlink()
         robots.start('scout')
         robots['scout'].wait_for_output('key change 1: olga admitted scout as robot')
 
@@ -91,6 +96,7 @@ def test_an_operator_replaces_and_then_revokes_her_own_key(link, tmp_path):
         succeeds('--replace', OPERATOR, new, expected='change 1 holds on: robot_1, robot_2\n')
 
         (tmp_path / 'new' / f'{OPERATOR}.key').replace(tmp_path / 'keys' / f'{OPERATOR}.key')
+        (tmp_path / 'keys' / CHANGES_FILE).unlink()
         robots.kill(['robot_2'])
         content = content.replace(holder(OPERATOR).key.hex(), new)
         updated = RobotProcesses.from_text(processes, tmp_path, content)
@@ -103,3 +109,19 @@ def test_an_operator_replaces_and_then_revokes_her_own_key(link, tmp_path):
         everywhere = 'holds on: robot_1, robot_2, robot_3\n'
         succeeds('--replace', OPERATOR, new, '--robot', 'robot_3', expected=f'2 {everywhere}')
         succeeds('--revoke', OPERATOR, expected=f'3 {everywhere}')
+
+
+def test_robot_without_storage_takes_revocations_from_its_key_directory(tmp_path):
+    with shared_processes(tmp_path) as processes:
+        network = f'network: {{domain_id: {os.environ["ROS_DOMAIN_ID"]}}}\n'
+        content = SWARM.replace('robots: 2', 'robots: 1') + network
+        content += write_keys_section(tmp_path, 'access', ROBOTS[:1])
+        revocation = key_change(None, OBSERVER, revoke=holder(OBSERVER).key, swarm='access')
+        write_changes_file(tmp_path / 'keys' / CHANGES_FILE, 'access', [revocation])
+        robots = RobotProcesses.from_text(processes, tmp_path, content)
+        robots.start_all()
+        robots.wait_for_quorum()
+        options = ('--list', '--as', OPERATOR, '--timeout', str(WAIT_S))
+        code, text = run_keys(processes, tmp_path, *options)
+        assert code == 0 and 'change 1 holds on: robot_1' in text, text
+        assert holder(OBSERVER).key.hex() not in text

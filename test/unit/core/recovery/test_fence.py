@@ -247,12 +247,14 @@ def test_old_majority_cannot_commit_after_recovery(seed, robots, surviving):
     until(swarm, lambda: all('last' in keys_of(swarm, robot) for robot in swarm.robots))
     until(swarm, lambda: len(set(swarm.digests().values())) == 1)
     until(swarm, lambda: all('before' in shared_of(swarm, robot) for robot in swarm.robots))
+    # Joining releases no stop.
+    until(swarm, lambda: all(stops_of(swarm, robot) for robot in swarm.robots))
     for robot in swarm.robots:
         assert keys_of(swarm, robot) - {'doubtful'} == {*kept, 'last'}
         assert not world.runtime(robot).state.tasks.records()
-        # An old voter may have passed these to a survivor before that had followed.
+        # An old voter may have passed this to a survivor before that had followed.
         if not (early and others):
-            assert not stops_of(swarm, robot) and 'old' not in shared_of(swarm, robot)
+            assert 'old' not in shared_of(swarm, robot)
 
 
 def test_a_swarm_that_was_never_recovered_stores_and_sends_no_generation():

@@ -32,6 +32,11 @@ from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.features.access.cli.running import KeyOrder, change_keys
 from swarm_consensus.features.access.history.changes import attestation, digest, signed
 from swarm_consensus.features.access.messages import KeyAttestationRequest, KeyAttestationResponse
+from swarm_consensus.features.access.stored_changes import (
+    CHANGES_FILE,
+    read_changes_file,
+    write_changes_file,
+)
 
 NEW_OLGA = holder(OPERATOR, 'operator', 1)
 BOB = holder('bob', 'operator')
@@ -194,3 +199,32 @@ def test_role_change_is_not_treated_as_a_duplicate_command(fleet):
     for role in ('operator', 'observer', 'operator'):
         assert fleet.command(fleet.swarm.keys[OPERATOR], with_fields(ADMIT_BOB, role=role)) == 0
         assert keyring_of(fleet.swarm, 'r2').role('bob') == role
+
+
+def test_keys_command_saves_its_changes_and_repeats_those_that_the_robots_lost(
+    fleet, tmp_path, capsys
+):
+    olga = fleet.swarm.keys[OPERATOR]
+    assert fleet.command(olga, REVOKE_OTTO) == 0
+    fleet.swarm = start_with_keys()
+    assert fleet.command(olga, ADMIT_BOB) == 0
+    assert 'revoked the key of otto; it is committed again' in capsys.readouterr().out
+    assert keyring_of(fleet.swarm, 'r2').is_revoked(OBSERVER)
+    saved = read_changes_file(tmp_path / 'keys' / CHANGES_FILE, SWARM)
+    assert tuple(saved) == fleet.report('r1').changes
+
+
+@pytest.mark.parametrize('is_damaged', [True, False])
+def test_damaged_or_rival_file_is_set_aside_and_delays_no_revocation(
+    fleet, tmp_path, capsys, is_damaged
+):
+    file = tmp_path / 'keys' / CHANGES_FILE
+    write_changes_file(file, SWARM, [key_change(None, 'r3', revoke=holder('r3').key)])
+    if is_damaged:
+        file.write_text('junk')
+    before = file.read_text()
+    admit(fleet.swarm, 'r1', 'scout')
+    assert fleet.command(fleet.swarm.keys[OPERATOR], REVOKE_OTTO) == 0
+    assert ('is damaged' if is_damaged else '--revoke r3') in capsys.readouterr().err
+    assert len(read_changes_file(file, SWARM)) == 2
+    assert file.with_name(f'{CHANGES_FILE}.old1').read_text() == before
