@@ -150,11 +150,14 @@ def _warnings(swarm: Swarm) -> Iterator[str]:
         yield from (f'roles.{role}: {each}' for each in problems if each)
     if swarm.roles and not swarm.keys_folder:
         yield 'roles: without `keys`, they limit only the tokens of the HTTP API'
-    if not swarm.members:
+    if not swarm.keys_folder:
         return
     # Imported late, as above.
     from swarm_consensus.features.access.identity import key_file_problems, members_of, roles_of
 
+    yield from key_file_problems(swarm)
+    if not swarm.members:
+        return
     keyring = Keyring(members_of(swarm), roles_of(swarm))
     if all(keyring.refusal(name, MANAGE_KEYS) for name in swarm.members):
         yield (
@@ -168,7 +171,6 @@ def _warnings(swarm: Swarm) -> Iterator[str]:
                 f'members.{name}: has the role robot, but is not among `robots`, and guests need '
                 '`membership: open`; if it is a station, write its `role`'
             )
-    yield from key_file_problems(swarm)
 
 
 def _summary(swarm: Swarm) -> Iterator[str]:

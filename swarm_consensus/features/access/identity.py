@@ -62,11 +62,10 @@ def station_keys(swarm: Swarm, name: str = '') -> Keys | None:
 
 def key_file_problems(swarm: Swarm) -> Iterator[str]:
     """Yield what is wrong with the key files of listed stations, and the file of changes."""
-    if swarm.keys_folder:
-        try:
-            read_changes_file(Path(swarm.keys_folder) / CHANGES_FILE, swarm.name)
-        except KeysError as error:
-            yield str(error)
+    try:
+        read_changes_file(Path(swarm.keys_folder) / CHANGES_FILE, swarm.name)
+    except KeysError as error:
+        yield str(error)
     for member in members_of(swarm):
         if member.role != ROBOT and (Path(swarm.keys_folder) / key_file(member.name)).exists():
             try:
