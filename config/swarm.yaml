@@ -34,9 +34,8 @@ network:
   # default, rmw_fastrtps_cpp, rmw_cyclonedds_cpp, rmw_zenoh_cpp.
   #middleware: default
   # For Fast DDS. `default`: nodes that receive images use shared memory, the others only UDP.
-  # `udp`: no node uses shared memory; needed for more than 32 nodes on one machine.
-  # `shared_memory`: all nodes use it, and a killed node can block the others. One of default, udp,
-  # shared_memory.
+  # `udp`: no node uses shared memory. `shared_memory`: all nodes use it, and a killed node can
+  # block the others. One of default, udp, shared_memory.
   #transport: default
   # How frames travel between robots. `shared`: in one ROS graph of all robots. `private`: on a DDS
   # participant of their own, and each robot's graph stays on the robot. `zenoh`: likewise, but by

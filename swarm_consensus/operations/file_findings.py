@@ -15,7 +15,7 @@ from swarm_consensus.core.health.finding_kinds import SWARM_OPEN
 from swarm_consensus.core.health.machine import KernelLimits, kernel_limits
 from swarm_consensus.core.patches.findings import patch_findings
 from swarm_consensus.core.processes import middleware
-from swarm_consensus.core.processes.middleware import LOCALHOST_PARTICIPANTS_MAX, SEND_BUFFER_BYTES
+from swarm_consensus.core.processes.middleware import SEND_BUFFER_BYTES
 from swarm_consensus.core.runtime_types.config import heartbeat_rate
 from swarm_consensus.core.settings.consensus_parameters import with_defaults
 from swarm_consensus.core.settings.exposure import exposure_findings
@@ -71,6 +71,7 @@ def start_findings(
         *_crowded(network, nodes),
         *buffer_findings(network, robots, kernel),
         *_routed(network),
+        *_replaced_profile(network),
         *(SETTING_DOUBTFUL.finding(each) for each in doubtful_settings(swarm)),
         *_budget_findings(swarm, robots),
     ]
@@ -171,9 +172,23 @@ def _routed(network: NetworkSettings) -> Iterator[Finding]:
         )
 
 
+def _replaced_profile(network: NetworkSettings) -> Iterator[Finding]:
+    # With the other links, the profile may be meant for the drivers of the robot.
+    if network.link == 'shared' and middleware.replaces_profile(network):
+        yield SETTING_DOUBTFUL.finding(
+            'the file names no other host, so the nodes are bound to loopback, and do not use '
+            'your Fast DDS profile'
+        )
+
+
 def _crowded(network: NetworkSettings, nodes: int) -> Iterator[Finding]:
-    if middleware.limits_participants(network) and nodes >= LOCALHOST_PARTICIPANTS_MAX:
+    most = middleware.participants_max(network)
+    if most is not None and nodes >= most:
+        reach = 'with `discovery: localhost` and `static_peers`'
+        fix = 'set `network: {discovery: subnet}`'
+        if middleware.stays_here(middleware.of_graph(network)):
+            reach = 'on loopback'
+            fix = 'run fewer robots here, or set `processes: {shared: true}`'
         yield TOO_MANY_NODES.finding(
-            f'{nodes} nodes on this machine: with `discovery: localhost` Fast DDS connects '
-            f'{LOCALHOST_PARTICIPANTS_MAX} at most; set `network: {{transport: udp}}`'
+            f'{nodes} nodes on this machine: {reach} DDS connects {most} at most; {fix}'
         )

@@ -111,8 +111,8 @@ FLEET_TOO_LARGE = FindingKind(
 TOO_MANY_NODES = FindingKind(
     'too-many-nodes',
     FindingGroup.FILE,
-    meaning='Fast DDS cannot connect so many nodes on one machine',
-    fix='set `network: {transport: udp}`',
+    meaning='DDS cannot connect so many nodes on one machine without multicast',
+    fix='run fewer nodes there; with `static_peers`, set `discovery: subnet`',
 )
 OTHER_MIDDLEWARE = FindingKind(
     'other-middleware',

@@ -140,7 +140,7 @@ def test_nodes_start_named_and_namespaced_and_end_cleanly(
     assert '__ns:=/beta' in command
     assert 'beta.consensus_node:=debug' in command
     assert recorder.environments['/beta/consensus_node']['ROS_AUTOMATIC_DISCOVERY_RANGE'] == (
-        'LOCALHOST'
+        'SYSTEM_DEFAULT'
     )
     files = [Path(word) for word in command if word.endswith('.yaml')]
     assert files

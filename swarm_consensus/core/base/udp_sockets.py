@@ -18,6 +18,9 @@ from swarm_consensus.core.base.descriptors import open_descriptors
 
 # Size of `struct sockaddr_in`.
 _ADDRESS_BYTES = 16
+# IFNAMSIZ.
+_DEVICE_BYTES = 16
+_LOOPBACK_DEVICE = b'lo'
 _INT_BYTES = ctypes.sizeof(ctypes.c_int)
 _LIBC = ctypes.PyDLL(None)
 # Linux's option, and the fields SK_MEMINFO_RCVBUF and SK_MEMINFO_DROPS of its value.
@@ -71,6 +74,16 @@ def set_receive_buffer(descriptor: int, size_bytes: int) -> None:
     """Request a buffer size, which the kernel limits to net.core.rmem_max."""
     size = struct.pack('i', size_bytes)
     _LIBC.setsockopt(descriptor, socket.SOL_SOCKET, socket.SO_RCVBUF, size, _INT_BYTES)
+
+
+def bind_to_loopback(descriptor: int) -> bool:
+    """Let a socket receive only from the loopback device; before Linux 5.7 only root can."""
+    level, name = int(socket.SOL_SOCKET), int(socket.SO_BINDTODEVICE)
+    device = ctypes.create_string_buffer(_DEVICE_BYTES)
+    # This fails for a socket that is already bound, so the result is read back.
+    _LIBC.setsockopt(descriptor, level, name, _LOOPBACK_DEVICE, len(_LOOPBACK_DEVICE))
+    _LIBC.getsockopt(descriptor, level, name, device, ctypes.byref(ctypes.c_uint(_DEVICE_BYTES)))
+    return device.value == _LOOPBACK_DEVICE
 
 
 def _port(get_address: Callable[..., int], descriptor: int) -> int:

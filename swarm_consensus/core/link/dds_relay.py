@@ -44,7 +44,8 @@ from swarm_consensus.core.link.relay_protocol import (
 )
 from swarm_consensus.core.link.settings import LinkSettings
 from swarm_consensus.core.patches.dds_writes import retry_writes
-from swarm_consensus.core.processes import middleware
+from swarm_consensus.core.patches.loopback_sockets import bind_sockets_of_new_nodes
+from swarm_consensus.core.processes import cyclone, middleware
 from swarm_consensus.core.processes.domains import link_domain
 from swarm_consensus.core.processes.named_peers import resolved_peers
 from swarm_consensus.core.processes.parameter_file import tool_environment
@@ -74,14 +75,12 @@ _GRAPH_VARIABLES = (
 
 def _dds_network(network: NetworkSettings) -> NetworkSettings:
     """Return the settings of a graph that has the reach of the link."""
-    # With `localhost`, only the transports of rmw_fastrtps reach static peers.
-    by_profile = network.discovery != 'localhost' or not network.static_peers
     return replace(
         network,
         link='shared',
         graph_interface='',
         domain_id=link_domain(network),
-        transport='udp' if by_profile else 'default',
+        transport='udp',
         middleware='rmw_fastrtps_cpp'
         if middleware.in_use(network) == 'rmw_zenoh_cpp'
         else network.middleware,
@@ -99,6 +98,8 @@ def _create_participant(settings: LinkSettings, context: Context) -> DdsTopics:
         network = _dds_network(settings.network)
         os.environ |= tool_environment(network, Path(folder), hears_itself=False, robots=robots)
         distinguish_host()
+        if cyclone.is_on_loopback():
+            bind_sockets_of_new_nodes()
         with cyclone_with_loopback(), resolved_peers():
             context.init(args=[], initialize_logging=False)
             topics = DdsTopics(context, settings)

@@ -157,6 +157,14 @@ RECEIVE_BUFFERS = Patch(
     'size',
     tested_on=_FAST_DDS,
 )
+LOOPBACK_SOCKETS = Patch(
+    'loopback-sockets',
+    defect='Cyclone DDS receives on all interfaces, even if it is restricted to loopback',
+    change="Wraps the constructor of rclpy's native node, and sets `SO_BINDTODEVICE` on the "
+    "sockets of its domain. Only with this package's Cyclone configuration for loopback",
+    when_off='Other hosts can send messages and requests, but get no answer',
+    tested_on=f'{_RCLPY}, Cyclone DDS 11.0.1 without ROS',
+)
 NO_PARAMETER_EVENTS = Patch(
     'no-parameter-events',
     defect='Each rclpy node creates a publisher for `/parameter_events`',

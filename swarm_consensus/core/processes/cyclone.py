@@ -61,6 +61,12 @@ def loopback(environ: Mapping[str, str] = os.environ) -> str:
     )
 
 
+def is_on_loopback() -> bool:
+    """Return whether this process uses Cyclone DDS with the configuration `loopback`."""
+    is_used = os.environ.get('RMW_IMPLEMENTATION') == RMW
+    return is_used and os.environ.get('CYCLONEDDS_URI') == loopback()
+
+
 def may_use_loopback(environ: Mapping[str, str] = os.environ) -> bool:
     """Return whether CYCLONEDDS_URI selects loopback, or names a file that might."""
     uri = environ.get('CYCLONEDDS_URI', '').strip()

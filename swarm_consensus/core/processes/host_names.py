@@ -7,6 +7,7 @@ A name such as `base.local` resolves only while its host is on, and a failing lo
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from functools import cache
 import ipaddress
 import re
 import socket
@@ -19,6 +20,17 @@ REFRESH_S = 3.0
 START_S = 0.5
 
 _NAME = re.compile(r'[\w-]+(\.[\w-]+)*\.?')
+
+
+@cache
+def is_this_host(host: str) -> bool:
+    """Return whether a name or an IPv4 address belongs to this host."""
+    with socket.socket(type=socket.SOCK_DGRAM) as probe:
+        try:
+            probe.bind((host, 0))
+        except (OSError, TypeError):  # the latter for a name that cannot be encoded
+            return False
+    return True
 
 
 def is_host_name(peer: str) -> bool:

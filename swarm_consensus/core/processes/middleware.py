@@ -1,15 +1,22 @@
-"""DDS environment variables and profiles that implement the network settings of swarm.yaml."""
+"""
+DDS environment variables and profiles that implement the network settings of swarm.yaml.
+
+A graph that names no other host is bound to loopback, whatever the shell says. The range LOCALHOST
+does not do that: it accepts every host that has this one as a static peer. So a profile binds the
+sockets, and discovers by unicast, because the kernel would deliver multicast from any interface.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, MutableMapping
+from collections.abc import Mapping
 from dataclasses import replace
 import ipaddress
 import os
 from pathlib import Path
-import shlex
+import re
 
 from swarm_consensus.core.processes import cyclone
+from swarm_consensus.core.processes.host_names import is_this_host
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.settings.version import KILTED_RCLPY, rclpy_major
 
@@ -23,9 +30,7 @@ _LOOPBACK = '127.0.0.1'
 # Profile variables of Fast DDS 3 (Kilted and later) and Fast DDS 2 (Jazzy). Version 3 also loads
 # the file under the old name, and warns about every duplicate.
 FASTDDS_PROFILES = ('FASTDDS_DEFAULT_PROFILES_FILE', 'FASTRTPS_DEFAULT_PROFILES_FILE')
-_BUILTIN = 'FASTDDS_BUILTIN_TRANSPORTS'
-# Internal transport, not available in swarm.yaml: rmw_fastrtps's LOCALHOST without shared memory.
-_LOCALHOST_UDP = 'localhost_udp'
+BUILTIN_TRANSPORTS = 'FASTDDS_BUILTIN_TRANSPORTS'
 # A unicast locator disables multicast reception in Fast DDS; an initial peer disables multicast
 # sending.
 _ASK_THIS_HOST = (
@@ -53,14 +58,15 @@ _SEND_BUFFERS = (
     '          <dynamic>true</dynamic>\n'
     '        </send_buffers>\n      </allocation>\n'
 )
+_PROFILES_TAG = '<profiles xmlns="http://www.eprosima.com/XMLSchemas/fastRTPS_Profiles">\n'
+OWN_PROFILE = b'<participant profile_name="swarm" '
+_EMPTY_PROFILE = f'{_PROFILES_TAG}</profiles>\n'
 # Profile files that Fast DDS 3 and 2 load automatically from the working directory.
 _FASTDDS_DEFAULTS = ('DEFAULT_FASTDDS_PROFILES.xml', 'DEFAULT_FASTRTPS_PROFILES.xml')
-# Profiles for processes started outside the composition: `swarm`, clients and `ros2 run` nodes. The
-# second applies if ROS_STATIC_PEERS is set.
+# Profiles for processes started outside the composition (standalone.py).
 PROFILE = Path(__file__).with_name('fastdds_profile.xml')
 PEERS_PROFILE = Path(__file__).with_name('fastdds_profile_peers.xml')
-# For a camera driver, whose best-effort images exceed the default shared memory.
-CAMERA_PROFILE = Path(__file__).with_name('fastdds_profile_camera.xml')
+LOOPBACK_PROFILE = Path(__file__).with_name('fastdds_profile_loopback.xml')
 # While the kernel resolves the link address of an unreachable neighbour (about 3 s per attempt,
 # repeatedly), it queues datagrams for it (`unres_qlen_bytes`, the default send buffer size) and
 # charges them to the shared socket's buffer. With two robots out of range, DDS then blocks in
@@ -92,12 +98,17 @@ RECEIVE_BUFFER_BYTES = 4 << 20
 # robots never connect. Each announcement takes 18 kB per peer, so the default Fast DDS period is
 # kept in this case: 6 kB/s.
 PEER_PARTICIPANTS = 32
-# A node whose graph stays on the robot asks all ports of its domain, since it has no multicast.
+# On loopback, a node asks all ports of its domain. Those of the highest domain end with the port
+# numbers, and Fast DDS exits if it is to ask beyond them.
 _DOMAIN_PARTICIPANTS = 120
+_LAST_DOMAIN = '232'
+_LAST_DOMAIN_PARTICIPANTS = 63
+# The defaults of rmw_zenoh_cpp, which a configuration of the user may have replaced.
+_ZENOH_ON_LOOPBACK = 'listen/endpoints=["tcp/localhost:0"];scouting/multicast/enabled=false'
 
-# With LOCALHOST, Fast DDS discovers at most this many participants per host, because it probes only
-# their ports. Any further ones never discover each other.
-LOCALHOST_PARTICIPANTS_MAX = 32
+# In a list such as `UDPv4:[10.0.0.1]:11811;;base:11811`.
+_SERVER_HOST = re.compile(r'(?:^|;)(?:\w+:\[)?([\w.-]+)')
+
 # The default middleware of ROS.
 ROS_DEFAULT = 'rmw_fastrtps_cpp'
 _WITH_FASTDDS = ('default', 'rmw_fastrtps_cpp')
@@ -112,18 +123,12 @@ def without_shared_memory(network: NetworkSettings) -> NetworkSettings:
     (https://github.com/eProsima/Fast-DDS/issues/6484). A crashed driver or tool must not disconnect
     the robot from its swarm or block its `velocity_gate`.
     """
-    if network.link != 'shared':
-        return replace(network, transport='udp') if network.transport == 'default' else network
-    chosen = network.transport != 'default' or _user_has_profile() or os.environ.get(_BUILTIN)
-    if chosen or 'fastrtps' not in in_use(network):
+    if network.transport != 'default':
         return network
-    if _reaches_other_hosts(network):
-        return replace(network, transport='udp')
-    # Only rmw_fastrtps implements these settings, and it always adds shared memory.
-    if network.discovery == 'off' or network.static_peers or os.environ.get('ROS_STATIC_PEERS'):
-        return network
-    # This transport is internal, so it is not among the declared choices.
-    return replace(network, transport=_LOCALHOST_UDP)  # type: ignore[arg-type]
+    # With the other ranges, rmw_fastrtps always adds shared memory.
+    is_possible = stays_here(network) or network.discovery in ('subnet', 'system_default')
+    is_ours = is_possible and 'fastrtps' in in_use(network) and _describes_transports(network)
+    return replace(network, transport='udp') if is_ours or network.link != 'shared' else network
 
 
 def in_use(network: NetworkSettings) -> str:
@@ -144,18 +149,13 @@ def of_graph(network: NetworkSettings) -> NetworkSettings:
     return replace(network, discovery='localhost', static_peers=(), interface='')
 
 
-def _is_confined(network: NetworkSettings) -> bool:
-    """
-    Return whether the sockets of the graph must be bound to loopback.
-
-    The range LOCALHOST does not do that: it accepts every host that has this one as a static peer.
-    Multicast is off too, because the kernel would deliver it from any interface.
-    """
-    return network.link != 'shared' and not network.graph_interface
+def stays_here(network: NetworkSettings) -> bool:
+    """Return whether all traffic stays on this host."""
+    return network.discovery in ('localhost', 'off') and not network.static_peers
 
 
 def asks_this_host_alone() -> bool:
-    """Return whether this process uses our profile that emulates the LOCALHOST range."""
+    """Return whether this process uses our profile that binds it to loopback."""
     return any(_ASK_THIS_HOST.encode() in profile for profile in _profiles_in_use())
 
 
@@ -170,7 +170,8 @@ def link_names_interface(network: NetworkSettings) -> bool:
     # The private link replaces rmw_zenoh by Fast DDS.
     is_replaced = network.link == 'private' and in_use(network) == 'rmw_zenoh_cpp'
     uses_fastdds = network.link != 'zenoh' and ('fastrtps' in in_use(network) or is_replaced)
-    return uses_fastdds and bool(network.interface) and not _is_loopback(network.interface)
+    interface = _interface(network)
+    return uses_fastdds and bool(interface) and not _is_loopback(interface)
 
 
 def _profiles_in_use() -> list[bytes]:
@@ -188,16 +189,12 @@ def environment(network: NetworkSettings, robots: int = 0) -> dict[str, str]:
     """
     network = of_graph(network)
     variables = {'ROS_AUTOMATIC_DISCOVERY_RANGE': _RANGES[network.discovery]}
-    if _needs_loopback_profile(network):
-        # With LOCALHOST, rmw_fastrtps adds its own transports, including shared memory, regardless
-        # of the settings. The profile restricts traffic to loopback itself, using multicast there.
-        variables['ROS_AUTOMATIC_DISCOVERY_RANGE'] = _RANGES['subnet']
-    elif _discovers_on_loopback(network) and network.middleware in _WITH_FASTDDS:
-        # With SUBNET, rmw_fastrtps would add multicast to the profile's initial peer.
-        variables['ROS_AUTOMATIC_DISCOVERY_RANGE'] = _RANGES['system_default']
+    if stays_here(network):
+        variables |= _loopback_variables(network)
     if network.domain_id >= 0:
         variables['ROS_DOMAIN_ID'] = str(network.domain_id)
-    if network.static_peers or (network.link != 'shared' and os.environ.get('ROS_STATIC_PEERS')):
+    ignores_shell = network.link != 'shared' or stays_here(network)
+    if network.static_peers or (ignores_shell and os.environ.get('ROS_STATIC_PEERS')):
         variables['ROS_STATIC_PEERS'] = ';'.join(network.static_peers)
     if network.discovery != 'system_default' and os.environ.get('ROS_LOCALHOST_ONLY') == '1':
         # On Jazzy, this variable would override the discovery range and static peers.
@@ -205,10 +202,38 @@ def environment(network: NetworkSettings, robots: int = 0) -> dict[str, str]:
     if network.middleware != 'default':
         variables['RMW_IMPLEMENTATION'] = network.middleware
     if network.transport == 'udp' and not _describes_transports(network):
-        variables[_BUILTIN] = 'UDPv4'
+        variables[BUILTIN_TRANSPORTS] = 'UDPv4'
     if network.middleware in _WITH_CYCLONE:
         variables |= _cyclone_variables(network, robots)
     return variables
+
+
+def _loopback_variables(network: NetworkSettings) -> dict[str, str]:
+    """Return the variables that keep ROS and the shell from undoing the binding to loopback."""
+    variables = {}
+    if network.middleware in _WITH_FASTDDS:
+        if network.discovery == 'localhost':
+            # With LOCALHOST, rmw_fastrtps would add all interfaces, and with SUBNET multicast.
+            variables['ROS_AUTOMATIC_DISCOVERY_RANGE'] = _RANGES['system_default']
+        if _has_default_profile():
+            variables['SKIP_DEFAULT_XML_FILE'] = '1'
+        variables |= without_remote_servers()
+    if in_use(network) == 'rmw_zenoh_cpp':
+        users = os.environ.get('ZENOH_CONFIG_OVERRIDE', '').removesuffix(_ZENOH_ON_LOOPBACK)
+        overrides = filter(None, (users.rstrip(';'), _ZENOH_ON_LOOPBACK))
+        variables['ZENOH_CONFIG_OVERRIDE'] = ';'.join(overrides)
+    return variables
+
+
+def without_remote_servers() -> dict[str, str]:
+    """Return the variables that end the use of discovery servers beyond this host."""
+    # This mode would start a server on all interfaces.
+    names = ['ROS2_EASY_MODE']
+    # Nodes that cannot reach their server do not even find each other.
+    hosts = _SERVER_HOST.findall(os.environ.get('ROS_DISCOVERY_SERVER', ''))
+    if not any(map(is_this_host, hosts)):
+        names.append('ROS_DISCOVERY_SERVER')
+    return {name: '' for name in names if os.environ.get(name)}
 
 
 def files(network: NetworkSettings, hears_itself: bool = True, robots: int = 0) -> dict[str, str]:
@@ -224,87 +249,26 @@ def files(network: NetworkSettings, hears_itself: bool = True, robots: int = 0) 
         return {}
     network = of_graph(network)
     transports = _transports_xml(network) if _describes_transports(network) else ('', '')
-    if not transports[0] and _user_has_profile():
+    if not transports[0] and user_has_profile():
         return {}
     profile = _fastdds_profile(*transports, hears_itself, _discovery_xml(network, robots))
-    return dict.fromkeys(_profile_variables(), profile)
-
-
-def use_profile(environ: MutableMapping[str, str] = os.environ) -> None:
-    """
-    Configure DDS in this process to reach the robots, unless the user has configured it.
-
-    Fast DDS features that ROS does not use are disabled. If ROS is restricted to loopback, so is
-    Cyclone DDS, as on the robots; otherwise it would not find them. Both read these settings when
-    the first participant is created, so call this before rclpy.init.
-    """
-    if not _user_has_profile(environ):
-        profile = PEERS_PROFILE if _probes_static_peers(environ) else PROFILE
-        environ.update(dict.fromkeys(_profile_variables(), str(profile)))
-    if cyclone.stays_here(environ) and not environ.get('CYCLONEDDS_URI'):
-        environ['CYCLONEDDS_URI'] = cyclone.loopback(environ)
-
-
-def camera_profile_setting() -> str:
-    """Return the assignment that applies `CAMERA_PROFILE` in a shell."""
-    return f'{_profile_variables()[0]}={shlex.quote(str(CAMERA_PROFILE))}'
-
-
-def builtin_udp_variables(environ: Mapping[str, str] = os.environ) -> dict[str, str]:
-    """Return what turns shared memory off in a node that `ros2 run` starts; {} if nothing can."""
-    reach = environ.get('ROS_AUTOMATIC_DISCOVERY_RANGE') or 'SUBNET'
-    # In the other cases, the user, our profile for peers or rmw_fastrtps chooses the transports.
-    has_builtin_transports = (
-        reach.upper() in ('SUBNET', 'SYSTEM_DEFAULT')
-        and environ.get('ROS_LOCALHOST_ONLY') != '1'
-        and not environ.get('ROS_STATIC_PEERS')
-        and not environ.get(_BUILTIN)
-        and not _user_has_profile(environ)
-    )
-    return {_BUILTIN: 'UDPv4'} if has_builtin_transports else {}
-
-
-def _probes_static_peers(environ: Mapping[str, str]) -> bool:
-    """Return whether a profile must set how many participants to probe per static peer."""
-    # With LOCALHOST, rmw_fastrtps sets this itself; with the other ranges, it probes no peers.
-    reach = environ.get('ROS_AUTOMATIC_DISCOVERY_RANGE') or 'SUBNET'
-    return bool(environ.get('ROS_STATIC_PEERS')) and (
-        reach.upper() == 'SUBNET' and not environ.get(_BUILTIN)
-    )
+    # Fast DDS would also load a profile under the other name, which might replace ours.
+    others = {name: _EMPTY_PROFILE for name in FASTDDS_PROFILES if os.environ.get(name)}
+    return others | dict.fromkeys(profile_variables(), profile)
 
 
 def _interface(network: NetworkSettings) -> str:
     """Return the interface to which a profile must restrict Fast DDS, or ''."""
-    return (
-        _LOOPBACK
-        if _needs_loopback_profile(network) or _is_confined(network)
-        else network.interface
-    )
-
-
-def _discovers_on_loopback(network: NetworkSettings) -> bool:
-    """Return whether a profile makes Fast DDS discover by unicast on loopback."""
-    return network.transport == _LOCALHOST_UDP or _is_confined(network)
+    return _LOOPBACK if stays_here(network) else network.interface
 
 
 def _describes_transports(network: NetworkSettings) -> bool:
     """Return whether our Fast DDS profile defines the transports."""
-    if _interface(network) or network.transport == _LOCALHOST_UDP:
+    if _interface(network):
         return True
-    return (
-        _reaches_other_hosts(network) and not _user_has_profile() and not os.environ.get(_BUILTIN)
-    )
-
-
-def _reaches_other_hosts(network: NetworkSettings) -> bool:
-    """Return whether other hosts are reached over transports that a profile can define."""
     # With the other ranges, rmw_fastrtps defines its own transports regardless of the profile.
-    return network.discovery in ('subnet', 'system_default')
-
-
-def stays_here(network: NetworkSettings) -> bool:
-    """Return whether all traffic stays on this host."""
-    return network.discovery in ('localhost', 'off') and not network.static_peers
+    is_possible = network.discovery in ('subnet', 'system_default')
+    return is_possible and not user_has_profile() and not os.environ.get(BUILTIN_TRANSPORTS)
 
 
 def _announcement_s(network: NetworkSettings, robots: int) -> float:
@@ -315,14 +279,25 @@ def _announcement_s(network: NetworkSettings, robots: int) -> float:
     return min(max(ANNOUNCEMENT_S_EACH * robots, least), ANNOUNCEMENT_S_MAX)
 
 
-def _user_has_profile(environ: Mapping[str, str] = os.environ) -> bool:
+def user_has_profile(environ: Mapping[str, str] = os.environ) -> bool:
+    """Return whether Fast DDS would load a profile that is not one of the installed ones."""
     named = {environ.get(name, '') for name in FASTDDS_PROFILES}
-    return bool(named - {'', str(PROFILE), str(PEERS_PROFILE)}) or any(
-        Path(name).exists() for name in _FASTDDS_DEFAULTS
-    )
+    ours = {'', str(PROFILE), str(PEERS_PROFILE), str(LOOPBACK_PROFILE)}
+    return bool(named - ours) or _has_default_profile()
 
 
-def _profile_variables() -> tuple[str, ...]:
+def replaces_profile(network: NetworkSettings) -> bool:
+    """Return whether the binding to loopback replaces a profile that this package did not write."""
+    is_foreign = any(b'<participant' in x and OWN_PROFILE not in x for x in _profiles_in_use())
+    is_bound = stays_here(of_graph(network)) and 'fastrtps' in in_use(network)
+    return is_bound and (is_foreign or _has_default_profile())
+
+
+def _has_default_profile() -> bool:
+    return any(Path(name).exists() for name in _FASTDDS_DEFAULTS)
+
+
+def profile_variables() -> tuple[str, ...]:
     """Return the profile variable of the installed Fast DDS; both if ROS is not installed."""
     major = rclpy_major()
     if major is None:
@@ -330,24 +305,19 @@ def _profile_variables() -> tuple[str, ...]:
     return FASTDDS_PROFILES[:1] if major >= KILTED_RCLPY else FASTDDS_PROFILES[1:]
 
 
-def limits_participants(network: NetworkSettings) -> bool:
-    """Return whether `LOCALHOST_PARTICIPANTS_MAX` applies."""
-    at_risk = network.discovery == 'localhost' and not _needs_loopback_profile(network)
-    return at_risk and network.link == 'shared' and network.middleware in _WITH_FASTDDS
-
-
-def _needs_loopback_profile(network: NetworkSettings) -> bool:
-    """Return whether a Fast DDS profile, not the discovery range, enforces loopback."""
-    return (
-        network.discovery == 'localhost'
-        and network.transport == 'udp'
-        and network.middleware in _WITH_FASTDDS
-        and network.link == 'shared'
-    )
+def participants_max(network: NetworkSettings) -> int | None:
+    """Return how many ROS processes of one host find each other; None if multicast finds them."""
+    graph = of_graph(network)
+    if graph.discovery != 'localhost' or in_use(graph) == 'rmw_zenoh_cpp':
+        return None
+    if graph.static_peers:
+        return PEER_PARTICIPANTS
+    domain = os.environ.get('ROS_DOMAIN_ID') if graph.domain_id < 0 else str(graph.domain_id)
+    return _LAST_DOMAIN_PARTICIPANTS if domain == _LAST_DOMAIN else _DOMAIN_PARTICIPANTS
 
 
 def _cyclone_variables(network: NetworkSettings, robots: int) -> dict[str, str]:
-    if network.discovery == 'localhost' and not network.static_peers:
+    if stays_here(network):
         return {'CYCLONEDDS_URI': cyclone.loopback()}
     # Cyclone uses the later of two values, so the user's settings take precedence.
     buffer = f'<Internal><SocketSendBufferSize max="{SEND_BUFFER_BYTES} B"/></Internal>'
@@ -369,7 +339,7 @@ def _cyclone_variables(network: NetworkSettings, robots: int) -> dict[str, str]:
     ours = f'<CycloneDDS><Domain>{general}{buffer}</Domain></CycloneDDS>'
     users = '' if network.interface else os.environ.get('CYCLONEDDS_URI', '')
     if users == cyclone.loopback():
-        # This value was set by `use_profile`, because this program is also a client.
+        # This value was set by `standalone.configured`, because this program is also a client.
         users = ''
     return {'CYCLONEDDS_URI': f'{ours},{users}' if users else ours}
 
@@ -395,7 +365,10 @@ def _is_address(interface: str) -> bool:
 
 def _discovery_xml(network: NetworkSettings, robots: int) -> str:
     """Return the Fast DDS profile XML for the announcement period and destinations."""
-    text = _ASK_THIS_HOST if _discovers_on_loopback(network) else ''
+    text = ''
+    if stays_here(network):
+        # By default, a participant gives up after the ports of 100 others.
+        text = f'{_ASK_THIS_HOST}        <mutation_tries>{_DOMAIN_PARTICIPANTS}</mutation_tries>\n'
     if robots:
         period_s = _announcement_s(network, robots)
         peers = network.static_peers or os.environ.get('ROS_STATIC_PEERS')
@@ -430,8 +403,7 @@ def _fastdds_profile(descriptors: str, used: str, hears_itself: bool, discovery:
     )
     return (
         '<?xml version="1.0" encoding="UTF-8"?>\n'
-        '<profiles xmlns="http://www.eprosima.com/XMLSchemas/fastRTPS_Profiles">\n'
-        f'{descriptors}'
+        f'{_PROFILES_TAG}{descriptors}'
         '  <participant profile_name="swarm" is_default_profile="true">\n'
         '    <rtps>\n'
         f'{used}{discovery}{_SEND_BUFFERS}'
@@ -459,19 +431,19 @@ def _transports_xml(network: NetworkSettings) -> tuple[str, str]:
         elif not _is_loopback(interface):
             allowed += _AND_LOOPBACK
         details = f'      <interfaceWhiteList>{allowed}</interfaceWhiteList>\n'
-    if interface != _LOOPBACK and network.transport != _LOCALHOST_UDP:
+    if interface != _LOOPBACK:
         # A robot must not block in `sendmsg`, even if the kernel grants a smaller buffer.
         details += (
             f'      <sendBufferSize>{SEND_BUFFER_BYTES}</sendBufferSize>\n'
             '      <non_blocking_send>true</non_blocking_send>\n'
         )
     details += f'      <receiveBufferSize>{RECEIVE_BUFFER_BYTES}</receiveBufferSize>\n'
-    if network.static_peers or _discovers_on_loopback(network):
-        asked = _DOMAIN_PARTICIPANTS if _is_confined(network) else PEER_PARTICIPANTS
+    if network.static_peers or stays_here(network):
+        asked = participants_max(network) or PEER_PARTICIPANTS
         details += f'      <maxInitialPeersRange>{asked}</maxInitialPeersRange>\n'
     names = ['swarm_udp']
     shared_memory = ''
-    if network.transport not in ('udp', _LOCALHOST_UDP):
+    if network.transport != 'udp':
         names.append('swarm_shm')
         shared_memory = (
             '    <transport_descriptor>\n'

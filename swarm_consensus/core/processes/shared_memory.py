@@ -16,7 +16,7 @@ import re
 import threading
 
 from swarm_consensus.core.base.descriptors import descriptor_target, open_descriptors
-from swarm_consensus.core.processes.middleware import builtin_udp_variables
+from swarm_consensus.core.processes.standalone import builtin_udp_variables
 
 PERIOD_S = 2.0
 # Names a JSON file with the variables that configure the node without shared memory.

@@ -10,8 +10,9 @@ from rclpy.impl.implementation_singleton import rclpy_implementation
 from rclpy.signals import SignalHandlerOptions
 
 from swarm_consensus.core.patches.catalog import COROUTINE_PARKING, check_patch_names
+from swarm_consensus.core.patches.loopback_sockets import bind_sockets_of_new_nodes
 from swarm_consensus.core.patches.parking import parking_events_executor, parking_single_executor
-from swarm_consensus.core.processes import middleware
+from swarm_consensus.core.processes import cyclone, standalone
 from swarm_consensus.core.processes.named_peers import resolved_peers
 from swarm_consensus.core.processes.ros_home import NoLogFolderError, use_home
 from swarm_consensus.core.ros.host_addresses import distinguish_host
@@ -25,24 +26,27 @@ if TYPE_CHECKING:
 SPIN_PERIOD = 1.0  # s
 
 
-def init_ros(**options: Any) -> None:
+def init_ros(*, is_node: bool = False, **options: Any) -> None:
     """
     Prepare the environment and call rclpy.init with these options.
 
+    :param is_node: False for a client; see core/processes/standalone.py.
     :raises NoLogFolderError: there is no log directory; the message says what to set.
     :raises UnknownPatchError: the environment switches an unknown patch off.
     """
     check_patch_names()
-    middleware.use_profile()
     use_home()
     distinguish_host()
+    domain_id = options.get('domain_id')
     try:
-        with resolved_peers(options.get('domain_id')):
+        with standalone.configured(domain_id, is_node=is_node), resolved_peers(domain_id):
             rclpy.init(**options)
     except rclpy_implementation.RCLError as error:
         if 'initialize logging' not in str(error):
             raise
         raise NoLogFolderError(str(error).partition(', at ')[0]) from None
+    if cyclone.is_on_loopback():
+        bind_sockets_of_new_nodes()
 
 
 def make_context(domain_id: int | None = None) -> Context:

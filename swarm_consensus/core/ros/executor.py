@@ -62,7 +62,7 @@ def init_ros_for_node(**options: Any) -> None:
     """
     import_type_support_alone()
     try:
-        init_ros(**options)
+        init_ros(is_node=True, **options)
     except rclpy_implementation.RCLError as error:
         if 'parse params file' not in str(error):
             raise

@@ -27,7 +27,7 @@ class NetworkSettings(SettingsGroup):
     """The middleware (RMW_IMPLEMENTATION). `default`: the default of the ROS installation."""
     transport: Literal['default', 'udp', 'shared_memory'] = 'default'
     """For Fast DDS. `default`: nodes that receive images use shared memory, the others only UDP.
-    `udp`: no node uses shared memory; needed for more than 32 nodes on one machine.
+    `udp`: no node uses shared memory.
     `shared_memory`: all nodes use it, and a killed node can block the others."""
     link: Literal['shared', 'private', 'zenoh'] = 'shared'
     """How frames travel between robots. `shared`: in one ROS graph of all robots. `private`: on a

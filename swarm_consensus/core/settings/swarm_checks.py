@@ -411,11 +411,11 @@ def _why_peers_unreachable(network: Settings) -> str:
     )
     if discovery in ('off', 'system_default'):
         return f'are ignored by ROS with `discovery: {discovery}`; use `localhost` or `subnet`'
-    # With these settings, a Fast DDS profile restricts the swarm to loopback.
+    # Only the transports of rmw_fastrtps reach them, and these include shared memory.
     pinned = discovery in (None, 'localhost') and transport == 'udp' and link in (None, 'shared')
     if pinned and middleware != 'rmw_cyclonedds_cpp':
         return (
-            'are out of reach with `discovery: localhost` and `transport: udp`; use '
+            'rule out `transport: udp` with `discovery: localhost`; use '
             '`discovery: subnet`, or leave out `transport`'
         )
     return ''

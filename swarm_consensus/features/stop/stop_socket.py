@@ -19,7 +19,7 @@ import socket
 import threading
 import time
 
-from swarm_consensus.core.processes.middleware import FASTDDS_PROFILES, ROS_DEFAULT
+from swarm_consensus.core.processes.middleware import FASTDDS_PROFILES, OWN_PROFILE, ROS_DEFAULT
 
 # A robot that was frozen must not stop the fleet long after the command has ended.
 LIFETIME_NS = 5_000_000_000
@@ -42,7 +42,6 @@ _PLAIN_VALUES = {
     'FASTDDS_ENVIRONMENT_FILE': ('',),
     'FASTDDS_BUILTIN_TRANSPORTS': ('', 'default', 'udpv4'),
 }
-_OWN_PROFILE = b'<participant profile_name="swarm" '
 
 
 def has_plain_discovery() -> bool:
@@ -53,7 +52,7 @@ def has_plain_discovery() -> bool:
     profiles = [Path(path) for name in FASTDDS_PROFILES if (path := os.environ.get(name))]
     try:
         profiles += Path().glob('DEFAULT_FAST*_PROFILES.xml')
-        return all(_OWN_PROFILE in profile.read_bytes() for profile in profiles)
+        return all(OWN_PROFILE in profile.read_bytes() for profile in profiles)
     except OSError:
         return False
 

@@ -153,12 +153,13 @@ def find(*, bindings: bool = True) -> Gazebo:
 
 
 def network_environment(network: NetworkSettings) -> dict[str, str]:
-    """Return variables that isolate Gazebo's network like DDS; user values take priority."""
+    """Return variables that isolate Gazebo's network like DDS; a user's partition is kept."""
     domain = network.domain_id if network.domain_id >= 0 else os.environ.get('ROS_DOMAIN_ID') or 0
-    variables = {'GZ_PARTITION': f'{socket.gethostname()}:swarm_{domain}'}
+    partition = os.environ.get('GZ_PARTITION') or f'{socket.gethostname()}:swarm_{domain}'
+    variables = {'GZ_PARTITION': partition}
     if of_graph(network).discovery in ('localhost', 'off'):
         variables['GZ_IP'] = '127.0.0.1'
-    return {name: os.environ.get(name) or default for name, default in variables.items()}
+    return variables
 
 
 def has_display() -> bool:

@@ -111,7 +111,6 @@ def test_by_default_robots_use_no_shared_memory_and_stay_on_their_host(
         if name not in (*FASTDDS_PROFILES, 'ROS_AUTOMATIC_DISCOVERY_RANGE')
     }
     swarm = up(processes, swarm_file)
-    # `swarm up` listens with the LOCALHOST range, like all commands.
     assert '3 of 3 robots' in swarm.wait_for_output('ready after')
     for pid in pids(swarm):
         assert '/dev/shm/fast' not in Path(f'/proc/{pid}/maps').read_text()

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from swarm_consensus.core.health.finding import Finding, Severity
-from swarm_consensus.core.processes.middleware import LOCALHOST_PARTICIPANTS_MAX
+from swarm_consensus.core.processes.middleware import PEER_PARTICIPANTS
 from swarm_testing.doctor import DoctorOutput
 from swarm_testing.doctor_verdict import only, require, verdict
 
@@ -218,10 +218,10 @@ def cyclone_without_loopback(output: DoctorOutput) -> None:
 
 @verdict()
 def too_many_nodes(output: DoctorOutput) -> None:
-    last = f'robot_{LOCALHOST_PARTICIPANTS_MAX + 1}'
+    last = f'robot_{PEER_PARTICIPANTS + 1}'
     found = only(output, 'too-many-nodes', lambda x: last in x.robots)
     assert 'robot_1' not in found.robots
-    assert 'transport: udp' in found.text
+    assert 'discovery: subnet' in found.text
 
 
 # -- links, names and stations ---------------------------------------------------------------------

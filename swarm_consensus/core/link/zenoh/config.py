@@ -98,10 +98,10 @@ def peer_options(
     """
     network = settings.network
     host = '0.0.0.0'
-    if network.interface:
-        host = next(iter(addresses.values()), LOOPBACK)
-    elif stays_on_loopback(network):
+    if stays_on_loopback(network):
         host = LOOPBACK
+    elif network.interface:
+        host = next(iter(addresses.values()), LOOPBACK)
     port = LISTENING_PORT + link_domain(network) if fixed_port else 0
     return {
         'mode': 'peer',

@@ -24,7 +24,7 @@ from swarm_testing.processes import ProcessGroup
 from swarm_testing.zenoh_network import expire, make_certificates
 
 from swarm_consensus.core.processes.domains import reserve_domain_id
-from swarm_consensus.core.processes.middleware import LOCALHOST_PARTICIPANTS_MAX
+from swarm_consensus.core.processes.middleware import PEER_PARTICIPANTS
 from swarm_consensus.msg import Belief, WorkerState
 
 NO_RELAY = """
@@ -99,8 +99,9 @@ def test_doctor_reports_the_rmw_zenoh_router(fleet: Fleet) -> None:
 
 @pytest.mark.soak
 def test_doctor_reports_too_many_nodes_as_the_cause_of_a_missing_robot(fleet: Fleet) -> None:
-    last = LOCALHOST_PARTICIPANTS_MAX + 1
-    fleet.write(last, SUBJECTS + 'consensus: {voters_max: 1}\n', network='')
+    last = PEER_PARTICIPANTS + 1
+    network = 'static_peers: [127.0.0.1], open: true'
+    fleet.write(last, SUBJECTS + 'consensus: {voters_max: 1}\n', network=network)
     fleet.start(1)
     fleet.wait()
     with ExitStack() as stack:

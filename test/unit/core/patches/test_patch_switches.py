@@ -42,5 +42,7 @@ def test_each_declared_patch_has_a_switch_in_the_directory():
     ],
 )
 def test_machine_id_matters_only_for_fast_dds_on_an_interface(link, rmw, interface, is_needed):
-    network = NetworkSettings(link=link, middleware=f'rmw_{rmw}_cpp', interface=interface)
+    network = NetworkSettings(
+        discovery='subnet', link=link, middleware=f'rmw_{rmw}_cpp', interface=interface
+    )
     assert link_names_interface(network) == is_needed

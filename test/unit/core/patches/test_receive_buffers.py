@@ -9,7 +9,7 @@ import pytest
 from swarm_consensus.core.base.udp_sockets import receive_queue, set_receive_buffer
 from swarm_consensus.core.patches.catalog import OFF_VARIABLE
 from swarm_consensus.core.patches.receive_buffers import granted_buffer_bytes, relieve_sockets
-from swarm_consensus.core.processes.middleware import builtin_udp_variables
+from swarm_consensus.core.processes.standalone import builtin_udp_variables
 
 SMALL_BYTES = 8192
 

@@ -330,10 +330,10 @@ def test_interface_setting_applies_to_both_middlewares(
 
 
 def test_local_udp_is_restricted_to_loopback_by_profile(monkeypatch: pytest.MonkeyPatch) -> None:
-    """LOCALHOST would make Fast DDS use shared memory, and find 32 participants at most."""
+    """LOCALHOST would make Fast DDS use shared memory, and listen on all interfaces."""
     fake_rclpy(monkeypatch, '9.1.2')
     spec = compose(read(SMALL + 'network: {transport: udp}\n'))[0]
-    assert spec.environment['ROS_AUTOMATIC_DISCOVERY_RANGE'] == 'SUBNET'
+    assert spec.environment['ROS_AUTOMATIC_DISCOVERY_RANGE'] == 'SYSTEM_DEFAULT'
     assert 'FASTDDS_BUILTIN_TRANSPORTS' not in spec.environment
     assert '127.0.0.1' in spec.environment['CYCLONEDDS_URI']
     profile = ElementTree.fromstring(spec.files['FASTDDS_DEFAULT_PROFILES_FILE'].encode())
@@ -385,13 +385,13 @@ def test_consensus_node_ignores_local_endpoints(
     ('network', 'shell', 'spared'),
     [
         ('{}', {}, True),
+        ('{}', {'ROS_STATIC_PEERS': '10.0.0.2'}, True),
         ('{open: true, discovery: subnet}', {}, True),
         ('{open: true, discovery: subnet, static_peers: [10.0.0.2]}', {}, True),
         ('{transport: shared_memory}', {}, False),
         ('{open: true, discovery: subnet, transport: shared_memory}', {}, False),
         # A profile cannot express these settings.
         ('{open: true, static_peers: [10.0.0.2]}', {}, False),
-        ('{}', {'ROS_STATIC_PEERS': '10.0.0.2'}, False),
         ('{}', {'RMW_IMPLEMENTATION': 'rmw_connextdds'}, False),
     ],
 )
@@ -434,47 +434,19 @@ def test_consensus_node_with_missions_keeps_local_endpoints(
 
 
 @pytest.mark.parametrize('by', ['variable', 'working directory'])
-def test_user_fast_dds_profile_is_not_overridden(
+def test_user_fast_dds_profile_is_kept_on_a_network(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, by: str
 ) -> None:
     without_a_profile_of_the_users(monkeypatch)
     fake_rclpy(monkeypatch, '9.1.2')
     monkeypatch.chdir(tmp_path)
-    assert compose(read(SMALL))[0].files
+    content = SMALL + 'network: {discovery: subnet, open: true}\n'
+    assert compose(read(content))[0].files
     if by == 'variable':
         monkeypatch.setenv('FASTDDS_DEFAULT_PROFILES_FILE', '/etc/dds.xml')
     else:
         (tmp_path / 'DEFAULT_FASTDDS_PROFILES.xml').touch()
-    assert compose(read(SMALL))[0].files == {}
-
-
-def test_standalone_process_gets_default_profile_unless_user_set_one(
-    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
-) -> None:
-    fake_rclpy(monkeypatch, '9.1.2')
-    monkeypatch.chdir(tmp_path)
-    environ: dict[str, str] = {}
-    for _ in range(2):
-        middleware.use_profile(environ)
-        assert environ == {'FASTDDS_DEFAULT_PROFILES_FILE': str(middleware.PROFILE)}
-    profile = ElementTree.fromstring(middleware.PROFILE.read_bytes())
-    assert [PROPAGATED, 'disabled'] == [
-        node.text for node in profile.iter() if node.tag.rpartition('}')[2] in ('name', 'value')
-    ]
-    # `swarm up` uses the default profile itself, but its nodes still get their own.
-    without_a_profile_of_the_users(monkeypatch)
-    network = read(SMALL + "network: {discovery: 'off'}\n").network
-    assert list(middleware.files(network).values()) == [middleware.PROFILE.read_text()]
-    files = compose(read(SMALL))[0].files
-    monkeypatch.setenv('FASTDDS_DEFAULT_PROFILES_FILE', str(middleware.PROFILE))
-    assert compose(read(SMALL))[0].files == files
-    users = {'FASTRTPS_DEFAULT_PROFILES_FILE': '/etc/dds.xml'}
-    middleware.use_profile(users)
-    assert users == {'FASTRTPS_DEFAULT_PROFILES_FILE': '/etc/dds.xml'}
-    (tmp_path / 'DEFAULT_FASTDDS_PROFILES.xml').touch()
-    environ.clear()
-    middleware.use_profile(environ)
-    assert environ == {}
+    assert compose(read(content))[0].files == {}
 
 
 def test_profile_raises_initial_peers_range_for_static_peers(
@@ -489,22 +461,6 @@ def test_profile_raises_initial_peers_range_for_static_peers(
     ).network
     (profile,) = middleware.files(network).values()
     assert '<maxInitialPeersRange>32</maxInitialPeersRange>' in profile
-    # Clients and commands get their static peers from the environment.
-    for environ, expected in (
-        ({'ROS_STATIC_PEERS': '10.0.0.2'}, middleware.PEERS_PROFILE),
-        (
-            {'ROS_STATIC_PEERS': '10.0.0.2', 'FASTDDS_BUILTIN_TRANSPORTS': 'UDPv4'},
-            middleware.PROFILE,
-        ),
-        # With LOCALHOST, rmw_fastrtps already probes that many participants.
-        (
-            {'ROS_STATIC_PEERS': '10.0.0.2', 'ROS_AUTOMATIC_DISCOVERY_RANGE': 'LOCALHOST'},
-            middleware.PROFILE,
-        ),
-    ):
-        for _ in range(2):
-            middleware.use_profile(environ)
-            assert environ['FASTDDS_DEFAULT_PROFILES_FILE'] == str(expected)
     assert middleware.PEERS_PROFILE.read_text() == profile
 
 
@@ -609,9 +565,11 @@ def warnings(network: str, *, nodes: int = 1, robots: int = 2, sysctl: Path) -> 
 @pytest.mark.parametrize(
     ('network', 'nodes', 'warned'),
     [
-        ('{}', 31, False),
-        ('{}', 32, True),
-        ('{transport: udp}', 100, False),
+        ('{}', 119, False),
+        ('{}', 120, True),
+        ('{domain_id: 232}', 63, True),
+        ('{static_peers: [10.0.0.2], open: true}', 31, False),
+        ('{static_peers: [10.0.0.2], open: true}', 32, True),
         ('{discovery: subnet}', 100, False),
         ('{middleware: rmw_cyclonedds_cpp}', 100, False),
     ],
@@ -619,7 +577,8 @@ def warnings(network: str, *, nodes: int = 1, robots: int = 2, sysctl: Path) -> 
 def test_too_many_localhost_nodes_cause_warning(
     tmp_path: Path, network: str, nodes: int, warned: bool
 ) -> None:
-    assert bool(warnings(network, nodes=nodes, sysctl=tmp_path)) is warned
+    said = ''.join(warnings(network, nodes=nodes, sysctl=tmp_path))
+    assert ('nodes on this machine' in said) is warned
 
 
 @pytest.mark.parametrize(

@@ -55,25 +55,6 @@ def test_peer_pruning_is_disabled_on_cyclone_releases_that_prune(
     assert said == (['inf', 'inf'] if lasting else [None, None])
 
 
-@pytest.mark.parametrize(
-    ('environ', 'pinned'),
-    [
-        ({'ROS_AUTOMATIC_DISCOVERY_RANGE': 'LOCALHOST'}, True),
-        ({'ROS_LOCALHOST_ONLY': '1'}, True),
-        ({'ROS_AUTOMATIC_DISCOVERY_RANGE': 'LOCALHOST', 'ROS_STATIC_PEERS': '10.0.0.2'}, False),
-        ({'ROS_AUTOMATIC_DISCOVERY_RANGE': 'SUBNET'}, False),
-        ({}, False),
-    ],
-)
-def test_clients_use_same_cyclone_config_as_robots(environ: dict[str, str], pinned: bool) -> None:
-    users = environ | {'CYCLONEDDS_URI': '<CycloneDDS/>'}
-    middleware.use_profile(environ)
-    robots = middleware.environment(NETWORKS[0])['CYCLONEDDS_URI']
-    assert environ.get('CYCLONEDDS_URI') == (robots if pinned else None)
-    middleware.use_profile(users)
-    assert users['CYCLONEDDS_URI'] == '<CycloneDDS/>'
-
-
 def test_client_loopback_config_does_not_leak_to_launched_robots(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

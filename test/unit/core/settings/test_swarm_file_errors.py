@@ -482,8 +482,8 @@ CASES = {
     ),
     'peers beyond the loopback': (
         with_section('network: {transport: udp, static_peers: [10.0.0.2], open: true}\n'),
-        'swarm.yaml:5: network.static_peers are out of reach with `discovery: localhost` and '
-        '`transport: udp`; use `discovery: subnet`, or leave out `transport`',
+        'swarm.yaml:5: network.static_peers rule out `transport: udp` with '
+        '`discovery: localhost`; use `discovery: subnet`, or leave out `transport`',
     ),
     'peer that is no address': (
         with_section('network:\n  static_peers: [10.0.0.2;10.0.0.3]\n'),

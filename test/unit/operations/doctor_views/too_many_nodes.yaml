@@ -3,14 +3,14 @@ file:
     swarm: ward
     robots: 33
     storage: {folder: storage}
-    network: {}
+    network: {static_peers: [127.0.0.1], open: true}
     subjects: {sign: {labels: [stop, go]}}
     consensus: {voters_max: 1}
   domain_id: 73
   link_domain_id: 73
 shell: {ROS_AUTOMATIC_DISCOVERY_RANGE: SUBNET, ROS_DOMAIN_ID: '73'}
 environment: {ROS_AUTOMATIC_DISCOVERY_RANGE: LOCALHOST, ROS_DOMAIN_ID: '73', RMW_IMPLEMENTATION: rmw_fastrtps_cpp}
-ignore: [disk-temporary]
+ignore: [disk-temporary, swarm-open]
 observation:
   swarm: ward
   view:
