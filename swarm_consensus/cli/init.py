@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import argparse
-from collections.abc import Mapping
 from contextlib import ExitStack
 from dataclasses import replace
 import math
@@ -14,6 +13,7 @@ import shlex
 import shutil
 import sys
 
+from swarm_consensus.cli._support.init_questions import ask, ask_normalisation, confirm
 from swarm_consensus.cli._support.models import try_models
 from swarm_consensus.cli._support.validation import require_valid
 from swarm_consensus.core.base.owners import chown_to_directory_owner
@@ -23,6 +23,7 @@ from swarm_consensus.core.decisions.tolerance import tolerable_faults
 from swarm_consensus.core.graph.name_rules import NameKind, name_problem
 from swarm_consensus.core.processes.domains import DOMAIN_ID_MAX
 from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.settings.exposure import KEYS_FOLDER
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import load_swarm, parse_swarm
@@ -46,13 +47,13 @@ from swarm_consensus.operations.setup.model_settings import (
 )
 from swarm_consensus.operations.setup.new_swarm import (
     DEFAULT_TOPIC,
-    KEYS_FOLDER,
     OPERATOR,
     SUBJECT,
     NewSwarm,
     next_steps,
     swarm_yaml,
 )
+from swarm_consensus.operations.setup.shell_environment import write_environment
 
 GROUP = 'set up'
 
@@ -81,6 +82,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         default='.',
         help='directory for swarm.yaml, or a file name that ends in .yaml (default: .)',
     )
+    parser.add_argument(
+        '--env',
+        action='store_true',
+        help='for a swarm.yaml that exists: only write env.sh, which keeps your own nodes on the '
+        'robot',
+    )
     parser.add_argument('--name', help='name of the swarm (default: that of the directory)')
     parser.add_argument(
         '--robots',
@@ -90,7 +97,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         '--network',
         action='store_true',
-        help='each robot has its own computer: use the private link, and make keys',
+        help='each robot has its own computer: make keys, which close the swarm to other hosts',
     )
     parser.add_argument(
         '--hosts',
@@ -157,11 +164,13 @@ def run(arguments: argparse.Namespace) -> int:
     file = Path(os.path.abspath(os.path.expanduser(arguments.path)))
     if file.suffix.lower() not in ('.yaml', '.yml'):
         file /= 'swarm.yaml'
+    has_options = any(vars(arguments)[name] not in (None, False) for name in _OPTIONS)
+    if arguments.env:
+        return _refuse('--env takes no other option', 2) if has_options else _only_environment(file)
     try:
         _require_free(file)
-        has_options = any(vars(arguments)[name] not in (None, False) for name in _OPTIONS)
         if sys.stdin.isatty() and not has_options:
-            _ask(arguments, file)
+            _ask_options(arguments, file)
         # A script that captures the output would hide the question.
         can_ask = sys.stdin.isatty() and (sys.stdout.isatty() or not has_options)
         new, notes = _with_model(_chosen(arguments, file), arguments, file, can_ask)
@@ -189,6 +198,19 @@ def run(arguments: argparse.Namespace) -> int:
     return 0
 
 
+def _only_environment(file: Path) -> int:
+    """Write the script of an existing file."""
+    try:
+        script = write_environment(load_swarm(file, robots=[]))
+    except (SwarmFileError, ValueError) as error:
+        return _refuse(str(error), 2)
+    except OSError as error:
+        return _refuse(f'{error.filename or file} cannot be written: {error.strerror}', 1)
+    print(f'Wrote {script}. Start your drivers and nodes after:')
+    print(f'  source {shlex.quote(str(script))}')
+    return 0
+
+
 def _refuse(reason: str, code: int) -> int:
     print(f'{reason}\nnothing was written', file=sys.stderr)
     return code
@@ -203,49 +225,21 @@ def _default_name(file: Path) -> str:
     return 'team' if name_problem(NameKind.SWARM, file.parent.name, '') else file.parent.name
 
 
-def _ask(arguments: argparse.Namespace, file: Path) -> None:
+def _ask_options(arguments: argparse.Namespace, file: Path) -> None:
     """Fill in the options from the user's answers."""
-    arguments.name = _answer('Name of the swarm', _default_name(file), NameKind.SWARM)
-    arguments.robots = _answer('Number of robots, or their names with commas', _ROBOTS)
-    arguments.network = _confirmed('Does each robot have its own computer, on a network?')
+    arguments.name = ask('Name of the swarm', _default_name(file), NameKind.SWARM)
+    arguments.robots = ask('Number of robots, or their names with commas', _ROBOTS)
+    arguments.network = confirm('Does each robot have its own computer, on a network?')
     if arguments.network:
-        arguments.hosts = _answer('Their hosts with commas (empty: find them by multicast)')
-    arguments.model = _answer('ONNX model for images (empty: none)')
+        arguments.hosts = ask('Their hosts with commas (empty: find them by multicast)')
+    arguments.model = ask('ONNX model for images (empty: none)')
     if arguments.model:
         path = _model_path(_named_path(arguments.model, file.parent), file)
         if path is None or not is_detector(path):
-            arguments.subject = _answer('Subject that it decides', SUBJECT, NameKind.SUBJECT)
-        arguments.labels = _answer("Its labels with commas, or their file (empty: the model's own)")
-        arguments.topic = _answer('Topic of the images', DEFAULT_TOPIC, NameKind.PATH)
-    arguments.nav2 = _confirmed('Do the robots drive to tasks with Nav2?')
-
-
-def _answer(question: str, default: str = '', kind: NameKind | None = None) -> str:
-    while True:
-        answer = input(f'{question} [{default}]: ' if default else f'{question}: ').strip()
-        problem = name_problem(kind, answer, 'the answer') if kind and answer else ''
-        if not problem:
-            return answer or default
-        print(problem)
-
-
-def _ask_normalisation(
-    choices: Mapping[Normalisation, str], assumed: Normalisation
-) -> Normalisation | None:
-    print('The model does not say how its images were normalised in training:')
-    for choice, text in choices.items():
-        print(f'- {choice.value}: {text}')
-    names = [choice.value for choice in choices]
-    question = f'Its normalisation (empty: unknown, assume {assumed.value})'
-    while (answer := _answer(question).lower()) not in ('', *names):
-        print(f'answer one of {", ".join(names)}, or nothing')
-    return Normalisation(answer) if answer else None
-
-
-def _confirmed(question: str) -> bool:
-    while (answer := _answer(f'{question} (y/n)', 'n').lower()) not in ('y', 'yes', 'n', 'no'):
-        print('answer y or n')
-    return answer.startswith('y')
+            arguments.subject = ask('Subject that it decides', SUBJECT, NameKind.SUBJECT)
+        arguments.labels = ask("Its labels with commas, or their file (empty: the model's own)")
+        arguments.topic = ask('Topic of the images', DEFAULT_TOPIC, NameKind.PATH)
+    arguments.nav2 = confirm('Do the robots drive to tasks with Nav2?')
 
 
 def _chosen(arguments: argparse.Namespace, file: Path) -> NewSwarm:
@@ -312,7 +306,7 @@ def _with_model(
         new.labels,
         detector=new.detector,
         normalisation=Normalisation(arguments.normalisation) if arguments.normalisation else None,
-        ask=_ask_normalisation if can_ask else None,
+        ask=ask_normalisation if can_ask else None,
     )
     if found.is_detector and new.select:
         raise ValueError('--select is for a classifier; a detector takes --detect')
@@ -451,6 +445,7 @@ def _write(new: NewSwarm, file: Path) -> tuple[NewSwarm, Swarm]:
         key = _make_keys(parse_swarm(swarm_yaml(new), file), undo) if new.network else ''
         _create(file, swarm_yaml(new, key), undo)
         swarm = load_swarm(file)
+        write_environment(swarm)
         undo.pop_all()
     return new, swarm
 

@@ -167,8 +167,8 @@ def _routed(network: NetworkSettings) -> Iterator[Finding]:
     else:
         yield ZENOH_ROUTER.finding(
             'with rmw_zenoh_cpp the graph does not stay on this machine: its router accepts every '
-            'host on port 7447, unless it starts with '
-            '`ZENOH_CONFIG_OVERRIDE=\'listen/endpoints=["tcp/localhost:7447"]\'`'
+            'host on port 7447, unless it starts after `source env.sh`, which `swarm init --env` '
+            'writes'
         )
 
 

@@ -12,15 +12,14 @@ import shlex
 
 import yaml
 
-from swarm_consensus.core.processes import cyclone
 from swarm_consensus.core.processes.domains import domain_for
+from swarm_consensus.core.settings.exposure import KEYS_FOLDER
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.transport.key_files import PUBLIC_FILE, key_file
 from swarm_consensus.features.site.shape import RobotShape
-from swarm_consensus.operations.network_findings import cyclone_setting
 from swarm_consensus.operations.setup.model_settings import ModelSetting
+from swarm_consensus.operations.setup.shell_environment import environment_files, source_command
 
-KEYS_FOLDER = 'keys'
 OPERATOR = 'operator'
 SUBJECT = 'thing'
 DEFAULT_TOPIC = 'camera/image_raw'
@@ -99,13 +98,13 @@ def swarm_yaml(new: NewSwarm, operator_key: str = '') -> str:
     """
     Return the commented file.
 
-    :param operator_key: public key in hex; '' leaves out the keys.
+    :param operator_key: public key in hex; '' leaves out the members.
     """
     sections = [
         ['# `swarm check` checks this file, and `swarm params` lists all settings.'],
         [_line(f'swarm: {_scalar(new.name)}', 'robots of one swarm work together'), *_robots(new)],
         _network(new) if new.network else [],
-        _keys(operator_key) if operator_key else [],
+        _members(operator_key) if operator_key else [],
         _model(new),
         _nav2(new.robot) if new.nav2 else [],
         _site(new) if new.map else [],
@@ -143,16 +142,14 @@ def _network(new: NewSwarm) -> list[str]:
         peers = _line(f'  static_peers: {_list(new.hosts)}', 'these are found without multicast')
     return [
         'network:',
-        _line('  link: private', 'topics and services stay on each robot'),
-        _line('  discovery: subnet', 'look for robots on the local network'),
+        _line('  discovery: subnet', f'robots on the local network; they need {KEYS_FOLDER}/'),
         *_settings(new.robot.network if new.robot else {'domain_id': domain_for(new.name)}),
         peers,
     ]
 
 
-def _keys(operator_key: str) -> list[str]:
+def _members(operator_key: str) -> list[str]:
     return [
-        _line(f'keys: {{folder: {KEYS_FOLDER}}}', 'frames are signed, but not encrypted'),
         _line('members:', 'the people who may use the swarm'),
         f"  {OPERATOR}: {{key: '{operator_key}', role: operator}}",
     ]
@@ -291,6 +288,10 @@ def next_steps(new: NewSwarm, swarm: Swarm) -> list[str]:
             notes.append(f'Each robot also needs the map {new.map} and its image.')
     if new.nav2 and not new.robot:
         notes.append('Start Nav2 yourself, in the namespace of each robot.')
+    own_nodes = [
+        'In each shell that starts your drivers and nodes, keep them off the network first:',
+        f'  {source_command(swarm.file)}',
+    ]
     if not new.network:
         return [
             'Check the file, and start the robots:',
@@ -298,6 +299,7 @@ def next_steps(new: NewSwarm, swarm: Swarm) -> list[str]:
             f'  swarm up {file}',
             'Watch them in another terminal:',
             f'  swarm top {file}',
+            *own_nodes,
             *notes,
         ]
     hosts = dict(zip(names[:_ROBOTS_SHOWN_MAX], new.hosts or names, strict=False))
@@ -307,6 +309,7 @@ def next_steps(new: NewSwarm, swarm: Swarm) -> list[str]:
     copied_model = new.model if has_model and not Path(new.model).is_absolute() else ''
     weights = [str(Path(new.model).parent / name) for name in new.weight_files]
     common = [swarm.file.name, copied_model, *(weights if copied_model else ()), new.labels_file]
+    common += [path.name for path in environment_files(swarm)]
     common.append(f'{KEYS_FOLDER}/{PUBLIC_FILE}')
     files = ' '.join(_word(each) for each in common + saved_map if each)
     where = '' if new.hosts else ' (put its host name after ssh)'
@@ -331,13 +334,11 @@ def next_steps(new: NewSwarm, swarm: Swarm) -> list[str]:
         f'  swarm up {file} --robots {names[0]}',
         'Or, instead of `swarm up`, start it at boot:',
         f'  swarm service install {file} --robots {names[0]}',
+        *own_nodes,
         f'Keep {KEYS_FOLDER}/{key_file(OPERATOR)} on this computer, and watch the swarm from here:',
         f'  swarm top {file}',
         f'  swarm doctor {file}',
         'When the robots run, delete their keys here: a key lets its holder act as that robot.',
-        f'Start your drivers and nodes with ROS_DOMAIN_ID={swarm.network.domain_id}.',
-        'If they use Cyclone DDS, they reach the robot only with this setting:',
-        f'  {cyclone_setting(swarm.network)}',
         *notes,
     ]
 
@@ -346,10 +347,12 @@ def _launch_steps(robot: str, swarm: Swarm, directory: str) -> list[str]:
     """Return how to start a robot that already navigates with its own Nav2."""
     file = _word(swarm.file.name)
     pose = ' initial_pose:=X,Y,YAW' if swarm.site else ''
-    steps = [
-        f'On {robot}, and on each other robot with its own name, end Nav2 and keep the drivers.',
-        'Then start your Nav2 launch file and parameters together with the swarm:',
+    return [
+        f'On {robot}, and on each other robot with its own name, end Nav2. Restart the drivers in',
+        'this environment, which keeps them off the network:',
         f'  cd ~/{directory}',
+        f'  {source_command(swarm.file)}',
+        'Then start your Nav2 launch file and parameters together with the swarm:',
         f'  swarm check {file} --robot {robot}',
         f'  ros2 launch swarm_consensus nav2_robot.launch.py swarm_file:={file} robot:={robot} \\',
         f'    bringup:=NAV2_LAUNCH_FILE params_file:=NAV2_PARAMETERS{pose}',
@@ -360,12 +363,6 @@ def _launch_steps(robot: str, swarm: Swarm, directory: str) -> list[str]:
         f'  swarm doctor {file}',
         'When the robots run, leave each key only with its owner: it gives their rights.',
     ]
-    if swarm.network.middleware == cyclone.RMW:
-        steps += [
-            'On Cyclone DDS, your drivers and Nav2 reach the swarm only with this setting:',
-            f'  {cyclone_setting(swarm.network)}',
-        ]
-    return steps
 
 
 def _word(path: str) -> str:

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 import os
 from pathlib import Path
-import re
 import sys
 
 import pytest
@@ -17,7 +16,7 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.polling import wait_until
 from swarm_testing.processes import Process, ProcessGroup
 
-from swarm_consensus.core.processes.middleware import FASTDDS_PROFILES
+from swarm_consensus.cli.main import main
 from swarm_consensus.core.ros.host_addresses import interface_addresses
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.features.site.graph.map_file import read_map_cells
@@ -56,7 +55,8 @@ def test_init_reads_a_robot_and_its_file_drives_the_base_through_the_gate(proces
     assert (saved.resolution_m, saved.origin) == (original.resolution_m, original.origin)
 
     # The link must stay on loopback in this test.
-    Path(FILE).write_text(Path(FILE).read_text().replace('subnet', 'localhost'))
+    text = Path(FILE).read_text().replace('discovery: subnet', 'link: private')
+    Path(FILE).write_text(text + 'keys: {folder: keys}\n')
     processes.start([*SWARM, 'up', FILE], 'up')
     base.wait_for_output(DRIVES)
 
@@ -96,10 +96,11 @@ def robot(processes: ProcessGroup, tmp_path: Path) -> Iterator[CabledRobot]:
         yield CabledRobot(processes, hosts, tmp_path)
 
 
-def profile_variables(name: str, profile: str) -> dict[str, str]:
-    Path(name).write_text(profile)
-    variable = next(each for each in FASTDDS_PROFILES if each in os.environ)
-    return {variable: os.path.abspath(name), 'ROS_AUTOMATIC_DISCOVERY_RANGE': 'SYSTEM_DEFAULT'}
+def after_env_script(name: str, network: str, command: list[str]) -> list[str]:
+    """Return a command that runs after the script for a hand-written file."""
+    Path(f'{name}.yaml').write_text(f'swarm: depot\nrobots: 1\nnetwork: {{{network}}}\n')
+    assert main(['init', '--env', f'{name}.yaml']) == 0
+    return ['bash', '-c', f'source {name}.env.sh && exec "$@"', 'bash', *command]
 
 
 @pytest.mark.every_third_run
@@ -121,15 +122,11 @@ def test_gate_reaches_a_base_on_usb0_only_with_the_interface_that_init_finds(rob
 
 
 @pytest.mark.every_third_run
-def test_documented_profile_reaches_the_base_and_hides_the_robot(robot, repository) -> None:
-    manual = (repository / 'docs' / 'network.md').read_text()
-    loopback, interfaces = re.findall(r'```xml\n(.*?)```', manual, re.DOTALL)
-    cabled = re.sub('<builtin>.*</builtin>', '', loopback, flags=re.DOTALL)
-    cabled = re.sub('<interfaceWhiteList>.*', interfaces, cabled)
+def test_env_script_reaches_the_base_and_hides_the_robot(robot) -> None:
     robot.start(1, BASE, 'base')
-    cut_off = robot.start(0, NAV2, 'loopback', **profile_variables('loopback.xml', loopback))
+    cut_off = robot.start(0, after_env_script('loopback', 'discovery: subnet', NAV2), 'loopback')
     cut_off.wait_for_output('started')
-    nav2 = robot.start(0, NAV2, 'cabled', **profile_variables('cabled.xml', cabled))
-    nav2.wait_for_output('has odometry')
+    cabled = after_env_script('cabled', 'discovery: subnet, graph_interface: usb0', NAV2)
+    robot.start(0, cabled, 'cabled').wait_for_output('has odometry')
     robot.start(2, [*INIT, '5'], 'laptop').wait_for_output('no robot found')
     assert 'has odometry' not in cut_off.output

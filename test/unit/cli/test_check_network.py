@@ -97,12 +97,14 @@ def test_check_warns_about_a_middleware_that_is_not_installed(tmp_path):
     assert not [*machine_warnings(NetworkSettings(), shell)]
 
 
-def test_init_and_check_print_the_cyclone_setting_that_clears_the_warning(
+def test_init_and_check_give_the_cyclone_setting_that_clears_the_warning(
     check, capsys, monkeypatch
 ):
     assert main(['init', 'new', '--network']) == 0
-    setting = exported(capsys.readouterr().out)
-    assert exported(check(f'link: private, {CYCLONE}')[1]) == setting == cyclone.loopback()
+    capsys.readouterr()
+    setting = exported(Path('new/env.sh').read_text())
+    assert exported(check(f'link: private, {CYCLONE}')[1]) == cyclone.loopback()
+    assert setting == cyclone.loopback({})
     monkeypatch.setenv('CYCLONEDDS_URI', setting)
     assert 'CYCLONEDDS_URI' not in check(f'link: private, {CYCLONE}')[1]
 
