@@ -21,7 +21,11 @@ from launch.substitutions import LaunchConfiguration, PathJoinSubstitution, Pyth
 from launch_ros.actions import SetRemap
 from launch_ros.substitutions import FindPackageShare
 
-from swarm_consensus.cli._support.launch_nav2 import expand_home, with_corrected_topics
+from swarm_consensus.cli._support.launch_nav2 import (
+    expand_home,
+    network_environment,
+    with_corrected_topics,
+)
 
 # The nodes that publish to the base; following_server is new in Lyrical. Each rule names its node:
 # a rule for all nodes would override Nav2's own `cmd_vel:=cmd_vel_nav`, and the controller would
@@ -47,7 +51,13 @@ def generate_launch_description() -> LaunchDescription:
             DeclareLaunchArgument(
                 'bringup', default_value=stock, description='Launch file that starts Nav2.'
             ),
+            DeclareLaunchArgument(
+                'swarm_file',
+                default_value='',
+                description='The swarm.yaml whose network Nav2 uses; empty: only this machine.',
+            ),
             OpaqueFunction(function=expand_home),
+            OpaqueFunction(function=network_environment),
             *(SetRemap(f'{node}:cmd_vel', gate_input) for node in BASE_PUBLISHERS),
             # The parameters of a component cannot be corrected, but a remapping reaches it.
             SetRemap(f'collision_monitor:/{FOOTPRINT}', FOOTPRINT),

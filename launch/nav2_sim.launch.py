@@ -11,12 +11,12 @@ from __future__ import annotations
 from pathlib import Path
 
 from launch import LaunchDescription
-from launch.actions import DeclareLaunchArgument, GroupAction
+from launch.actions import DeclareLaunchArgument, GroupAction, OpaqueFunction
 from launch.substitutions import LaunchConfiguration
 from launch_ros.actions import Node
 from launch_ros.parameter_descriptions import ParameterFile
 
-from swarm_consensus.cli._support.launch_nav2 import with_corrected_topics
+from swarm_consensus.cli._support.launch_nav2 import network_environment, with_corrected_topics
 
 PARAMETERS = Path(__file__).parent.parent / 'config' / 'nav2' / 'simulation.yaml'
 # The package, executable and velocity output of each server, in the order of activation.
@@ -67,6 +67,13 @@ def generate_launch_description() -> LaunchDescription:
         DeclareLaunchArgument(
             'params_file', default_value=str(PARAMETERS), description="Nav2's parameters."
         ),
+        DeclareLaunchArgument(
+            'swarm_file',
+            default_value='',
+            description='The swarm.yaml whose network Nav2 uses; empty: only this machine.',
+        ),
     ]
     nav2 = with_corrected_topics(GroupAction([*servers, manager]))
-    return LaunchDescription([GroupAction([*arguments, *nav2])])
+    return LaunchDescription(
+        [GroupAction([*arguments, OpaqueFunction(function=network_environment), *nav2])]
+    )

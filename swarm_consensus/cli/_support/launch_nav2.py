@@ -20,7 +20,9 @@ from launch.logging import get_logger
 
 from swarm_consensus.cli._support.launch import launch_directory, warn
 from swarm_consensus.core.patches.launch_commands import CommandInterceptor
+from swarm_consensus.core.processes import cyclone, middleware
 from swarm_consensus.core.processes.parameter_file import tool_environment
+from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.operations.nav2_launch.adaptation import (
     Nav2Adaptation,
@@ -48,6 +50,29 @@ def expand_home(context: LaunchContext) -> None:
     """Expand `~` in paths, which the shell does not do after `:=`."""
     given = context.launch_configurations
     given.update({name: os.path.expanduser(given[name]) for name in _PATHS if name in given})
+
+
+def network_environment(context: LaunchContext) -> list[Action]:
+    """
+    Return the actions that give later nodes the network settings of the argument `swarm_file`.
+
+    Without a file, they stay on this machine, unless the shell has a DDS configuration.
+    """
+    if file := context.launch_configurations['swarm_file']:
+        network = load_swarm(file, robots=[]).network
+    elif _shell_configures_dds():
+        return []
+    else:
+        network = NetworkSettings()
+        _report(['Nav2 stays on this machine; swarm_file:=FILE gives it the network of a swarm'])
+    variables = tool_environment(network, launch_directory(context))
+    return [SetEnvironmentVariable(*item) for item in variables.items()]
+
+
+def _shell_configures_dds() -> bool:
+    if middleware.in_use(NetworkSettings()) == cyclone.RMW:
+        return bool(os.environ.get('CYCLONEDDS_URI'))
+    return middleware.user_has_profile()
 
 
 def _report(changes: Iterable[str]) -> None:

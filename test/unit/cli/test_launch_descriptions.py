@@ -18,6 +18,7 @@ from swarm_testing.launch_files import ARGUMENTS
 from swarm_testing.readme import readme_command
 
 from swarm_consensus.cli.main import main
+from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.processes.supervision import EXIT_CONFIGURATION
 from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.problems import SwarmFileError
@@ -353,6 +354,27 @@ def test_simulated_nav2_uses_the_frames_of_its_robot_and_sends_to_the_gate(launc
     }
     assert servers['/a/bt_navigator'].parameters['robot_base_frame'] == 'a/base_link'
     assert all(node.parameters['use_sim_time'] for node in (manager, *servers.values()))
+
+
+@pytest.mark.parametrize('file', ['nav2_gated', 'nav2_sim'])
+@pytest.mark.parametrize('swarm_file', ['', 'team.yaml'])
+def test_a_separate_nav2_stays_on_this_machine(launch, monkeypatch, file, swarm_file):
+    for name in middleware.FASTDDS_PROFILES:
+        monkeypatch.delenv(name, raising=False)
+    started = launch.include(file, robot='a', map='map.yaml', swarm_file=swarm_file)
+    assert started
+    for process in started.values():
+        variables = process.environment
+        (profile,) = {variables[x] for x in middleware.FASTDDS_PROFILES if x in variables}
+        assert '<interfaceWhiteList><address>127.0.0.1</address></' in Path(profile).read_text()
+        assert variables['ROS_AUTOMATIC_DISCOVERY_RANGE'] == 'SYSTEM_DEFAULT'
+        assert not swarm_file or variables['ROS_DOMAIN_ID'] == '17'
+
+
+def test_a_separate_nav2_keeps_the_profile_of_the_shell(launch, monkeypatch):
+    monkeypatch.setenv(middleware.FASTDDS_PROFILES[0], 'cabled.xml')
+    for process in launch.include('nav2_sim', robot='a').values():
+        assert process.environment[middleware.FASTDDS_PROFILES[0]] == 'cabled.xml'
 
 
 @pytest.fixture
