@@ -21,6 +21,13 @@ SWARM_OPEN = FindingKind(
     meaning='swarm.yaml says `open: true`, so every host can read and command the robots',
     fix='[close the swarm](keys.md)',
 )
+NODE_OPEN = FindingKind(
+    'node-open',
+    FindingGroup.NETWORK,
+    meaning='in a local or closed swarm, other hosts can reach a ROS process on a robot or on this '
+    'machine, and control the robot through it',
+    fix='restart it after [`source env.sh`](commands.md#envsh)',
+)
 PATCH_SKIPPED = FindingKind(
     'patch-skipped',
     FindingGroup.NETWORK,

@@ -18,6 +18,7 @@ import msgspec
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.health.finding_kinds import DISK_FULL, DISK_SLOW
+from swarm_consensus.core.health.open_nodes import OpenNodes
 from swarm_consensus.core.health.wifi import PowerSaving, read_power_saving
 
 # Key of the report among the diagnostic values of consensus_node.
@@ -49,6 +50,7 @@ class MachineReport:
     :param time_ns: the wall clock, also under `use_sim_time`.
     :param temporary: why the storage directory does not last; '' if it does.
     :param write_s: median duration of the last writes of the log.
+    :param open_nodes: None if the swarm is open.
     """
 
     time_ns: int
@@ -58,6 +60,7 @@ class MachineReport:
     write_s: float | None
     kernel: KernelLimits | None
     power_saving: PowerSaving | None = None
+    open_nodes: OpenNodes | None = None
 
     def to_text(self) -> str:
         """Return the report as JSON."""
@@ -93,7 +96,7 @@ class MachineMonitor:
         if sum(recent_s) >= SLOW_S:
             yield slow_disk_finding(max(recent_s), 'up to')
 
-    def report(self) -> MachineReport:
+    def report(self, open_nodes: OpenNodes | None = None) -> MachineReport:
         """Return the current facts."""
         writes_s = sorted(took_s for _, took_s in self._writes)
         return MachineReport(
@@ -104,6 +107,7 @@ class MachineMonitor:
             write_s=writes_s[(len(writes_s) - 1) // 2] if writes_s else None,
             kernel=kernel_limits(),
             power_saving=self._power_saving(),
+            open_nodes=open_nodes,
         )
 
 

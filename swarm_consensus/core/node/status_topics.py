@@ -15,6 +15,7 @@ from diagnostic_msgs.msg import DiagnosticArray, KeyValue
 
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.health.machine import MACHINE, MachineMonitor
+from swarm_consensus.core.health.open_nodes import OpenNodes
 from swarm_consensus.core.health.wifi import PowerSavingWatch
 from swarm_consensus.core.loop.driver import Driver
 from swarm_consensus.core.node.consensus_diagnostics import (
@@ -29,6 +30,7 @@ from swarm_consensus.core.patches.findings import patch_findings
 from swarm_consensus.core.processes.middleware import link_names_interface, names_interface
 from swarm_consensus.core.ros import convert
 from swarm_consensus.core.ros.host_addresses import AddressWatch
+from swarm_consensus.core.ros.open_nodes import OpenNodeWatch
 from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
 from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.core.runtime_types.events import Misbehaved, RobotStatus, StatusReport
@@ -67,6 +69,10 @@ class StatusTopics(NodePart):
         has_interface = names_interface() or link_names_interface(network)
         lasting = (*patch_findings(names_interface=has_interface), *exposure_findings(network))
         context.findings.append(lambda: (*self._machine.findings(), *lasting))
+        network = network_from(context.values)
+        domain_id = self._node.context.get_domain_id()
+        self._open_node_watch = None if network.open else OpenNodeWatch(network, domain_id)
+        self._logged_open_nodes: tuple[str, ...] = ()
         self._logged_link_problems: tuple[str, ...] = ()
         self._status: RobotStatus | None = None
         self._address_watch: AddressWatch | None = None
@@ -118,6 +124,17 @@ class StatusTopics(NodePart):
         else:
             self._node.get_logger().warning(str(finding))
 
+    def _open_nodes(self) -> OpenNodes | None:
+        """Return the report on open nodes, and log it if it names a new one."""
+        if self._open_node_watch is None:
+            return None
+        report = self._open_node_watch.current()
+        if (executor := self._node.executor) is not None:
+            if set(report.names).difference(self._logged_open_nodes):
+                executor.create_task(self._log_finding, report.finding())
+            self._logged_open_nodes = report.names
+        return report
+
     def deliver(self, output: StatusReport | Misbehaved) -> None:
         """Publish the swarm status or a misbehaviour report."""
         stamp = self._node.get_clock().now().to_msg()
@@ -148,10 +165,12 @@ class StatusTopics(NodePart):
             self._logged_link_problems = problems
         for observe in self._observers:
             observe(output.status, robot_findings(output.status, name_conflicts.conflict, problems))
+        open_nodes = self._open_nodes()
         if self._diagnostics.get_subscription_count():
             name = self._node.get_fully_qualified_name()
             status = diagnosis(output.status, name, name_conflicts.conflict, problems)
-            status.values.append(KeyValue(key=MACHINE, value=self._machine.report().to_text()))
+            machine = self._machine.report(open_nodes)
+            status.values.append(KeyValue(key=MACHINE, value=machine.to_text()))
             status.values.append(KeyValue(key='version', value=self._version))
             status.values.extend(correlation_values(self._correlations()))
             status.values.extend(self._fusions)

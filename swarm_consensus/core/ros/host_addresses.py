@@ -7,6 +7,7 @@ whose nodes start before its Wi-Fi has an address would never reach its peers.
 
 from __future__ import annotations
 
+from array import array
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 import fcntl
@@ -30,10 +31,15 @@ LOOKS = 2
 # netdevice(7) ioctls that read the flags and the address of an interface.
 _SIOCGIFFLAGS = 0x8913
 _SIOCGIFADDR = 0x8915
+_SIOCGIFCONF = 0x8912
 _UP = 0x1
 _LOOPBACK = 0x8
 _RUNNING = 0x40
 _REQUEST = struct.Struct('16s16s')
+# `struct ifconf`, and the `struct ifreq` of its list: a label, and an IPv4 address in a union.
+_LIST = struct.Struct('iP')
+_LISTED = struct.Struct(f'16s4x4s{2 * struct.calcsize("P")}x')
+_ADDRESSES_MAX = 1024
 _FLAGS = struct.Struct('H')
 # Position of the address in the result, after the family and the port.
 _ADDRESS = slice(20, 24)
@@ -61,6 +67,24 @@ def interface_addresses() -> dict[str, str]:
             if flags & _UP and flags & _RUNNING and not flags & _LOOPBACK:
                 found[name] = socket.inet_ntoa(answer[_ADDRESS])
     return found
+
+
+def addresses_except(interface: str) -> frozenset[str]:
+    """Return all IPv4 addresses but those of loopback and of one interface, by name or address."""
+    entries = array('B', bytes(_ADDRESSES_MAX * _LISTED.size))
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as asked:
+        answer = fcntl.ioctl(
+            asked, _SIOCGIFCONF, _LIST.pack(len(entries), entries.buffer_info()[0])
+        )
+    size, _ = _LIST.unpack(answer)
+    found = set()
+    for label, packed in _LISTED.iter_unpack(entries[:size]):
+        name = os.fsdecode(label.partition(b'\0')[0])
+        address = socket.inet_ntoa(packed)
+        is_inside = interface in (name, name.partition(':')[0], address)
+        if not is_inside and not address.startswith('127.'):
+            found.add(address)
+    return frozenset(found)
 
 
 def distinguish_host() -> None:

@@ -62,8 +62,8 @@ class NetworkSettings(SettingsGroup):
 
 NETWORK_PARAMETERS = NetworkSettings.parameters()
 _PREFIX = 'network.'
-# These keys configure the graph, through the environment of each node.
-_OF_GRAPH = ('transport', 'graph_interface')
+# This key only configures the graph, through the environment of each node.
+_OF_GRAPH = ('transport',)
 # The parameters from which a node opens its link.
 LINK_PARAMETERS = tuple(
     replace(each, name=_PREFIX + each.name)

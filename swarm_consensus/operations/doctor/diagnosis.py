@@ -18,6 +18,7 @@ from swarm_consensus.operations.doctor.nav2 import examine_nav2
 from swarm_consensus.operations.doctor.network.examine import examine_network
 from swarm_consensus.operations.doctor.nodes import examine_nodes
 from swarm_consensus.operations.doctor.observation import Observation
+from swarm_consensus.operations.doctor.open_nodes import examine_open_nodes
 from swarm_consensus.operations.doctor.policies import examine_policies
 from swarm_consensus.operations.doctor.station import (
     examine_station,
@@ -87,6 +88,7 @@ def diagnose(swarm: Swarm | None, observation: Observation, shell: Mapping[str, 
         Examination(unexamined=(_NO_STATION,)) if deaf else examine_station(station, view, absent),
         examine_machines(swarm, view, statuses, observation.storage),
         examine_nodes(swarm, view, statuses),
+        examine_open_nodes(swarm, statuses, observation.open_nodes),
         examine_nav2(statuses),
         examine_policies(swarm, view, statuses, observation.policies),
         _examine_file(swarm, view, shell),

@@ -10,6 +10,7 @@ import time
 
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.health.finding_kinds import NO_QUORUM
+from swarm_consensus.core.health.open_nodes import OpenNodes
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.features.tuning.listing import PolicyListing
 from swarm_consensus.operations.doctor.examination import LISTEN_MIN_S, Scope, absent_robots
@@ -17,6 +18,7 @@ from swarm_consensus.operations.doctor.machines import LocalStorage, observe_sto
 from swarm_consensus.operations.doctor.nav2 import awaits_inputs
 from swarm_consensus.operations.doctor.network.examine import NetworkObservation, observe_network
 from swarm_consensus.operations.doctor.nodes import is_of_swarm, silent_nodes, waiting_robots
+from swarm_consensus.operations.doctor.open_nodes import observe_open_nodes
 from swarm_consensus.operations.doctor.policies import PolicyCollector
 from swarm_consensus.operations.doctor.station import unlisted_robots
 from swarm_consensus.operations.doctor.statuses import NodeStatus, StatusCollector
@@ -44,6 +46,7 @@ class Observation:
         collected only if a station is used and a robot is absent.
     :param network: None if the network was not surveyed.
     :param policies: the policies in force on each robot that has told them.
+    :param open_nodes: those of this machine; None without a swarm.yaml, or if the swarm is open.
     """
 
     swarm: str
@@ -54,6 +57,7 @@ class Observation:
     storage: LocalStorage
     network: NetworkObservation | None
     policies: Mapping[str, PolicyListing] = field(default_factory=dict)
+    open_nodes: OpenNodes | None = None
 
 
 def observe(
@@ -106,6 +110,7 @@ def observe(
         storage=observe_storage(swarm, statuses),
         network=network,
         policies=policies.listings,
+        open_nodes=observe_open_nodes(swarm),
     )
 
 

@@ -83,7 +83,7 @@ def test_doctor_escalates_from_no_finding_to_error_as_voters_are_lost(fleet: Fle
     fleet.write(3)
     fleet.start(1, 2, 3)
     fleet.wait()
-    fleet.expect(verdicts.three_healthy_robots, ignore=())
+    fleet.expect(verdicts.three_healthy_robots, ignore=('node-open',))
     fleet.robots.kill(['robot_3'])
     fleet.expect(verdicts.one_voter_lost)
     fleet.robots.kill(['robot_2'])
@@ -233,7 +233,7 @@ def test_doctor_reports_storage_on_tmpfs(fleet: Fleet) -> None:
     fleet.write(1)
     fleet.start(1, mount=f'-t tmpfs -o size=1g tmpfs {fleet.storage}')
     fleet.wait()
-    fleet.expect(verdicts.storage_on_tmpfs, ignore=())
+    fleet.expect(verdicts.storage_on_tmpfs, ignore=('node-open',))
 
 
 @pytest.mark.soak
