@@ -1,18 +1,57 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- For a camera driver: 32 MiB of shared memory, beside the default transports of Fast DDS. -->
 <profiles xmlns="http://www.eprosima.com/XMLSchemas/fastRTPS_Profiles">
   <transport_descriptors>
     <transport_descriptor>
-      <transport_id>camera_shm</transport_id>
+      <transport_id>swarm_udp</transport_id>
+      <type>UDPv4</type>
+      <interfaceWhiteList><address>127.0.0.1</address></interfaceWhiteList>
+      <receiveBufferSize>4194304</receiveBufferSize>
+      <maxInitialPeersRange>63</maxInitialPeersRange>
+    </transport_descriptor>
+    <transport_descriptor>
+      <transport_id>swarm_shm</transport_id>
       <type>SHM</type>
       <segment_size>33554432</segment_size>
     </transport_descriptor>
   </transport_descriptors>
-  <participant profile_name="camera" is_default_profile="true">
+  <participant profile_name="swarm" is_default_profile="true">
     <rtps>
       <userTransports>
-        <transport_id>camera_shm</transport_id>
+        <transport_id>swarm_udp</transport_id>
+        <transport_id>swarm_shm</transport_id>
       </userTransports>
+      <useBuiltinTransports>false</useBuiltinTransports>
+      <builtin>
+        <metatrafficUnicastLocatorList><locator/></metatrafficUnicastLocatorList>
+        <initialPeersList>
+          <locator><udpv4><address>127.0.0.1</address></udpv4></locator>
+        </initialPeersList>
+        <mutation_tries>120</mutation_tries>
+      </builtin>
+      <allocation>
+        <send_buffers>
+          <preallocated_number>1</preallocated_number>
+          <dynamic>true</dynamic>
+        </send_buffers>
+      </allocation>
+      <propertiesPolicy>
+        <properties>
+          <property>
+            <name>fastdds.type_propagation</name>
+            <value>disabled</value>
+          </property>
+        </properties>
+      </propertiesPolicy>
     </rtps>
   </participant>
+  <data_writer profile_name="swarm_data_writer" is_default_profile="true">
+    <topic>
+      <resourceLimitsQos><allocated_samples>1</allocated_samples></resourceLimitsQos>
+    </topic>
+  </data_writer>
+  <data_reader profile_name="swarm_data_reader" is_default_profile="true">
+    <topic>
+      <resourceLimitsQos><allocated_samples>1</allocated_samples></resourceLimitsQos>
+    </topic>
+  </data_reader>
 </profiles>

@@ -32,7 +32,7 @@ from swarm_consensus.core.processes.middleware import (
 )
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 
-# For a camera driver, whose best-effort images exceed the default shared memory.
+# `LOOPBACK_PROFILE` with more shared memory, for the best-effort images of a camera driver.
 CAMERA_PROFILE = Path(__file__).with_name('fastdds_profile_camera.xml')
 
 _RANGE = 'ROS_AUTOMATIC_DISCOVERY_RANGE'
@@ -135,8 +135,8 @@ def _probes_static_peers() -> bool:
 
 
 def camera_profile_setting() -> str:
-    """Return the assignment that applies `CAMERA_PROFILE` in a shell."""
-    return f'{profile_variables()[0]}={shlex.quote(str(CAMERA_PROFILE))}'
+    """Return the assignments that apply `CAMERA_PROFILE` in a shell."""
+    return f'{_RANGE}=SYSTEM_DEFAULT {profile_variables()[0]}={shlex.quote(str(CAMERA_PROFILE))}'
 
 
 def builtin_udp_variables(environ: Mapping[str, str] = os.environ) -> dict[str, str]:

@@ -68,8 +68,8 @@ class Robot:
 
     def start_driver(self, *assignments: str):
         unset = [word for name in FASTDDS_PROFILES for word in ('-u', name)]
-        driver = [LOCALHOST, sys.executable, '-c', DRIVER, str(self.node.pid)]
-        return self._processes.start(['env', *unset, *assignments, *driver], 'camera')
+        driver = [sys.executable, '-c', DRIVER, str(self.node.pid)]
+        return self._processes.start(['env', *unset, LOCALHOST, *assignments, *driver], 'camera')
 
     def values(self) -> dict[str, str]:
         statuses = [each for array in self._diagnostics for each in array.status]

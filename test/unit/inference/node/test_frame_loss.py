@@ -8,6 +8,7 @@ import shlex
 import pytest
 
 from swarm_consensus.core.base.values import replace
+from swarm_consensus.core.processes.middleware import LOOPBACK_PROFILE
 from swarm_consensus.inference.node.frame_loss import REPORTS, FrameCounts, FrameLoss, SensorPath
 
 # A best-effort 720p camera, under the limit of most kernels.
@@ -54,8 +55,12 @@ def test_brief_or_minor_losses_are_no_finding_and_restart_nothing(reports):
 def test_loss_without_dropped_datagrams_names_the_profile_for_the_driver():
     finding = after(LOSSY, LOSSY, LOSSY).finding(PATH, is_silent=False)
     assert finding.text == '/r/image: 87 of 90 frames were lost on the way to this node'
-    (assignment,) = shlex.split(finding.fix.split('`')[1])
-    assert '<segment_size>' in Path(assignment.partition('=')[2]).read_text()
+    reach, profile = shlex.split(finding.fix.split('`')[1])
+    # The advice must not open the driver to the network.
+    assert reach == 'ROS_AUTOMATIC_DISCOVERY_RANGE=SYSTEM_DEFAULT'
+    lines = Path(profile.partition('=')[2]).read_text().splitlines()
+    lines.remove('      <segment_size>33554432</segment_size>')
+    assert lines == LOOPBACK_PROFILE.read_text().splitlines()
     assert SYSCTL in finding.fix and 'publish reliably' in finding.fix
 
 
