@@ -590,8 +590,8 @@ def test_too_many_localhost_nodes_cause_warning(
         ('{discovery: subnet}', 3, 212_992, 0),
         ('{discovery: subnet}', 4, 212_992, 319_488),
         ('{discovery: subnet, middleware: rmw_cyclonedds_cpp}', 4, 212_992, 319_488),
-        ('{open: true, discovery: subnet}', 100, 10_543_104, 0),
-        ('{open: true, discovery: subnet}', 1_000, 16 << 20, 0),
+        ('{discovery: subnet}', 100, 10_543_104, 0),
+        ('{discovery: subnet}', 1_000, 16 << 20, 0),
     ],
 )
 def test_small_kernel_send_buffer_causes_warning(
