@@ -12,9 +12,11 @@ from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.core.ros.context import make_context, make_executor
 
 
-def create_own_node(stack: ExitStack, domain_id: int | None = None) -> tuple[Node, Executor]:
+def create_own_node(
+    stack: ExitStack, domain_id: int | None = None, *, is_node: bool = False
+) -> tuple[Node, Executor]:
     """Return a node and its executor; both end with the stack."""
-    context = make_context(domain_id)
+    context = make_context(domain_id, is_node=is_node)
     stack.callback(context.try_shutdown)
     name = f'swarm_client_{uuid.uuid4().hex[:8]}'
     node = Node(name, context=context, enable_rosout=False, start_parameter_services=False)

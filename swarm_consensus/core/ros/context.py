@@ -30,7 +30,8 @@ def init_ros(*, is_node: bool = False, **options: Any) -> None:
     """
     Prepare the environment and call rclpy.init with these options.
 
-    :param is_node: False for a client; see core/processes/standalone.py.
+    :param is_node: whether to reach as far as any ROS node in this shell. A client prefers
+        loopback (core/processes/standalone.py).
     :raises NoLogFolderError: there is no log directory; the message says what to set.
     :raises UnknownPatchError: the environment switches an unknown patch off.
     """
@@ -49,14 +50,17 @@ def init_ros(*, is_node: bool = False, **options: Any) -> None:
         bind_sockets_of_new_nodes()
 
 
-def make_context(domain_id: int | None = None) -> Context:
+def make_context(domain_id: int | None = None, *, is_node: bool = False) -> Context:
     """
     Return a new initialized context, for a non-node program that handles its own signals.
 
     The middleware comes from the environment, and so does the domain if it is None.
+
+    :param is_node: as for `init_ros`.
     """
     context = Context()
     init_ros(
+        is_node=is_node,
         args=[],
         context=context,
         domain_id=domain_id,

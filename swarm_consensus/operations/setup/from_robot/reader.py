@@ -69,7 +69,8 @@ def read_robot(
 class _Reader:
     def __init__(self, stack: ExitStack, domain_id: int, timeout_s: float) -> None:
         self.announcements = AnnouncementListener(stack, domain_id)
-        self._node, self._executor = create_own_node(stack, domain_id)
+        # A client would stay on loopback, and miss a base that is a second computer.
+        self._node, self._executor = create_own_node(stack, domain_id, is_node=True)
         self._timeout_s = timeout_s
 
     def discover(self, wanted: str | None) -> tuple[RosGraph, bool]:
