@@ -76,6 +76,12 @@ def set_receive_buffer(descriptor: int, size_bytes: int) -> None:
     _LIBC.setsockopt(descriptor, socket.SOL_SOCKET, socket.SO_RCVBUF, size, _INT_BYTES)
 
 
+def multicasts_on_loopback(descriptor: int) -> bool:
+    """Return whether a socket is set to send multicast through 127.0.0.1."""
+    address = _option(descriptor, socket.IPPROTO_IP, socket.IP_MULTICAST_IF)
+    return struct.pack('i', address) == socket.inet_aton('127.0.0.1')
+
+
 def bind_to_loopback(descriptor: int) -> bool:
     """Let a socket receive only from the loopback device; before Linux 5.7 only root can."""
     level, name = int(socket.SOL_SOCKET), int(socket.SO_BINDTODEVICE)
@@ -83,7 +89,8 @@ def bind_to_loopback(descriptor: int) -> bool:
     # This fails for a socket that is already bound, so the result is read back.
     _LIBC.setsockopt(descriptor, level, name, _LOOPBACK_DEVICE, len(_LOOPBACK_DEVICE))
     _LIBC.getsockopt(descriptor, level, name, device, ctypes.byref(ctypes.c_uint(_DEVICE_BYTES)))
-    return device.value == _LOOPBACK_DEVICE
+    is_closed = not _port(_LIBC.getsockname, descriptor)
+    return device.value == _LOOPBACK_DEVICE or is_closed
 
 
 def _port(get_address: Callable[..., int], descriptor: int) -> int:

@@ -159,11 +159,12 @@ RECEIVE_BUFFERS = Patch(
 )
 LOOPBACK_SOCKETS = Patch(
     'loopback-sockets',
-    defect='Cyclone DDS receives on all interfaces, even if it is restricted to loopback',
-    change="Wraps the constructor of rclpy's native node, and sets `SO_BINDTODEVICE` on the "
-    "sockets of its domain. Only with this package's Cyclone configuration for loopback",
-    when_off='Other hosts can send messages and requests, but get no answer',
-    tested_on=f'{_RCLPY}, Cyclone DDS 11.0.1 without ROS',
+    defect='Cyclone DDS, and the sockets with which Zenoh scouts and connects, receive on all '
+    'interfaces even if they are restricted to loopback',
+    change='Sets `SO_BINDTODEVICE` on these sockets. For Cyclone DDS, it wraps the constructor of '
+    "rclpy's native node",
+    when_off='Other hosts can send to a swarm on loopback',
+    tested_on=f'{_RCLPY}, Cyclone DDS 11.0.1 without ROS, Zenoh 1.10.2',
 )
 NO_PARAMETER_EVENTS = Patch(
     'no-parameter-events',

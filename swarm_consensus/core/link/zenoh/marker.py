@@ -78,6 +78,11 @@ class ZenohMarker:
         self._is_refused = any(errors)
 
 
+def local_ports(session: zenoh.Session) -> set[int]:
+    """Return this host's port of each connection of a session."""
+    return {_connection(link).local_port for link in session.info.links()}
+
+
 def _connection(link: zenoh.Link) -> _Connection:
     return _Connection(
         peer=str(link.zid),

@@ -15,11 +15,13 @@ import threading
 
 import zenoh
 
+from swarm_consensus.core.base.udp_sockets import multicasts_on_loopback, udp_sockets
 from swarm_consensus.core.link.settings import LinkSettings
 from swarm_consensus.core.link.zenoh import config
 from swarm_consensus.core.link.zenoh.addresses import router_endpoints
 from swarm_consensus.core.link.zenoh.causes import connection_problems
-from swarm_consensus.core.link.zenoh.marker import ZenohMarker
+from swarm_consensus.core.link.zenoh.marker import ZenohMarker, local_ports
+from swarm_consensus.core.patches.loopback_sockets import bind_ports
 from swarm_consensus.core.processes.host_names import HostNames
 from swarm_consensus.core.ros.exit_deadline import CleanupThread
 from swarm_consensus.core.ros.host_addresses import interface_addresses
@@ -51,6 +53,7 @@ class SessionKeeper:
     def __init__(self, settings: LinkSettings, opened: Callable[[zenoh.Session], None]) -> None:
         self._settings = settings
         self._opened = opened
+        self._is_local = config.stays_on_loopback(settings.network)
         self._names = HostNames(settings.network.static_peers)
         # Hold the lock while using `session`. It is never held for long.
         self.lock = threading.Lock()
@@ -97,11 +100,15 @@ class SessionKeeper:
         while not self._closing.is_set():
             addresses = self._usable_addresses()
             named = self._names.addresses()
+            # Fast DDS has such a socket too, which may also serve other hosts.
+            earlier = _scouting_ports()
             session = self._open_client() if routers else self._open_peer(addresses, named)
             if session is None:
                 self._closing.wait(CHECK_PERIOD_S)
                 continue
             try:
+                if self._is_local:
+                    bind_ports(_scouting_ports() - earlier)
                 self._opened(session)
                 self.session = session
                 self._monitor_session(session, addresses, named)
@@ -116,7 +123,7 @@ class SessionKeeper:
     def _usable_addresses(self) -> dict[str, str]:
         """Return the address of each interface that the link may use, except loopback."""
         network = self._settings.network
-        if config.stays_on_loopback(network):
+        if self._is_local:
             return {}
         found = interface_addresses().items()
         return dict(each for each in found if network.interface in ('', *each))
@@ -179,6 +186,8 @@ class SessionKeeper:
             self.has_received = False
             self._connected = bool(session.info.transports())
             self._marker.update(session)
+            if self._is_local:
+                bind_ports(local_ports(session))
             heard |= received
             unanswered = 0 if received else unanswered + (heard and sent)
             unconnected = 0 if self._connected else unconnected + 1
@@ -206,6 +215,11 @@ class SessionKeeper:
     def _is_own_session(self, zid: zenoh.ZenohId) -> bool:
         with self.lock:
             return self.session is not None and str(self.session.zid()) == str(zid)
+
+
+def _scouting_ports() -> set[int]:
+    """Return the ports from which this process sends multicast on loopback."""
+    return {port for descriptor, port in udp_sockets() if multicasts_on_loopback(descriptor)}
 
 
 def _linked_addresses(session: zenoh.Session) -> set[str]:

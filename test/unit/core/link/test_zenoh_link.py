@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 import json
 from pathlib import Path
 import shutil
@@ -16,6 +16,7 @@ from swarm_testing.polling import wait_until
 from swarm_testing.zenoh_network import expire, frame, make_certificates, router_config, zenoh_link
 import zenoh
 
+from swarm_consensus.core.base.udp_sockets import udp_sockets
 from swarm_consensus.core.link.zenoh import session
 from swarm_consensus.core.runtime_types.events import FrameUnreadable
 from swarm_consensus.core.transport.frame import TrafficClass
@@ -90,6 +91,22 @@ def test_a_direct_frame_reaches_only_its_receiver_and_listeners(member):
     assert {each.header.to for each in got} <= {'', '>laptop'}
     assert all(each.header.sender == 'laptop' for each in one.take(10_000))
     assert not foreign.take(1)
+
+
+def test_no_socket_of_a_local_link_receives_from_the_network(member):
+    def open_ports():
+        ports = set()
+        for descriptor, port in udp_sockets():
+            # Zenoh may close a socket meanwhile.
+            with suppress(OSError), socket.fromfd(descriptor, socket.AF_INET, 0) as each:
+                device = each.getsockopt(socket.SOL_SOCKET, socket.SO_BINDTODEVICE, 16)
+                if each.getsockname()[0] == '0.0.0.0' and not device:
+                    ports.add(port)
+        return ports
+
+    before = open_ports()
+    deliver(member('robot_1'), frame('robot_1'), member('robot_2'))
+    wait_until(lambda: open_ports() <= before)
 
 
 def test_flooded_traffic_class_is_bounded_and_displaces_no_other(member):

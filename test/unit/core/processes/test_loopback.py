@@ -85,9 +85,9 @@ def test_cyclone_receives_only_from_loopback(domain_id):
     pytest.importorskip('cyclonedds.domain')
     program = (
         'from cyclonedds.domain import DomainParticipant\n'
-        'from swarm_consensus.core.patches.loopback_sockets import bind_sockets\n'
+        'from swarm_consensus.core.patches.loopback_sockets import bind_domain\n'
         f'participant = DomainParticipant({domain_id})\n'
-        f'bind_sockets({domain_id})\n'
+        f'bind_domain({domain_id})\n'
     )
     assert sockets_of(program, {'CYCLONEDDS_URI': cyclone.loopback({})}) == ['127.0.0.1', 'lo']
 
