@@ -152,6 +152,14 @@ def test_cyclone_node_discovers_peers_started_before_the_network_came_up(process
             other.wait_for_output('found 2')
 
 
+@pytest.fixture
+def no_profile(monkeypatch):
+    """An earlier client may have left the profile for loopback in this process."""
+    for name in FASTDDS_PROFILES:
+        monkeypatch.delenv(name, raising=False)
+
+
+@pytest.mark.usefixtures('no_profile')
 def test_cyclone_configuration_is_restored_when_the_network_goes_down(monkeypatch):
     """The Cyclone configuration is restored, because a restart inherits the environment."""
     monkeypatch.setenv('ROS_AUTOMATIC_DISCOVERY_RANGE', 'SUBNET')
@@ -174,6 +182,7 @@ def test_cyclone_configuration_is_restored_when_the_network_goes_down(monkeypatc
         ('OFF', '10.0.0.2', '', False),
     ],
 )
+@pytest.mark.usefixtures('no_profile')
 def test_static_peers_count_as_remote_discovery(monkeypatch, reach, peers, only_here, out):
     monkeypatch.setenv('ROS_AUTOMATIC_DISCOVERY_RANGE', reach)
     monkeypatch.setenv('ROS_STATIC_PEERS', peers)
@@ -181,9 +190,8 @@ def test_static_peers_count_as_remote_discovery(monkeypatch, reach, peers, only_
     assert reaches_other_hosts() is out
 
 
+@pytest.mark.usefixtures('no_profile')
 def test_localhost_dds_profile_does_not_count_as_remote_discovery(monkeypatch, tmp_path):
-    for name in FASTDDS_PROFILES:
-        monkeypatch.delenv(name, raising=False)
     network = NetworkSettings(0, 'localhost', (), '', 'rmw_fastrtps_cpp', 'default')
     for name, text in network_variables(without_shared_memory(network), tmp_path).items():
         monkeypatch.setenv(name, text)
