@@ -52,7 +52,7 @@ def doctor(
     :param prefix: a command that runs it, such as `ip netns exec NAME`.
     :param environment: its whole environment; None is that of the test.
     :param ignore: codes to leave out. The robots of tests have temporary directories, and those
-        on several hosts are open. The probes of tests are plain nodes.
+        on several hosts are open. A probe may keep the DDS profile of an earlier test.
     :param middleware: a middleware that is not installed; the doctor is told that it is in use.
     :param capture: a file for the inputs of the diagnosis; see doctor_views.py.
     """
