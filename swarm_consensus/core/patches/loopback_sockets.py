@@ -35,7 +35,7 @@ def bind_sockets_of_new_nodes() -> None:
         create(node, name, namespace, context, *more)
         bind_domain(context.get_domain_id())
 
-    _rclpy.Node.__init__ = create_and_bind
+    _rclpy.Node.__init__ = create_and_bind  # type: ignore[method-assign, assignment]
 
 
 def bind_domain(domain_id: int) -> None:
