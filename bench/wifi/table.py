@@ -57,8 +57,8 @@ CASES = {
         '--stop-origins 100 --stop-timeout 5',
     ),
     'fifty': Case(
-        '50 robots, committed, 10 Hz, 4 decisions/s',
-        '--robots 50 --decisions 4 --seconds 8.5',
+        '50 robots with keys, committed, 10 Hz, 4 decisions/s',
+        '--robots 50 --decisions 4 --seconds 8.5 --keys',
         goal_ms=100,
     ),
     'overload_committed': Case(

@@ -28,6 +28,7 @@ from swarm_consensus.core.transport.frame import (
     TrafficClass,
     batch_of,
     direct_receiver,
+    is_encrypted,
 )
 from swarm_consensus.core.transport.hashes import same_swarm, swarm_hash
 from swarm_consensus.core.transport.pieces import BatchPiece, IncomingLane
@@ -60,7 +61,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         type=file_name,
         nargs='?',
         metavar='FILE',
-        help='swarm.yaml: listen on its link; without it, in the ROS graph of this shell',
+        help='swarm.yaml: listen on its link, with its keys; without it, in this ROS graph',
     )
     parser.add_argument('--swarm', help='only frames of this swarm')
     parser.add_argument('--sender', help='only frames sent by this robot')
@@ -88,6 +89,8 @@ def describe(
         name = f'class {header.traffic_class}?'
     way = f'{header.sender} -> {direct_receiver(header) or header.to or "all"}'
     line = f'{way}  {name}  #{header.sequence}  {len(batch)} bytes'
+    if is_encrypted(signature):
+        return [f'{line}  encrypted']
     signed = '  signed' if signature else ''
     try:
         plain = _EXPANDER.decompress(batch)

@@ -53,8 +53,8 @@ def run(arguments: argparse.Namespace) -> int:
     if arguments.mend is not None:
         return _mend(arguments.mend)
     swarm = arguments.described
-    if swarm is None or swarm.network.link == 'shared':
-        return _record(arguments, tuple)
+    if swarm is None or (swarm.network.link == 'shared' and not swarm.keys_folder):
+        return _record(arguments, None)
     from swarm_consensus.cli._support.link_frames import LinkFrames, collecting
 
     try:
@@ -67,7 +67,7 @@ def run(arguments: argparse.Namespace) -> int:
 
 
 def _record(
-    arguments: argparse.Namespace, of_link: Callable[[], Iterable[tuple[int, FrameArrived]]]
+    arguments: argparse.Namespace, of_link: Callable[[], Iterable[tuple[int, FrameArrived]]] | None
 ) -> int:
     from swarm_consensus.cli.echo import Lanes, describe
     from swarm_consensus.core.cli.silence import warn_of_silence

@@ -187,6 +187,11 @@ def _listen(swarm: Swarm, duration_s: float) -> list[Survivor]:
         while time.monotonic() < deadline_s:
             for frame in frames.take():
                 heard.hear(frame)
+        if unreadable := sorted({*frames.unanswered(), *heard.encrypted}):
+            raise RecoveryError(
+                f'{", ".join(unreadable)} can be heard, but the frames cannot be decrypted: give '
+                'this machine a key that those robots accept, or stop them'
+            )
     return [each for _, each in sorted(heard.found.items())]
 
 

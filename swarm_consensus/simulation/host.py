@@ -69,6 +69,8 @@ class Host:
         self.place = place
         self.config = config
         self.keys = keys
+        # Decrypts this robot's frames for the observers.
+        self.cipher = keys and keys.authentication(keys.keyring()).cipher
         # Model chunks survive a crash, like the disk.
         self.chunks = MemoryChunks()
         self.clock = DriftingClock(world)

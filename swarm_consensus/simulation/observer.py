@@ -24,7 +24,7 @@ class Observer:
         """Handle the rollback of a stopped robot's disk to an older copy."""
 
     def sent(self, now_ns: int, robot: str, frames: Sequence[Frame]) -> None:
-        """Handle frames sent by a robot."""
+        """Handle frames sent by a robot, as they were before their encryption."""
 
     def wrote(self, now_ns: int, robot: str, persist: Persist) -> None:
         """Handle a write that has become durable, before the robot is notified."""

@@ -26,7 +26,13 @@ from swarm_consensus.core.storage.memory import DiskCopy, MemoryDisk, SimulatedC
 from swarm_consensus.core.storage.recovery import open_recovering
 from swarm_consensus.core.transport.budget import wire_bytes
 from swarm_consensus.core.transport.codec import Codec
-from swarm_consensus.core.transport.frame import Frame, TrafficClass, direct_receiver
+from swarm_consensus.core.transport.frame import (
+    Frame,
+    TrafficClass,
+    carries_only_key,
+    direct_receiver,
+    is_encrypted,
+)
 from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.core.transport.marks import dscp_by_class
 from swarm_consensus.features.models.chunks import MemoryChunks
@@ -314,10 +320,18 @@ class World:
             action()
         self.now_ns = until_ns
 
+    def _readable(self, sender: str, frames: Sequence[Frame]) -> Sequence[Frame]:
+        """Return the frames that have messages, as they were before their encryption."""
+        cipher = self._hosts[sender].cipher if sender in self._hosts else None
+        if cipher is None:
+            return frames
+        with_messages = (frame for frame in frames if not carries_only_key(frame))
+        return [cipher.decrypt_own(x) if is_encrypted(x.signature) else x for x in with_messages]
+
     def broadcast(self, sender: str, frames: Sequence[Frame]) -> None:
         """Deliver each direct frame to its receiver, and any other frame to all other robots."""
         now_ns, network = self.now_ns, self.network
-        self.observer.sent(now_ns, sender, frames)
+        self.observer.sent(now_ns, sender, self._readable(sender, frames))
         for header, batch, signature in frames:
             arrival = FrameArrived(header, batch, signature)
             size = wire_bytes(len(header.sender), len(header.to), len(batch), len(signature))

@@ -33,7 +33,14 @@ from swarm_consensus.core.subjects.messages import BeliefSeen, ProposeRequest
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.compression import Decompressor
 from swarm_consensus.core.transport.dealing import deal
-from swarm_consensus.core.transport.frame import STATION_INCARNATION, VERSION, Frame, FrameHeader
+from swarm_consensus.core.transport.frame import (
+    STATION_INCARNATION,
+    VERSION,
+    Frame,
+    FrameHeader,
+    carries_only_key,
+    is_encrypted,
+)
 from swarm_consensus.core.transport.hashes import swarm_hash
 from swarm_consensus.core.transport.keyring import KeyHolder
 from swarm_consensus.core.transport.signing import Signer
@@ -173,8 +180,9 @@ class Member:
 
     runtime: Steppable
 
-    def __init__(self, signed: bool) -> None:
+    def __init__(self, name: str, signed: bool) -> None:
         self._signed = signed
+        self._cipher = KEYS[name].authentication(KEYS[name].keyring()).cipher
         self._now_ns = self._sequence = 0
         self.sent: list[Any] = []
 
@@ -184,7 +192,12 @@ class Member:
 
     def send(self, frames: Sequence[Frame]) -> None:
         """Implement `Transport`."""
-        self.sent += [message for frame in frames for message in messages_of(frame)]
+        for frame in frames:
+            if not carries_only_key(frame):
+                readable = (
+                    self._cipher.decrypt_own(frame) if is_encrypted(frame.signature) else frame
+                )
+                self.sent += messages_of(readable)
 
     def step(self, inputs: Sequence[Input], wait_ms: int = 0) -> list[Output]:
         """Let time pass, and run the loop once."""
@@ -216,7 +229,7 @@ class Station(Member):
     """A station that opens calls at each robot that it hears."""
 
     def __init__(self, signed: bool) -> None:
-        super().__init__(signed)
+        super().__init__(STATION, signed)
         self._calls = count()
         self.runtime = StationRuntime(
             StationConfig(STATION, SWARM, (ROBOT,), guests_max=2),
@@ -243,7 +256,7 @@ class Robot(Member):
     runtime: RobotRuntime
 
     def __init__(self, signed: bool, disk: MemoryDisk | None = None) -> None:
-        super().__init__(signed)
+        super().__init__(ROBOT, signed)
         self._outputs: list[tuple[int, Output]] = []
         self._disk = disk or _disk(scene().disk)
         opened = open_recovering(self._disk, robot=ROBOT, now_ms=0)

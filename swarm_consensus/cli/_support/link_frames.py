@@ -10,6 +10,7 @@ from itertools import repeat
 import sys
 import threading
 import time
+from typing import TYPE_CHECKING
 
 from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.core.cli.silence import SILENCE_S, silence_hint
@@ -17,6 +18,10 @@ from swarm_consensus.core.link.port import link_settings, open_carrier
 from swarm_consensus.core.link.search import described
 from swarm_consensus.core.runtime_types.events import FrameArrived
 from swarm_consensus.core.settings.swarm import Swarm
+from swarm_consensus.core.transport.errors import KeysError
+
+if TYPE_CHECKING:
+    from swarm_consensus.cli._support.frame_listener import FrameListener
 
 _FRAMES_PER_TAKE = 1000
 _WAIT_S = 0.2
@@ -26,12 +31,15 @@ class LinkFrames:
     """
     A listener that reports the problems of its link, and silence, on stderr.
 
-    :raises ValueError: the link cannot be opened; the message says why.
+    In a swarm with keys, it decrypts the frames if this machine has a key that may read them.
+
+    :raises ValueError: the link cannot be opened, or a key file is invalid; the message says why.
     """
 
     def __init__(self, swarm: Swarm) -> None:
         names = [robot.name for robot in swarm.robots]
         values = {**swarm.robots[0].consensus, 'swarm': swarm.name, 'robots': names}
+        self._listener = _listener_for(swarm) if swarm.keys_folder else None
         self._link = open_carrier(replace(link_settings(values, 'listener'), network=swarm.network))
         self._hint = silence_hint(swarm)
         self._silent_since_s: float | None = time.monotonic()
@@ -47,7 +55,13 @@ class LinkFrames:
         self._link.wait(_WAIT_S)
         frames = [x for x in self._link.take(_FRAMES_PER_TAKE) if isinstance(x, FrameArrived)]
         problems = self._link.problems()
-        if frames:
+        is_silent = not frames
+        if self._listener is not None:
+            now_ns = time.monotonic_ns()
+            frames = self._listener.decrypt(frames, now_ns)
+            self._link.send(self._listener.due_requests(now_ns))
+            problems += tuple(map(_unanswered, self.unanswered()))
+        if not is_silent:
             self._silent_since_s = None
         elif self._silent_since_s and time.monotonic() - self._silent_since_s > SILENCE_S:
             problems += (f'no robot is heard; {self._hint}',)
@@ -56,6 +70,31 @@ class LinkFrames:
                 _report(problem)
         self._reported = problems
         return frames
+
+    def unanswered(self) -> list[str]:
+        """Return the robots that are heard, but do not send the key of their frames."""
+        return [] if self._listener is None else self._listener.unanswered(time.monotonic_ns())
+
+
+def _listener_for(swarm: Swarm) -> FrameListener | None:
+    # Imported late, because a swarm without keys needs no cryptography.
+    from swarm_consensus.cli._support.frame_listener import FrameListener, reading_keys
+
+    try:
+        keys = reading_keys(swarm)
+    except KeysError as error:
+        raise ValueError(str(error)) from None
+    if keys is None:
+        _report(
+            f'the frames stay encrypted: {swarm.keys_folder} has no key of a robot, or of a role '
+            'with the right `back_up`, such as operator'
+        )
+        return None
+    return FrameListener(swarm.name, keys)
+
+
+def _unanswered(robot: str) -> str:
+    return f'{robot} does not send the key of its frames: it rejects our key'
 
 
 @contextmanager

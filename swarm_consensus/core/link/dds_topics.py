@@ -65,10 +65,11 @@ class DdsTopics:
         self._node = _BareNode(context)
         self.marker = DdsMarker({} if settings.role == 'listener' else settings.marks)
         self._is_listener = settings.role == 'listener'
-        reliable = settings.reliable and not self._is_listener
+        best_effort = ReliabilityPolicy.BEST_EFFORT
+        reliability = ReliabilityPolicy.RELIABLE if settings.reliable else best_effort
+        depth = settings.depth + 2 * len(settings.robots)
         self._qos = QoSProfile(
-            depth=settings.depth + 2 * len(settings.robots),
-            reliability=ReliabilityPolicy.RELIABLE if reliable else ReliabilityPolicy.BEST_EFFORT,
+            depth=depth, reliability=best_effort if self._is_listener else reliability
         )
         self._subscriptions: dict[str, Any] = {}
         self._wake_condition = GuardCondition(None, None, context)
@@ -81,6 +82,11 @@ class DdsTopics:
                 'listener': (_ALL,),
             }[settings.role]
         )
+        if settings.role != 'listener' or settings.name:
+            # A reliable subscription matches only a reliable publisher.
+            qos = QoSProfile(depth=depth, reliability=reliability)
+            publisher = self._node.create_publisher(FrameMessage, _ALL, qos)
+            self._to_all = self.marker.publish_function(publisher.handle)
         if not self._is_listener:
             self._advertise(settings)
 
@@ -92,9 +98,6 @@ class DdsTopics:
         if settings.role == 'robot':
             receivers = expected_receivers(settings.name, settings.robots, settings.voters_max)
         marker = self.marker
-        self._to_all = marker.publish_function(
-            node.create_publisher(FrameMessage, _ALL, qos).handle
-        )
         self._stations_publisher = node.create_publisher(FrameMessage, _FOR_STATIONS, qos).handle
         self._to_stations = marker.publish_function(self._stations_publisher)
         self._robots = InboxPublishers(

@@ -233,6 +233,7 @@ class CoreBuilder:
             nonce=self.nonce,
             signer=self._credentials.signer,
             macs=self._credentials.macs,
+            cipher=self._credentials.cipher,
             counters=self.guard.counters,
             transport=self._options.transport,
             peers=members,
@@ -282,5 +283,7 @@ def _load_credentials(options: BootOptions) -> RobotCredentials:
     if keys is None:
         return RobotCredentials()
     keyring = options.keyring or keys.keyring()
-    signer, verifier, macs = keys.authentication(keyring)
-    return RobotCredentials(keys=keys, keyring=keyring, signer=signer, verifier=verifier, macs=macs)
+    signer, verifier, macs, cipher = keys.authentication(keyring)
+    return RobotCredentials(
+        keys=keys, keyring=keyring, signer=signer, verifier=verifier, macs=macs, cipher=cipher
+    )

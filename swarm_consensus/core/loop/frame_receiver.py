@@ -35,7 +35,7 @@ from swarm_consensus.core.runtime_types.events import (
     Output,
 )
 from swarm_consensus.core.transport.errors import MalformedError
-from swarm_consensus.core.transport.frame import VERSION, FrameHeader, TrafficClass
+from swarm_consensus.core.transport.frame import VERSION, Frame, FrameHeader, TrafficClass
 from swarm_consensus.core.transport.guard import (
     NAME_CHARACTERS_MAX,
     Contact,
@@ -43,11 +43,12 @@ from swarm_consensus.core.transport.guard import (
     Guard,
     Receipt,
 )
-from swarm_consensus.core.transport.hashes import recovery_hash
+from swarm_consensus.core.transport.hashes import recovery_hash, same_swarm
 from swarm_consensus.core.transport.link_meter import LinkReport
 
 if TYPE_CHECKING:
     from swarm_consensus.core.recovery.fence import Fence
+    from swarm_consensus.core.transport.encryption.key_requests import Decryptor
 
 # Enum member lookup is slow, and this code runs for every frame.
 _ACCEPTED = FrameVerdict.ACCEPTED
@@ -109,11 +110,29 @@ class FrameReceiver:
             admission=admission,
             on_name_taken=self._on_name_taken,
         )
+        self._decryptor = _build_decryptor(core, guard)
         self.must_stop = False
         self.fence = self._load_fence() if has_generation(core.boot.records) else None
 
     def receive(self, frame: FrameArrived, now_ns: int, outputs: list[Output]) -> bool:
         """Process a received frame and return whether it may require further work."""
+        header = frame.header
+        if self._decryptor is None or not self._is_of_this_swarm(header):
+            return self._receive(frame, now_ns, outputs)
+        has_work = False
+        received = Frame(header, frame.batch, frame.signature)
+        for decrypted, waited_ns in self._decryptor.receive(received, now_ns, frame.waited_ns):
+            if not self.must_stop:
+                has_work |= self._receive(FrameArrived(*decrypted, waited_ns), now_ns, outputs)
+        # A byte budget may have queued a request for a key.
+        return has_work or bool(self._sender.radio.held)
+
+    def _is_of_this_swarm(self, header: FrameHeader) -> bool:
+        """Return whether a frame belongs to any generation of this swarm."""
+        swarm = header.swarm
+        return same_swarm(swarm, self._core.boot.swarm) or swarm == self._recovery_hash
+
+    def _receive(self, frame: FrameArrived, now_ns: int, outputs: list[Output]) -> bool:
         receipt = self._guard.receive(frame.header, frame.batch, frame.signature)
         if receipt.station:
             # A station is no peer: its frames are no sign of contact, and reach no protocol.
@@ -246,7 +265,7 @@ class FrameReceiver:
             return
         message = self._admission.due_notification(robot, now_ns)
         if message is not None:
-            self._sender.offer(message, (robot,))
+            self._sender.offer(message, (robot,), clear=True)
 
     def _answer_name_probe(self, frame: FrameArrived) -> None:
         """Send a robot that is probing its name what we remember of its earlier state."""
@@ -293,6 +312,15 @@ class FrameReceiver:
             'in swarm.yaml, or rename the swarm if that robot belongs to another team'
         )
         outputs.append(NameTaken(reason))
+
+
+def _build_decryptor(core: Core, guard: Guard[object]) -> Decryptor | None:
+    if core.credentials.cipher is None:
+        return None
+    # Imported late, because robots without keys need no cryptography.
+    from swarm_consensus.core.transport.encryption.key_requests import Decryptor
+
+    return Decryptor(core.credentials.cipher, core.sender.send_key_frame, guard.counters)
 
 
 def _after_wait(messages: Iterable[object], waited_ns: int) -> Sequence[object]:

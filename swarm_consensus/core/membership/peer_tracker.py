@@ -125,10 +125,6 @@ class PeerTracker:
         # With direct frames, most members are silent here most of the time.
         return was_gone and not (robot in self._alive and robot in self.confirmed_alive)
 
-    def has_heard(self, robot: str) -> bool:
-        """Return whether a frame of a peer has been accepted."""
-        return robot in self._heard
-
     def record_farewell(self, robot: str, incarnation: int) -> None:
         """Record a peer's own announcement that it leaves."""
         if robot in self._heard:

@@ -27,6 +27,7 @@ from swarm_consensus.core.subjects.coordinator import DecisionCoordinator
 from swarm_consensus.core.transport.codec import Codec
 
 if TYPE_CHECKING:
+    from swarm_consensus.core.transport.encryption.cipher import Cipher
     from swarm_consensus.core.transport.keyring import Keyring
     from swarm_consensus.core.transport.keys import Keys
     from swarm_consensus.core.transport.macs import Macs
@@ -87,10 +88,10 @@ class BootInfo:
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RobotCredentials:
     """
-    The means to authenticate frames and evidence; all are None if the swarm has no keys.
+    The means to protect frames and evidence; all are None if the swarm has no keys.
 
     :param keys: this robot's keys.
-    :param keyring: the valid keys and their roles, which `verifier` and `macs` follow.
+    :param keyring: the valid keys and their roles, which `verifier`, `macs` and `cipher` follow.
     """
 
     keys: Keys | None = None
@@ -98,6 +99,7 @@ class RobotCredentials:
     signer: Signer | None = None
     verifier: Verifier | None = None
     macs: Macs | None = None
+    cipher: Cipher | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

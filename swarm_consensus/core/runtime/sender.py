@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.membership.admission import NotNamed
 from swarm_consensus.core.membership.name_claim import Presence
 from swarm_consensus.core.membership.overlay import SMALL_SWARM, Overlay
 from swarm_consensus.core.membership.peer_tracker import PeerTracker
@@ -43,6 +42,7 @@ from swarm_consensus.core.transport.radio import Radio
 from swarm_consensus.core.transport.repair import RepairGate
 
 if TYPE_CHECKING:
+    from swarm_consensus.core.transport.encryption.cipher import Cipher
     from swarm_consensus.core.transport.macs import Macs
     from swarm_consensus.core.transport.signing import Signer
 
@@ -75,8 +75,7 @@ class Sender:
     :ivar now_ns: current time, used by the byte budget.
     :ivar budgeted: whether there is a byte budget, so that messages may have to wait.
     :ivar commit_notice: commit notice that is waiting to be piggybacked.
-    :ivar stations: the stations that have recently sent an authentic frame. Frames to other
-        stations are signed, because a station with a wrong key could not check a MAC.
+    :ivar encrypts: whether the swarm has keys, and so encrypts its frames.
     """
 
     def __init__(
@@ -88,6 +87,7 @@ class Sender:
         nonce: int,
         signer: Signer | None,
         macs: Macs | None,
+        cipher: Cipher | None,
         counters: FrameCounters,
         transport: Transport,
         peers: PeerTracker,
@@ -108,7 +108,7 @@ class Sender:
             frame_bytes_max=config.frame_bytes_max,
             signer=signer,
             macs=macs,
-            reads_macs=lambda name: name in self.stations or peers.has_heard(name),
+            cipher=cipher,
             route=self._route,
             counters=counters,
             budget=budget,
@@ -125,7 +125,7 @@ class Sender:
         self._budgets = [limit for limit in (budget, self.radio.budget) if limit is not None]
         self.budgeted = bool(self._budgets)
         self._with_heartbeat: dict[type, object] = {}
-        self.stations: Collection[str] = ()
+        self.encrypts = cipher is not None
         self._transport = transport
         self._others = len(config.robots) - 1
         self._peers = peers
@@ -183,6 +183,7 @@ class Sender:
         key: str = '',
         in_class: TrafficClass | None = None,
         urgent: bool = False,
+        clear: bool = False,
     ) -> EnqueueResult:
         """
         Queue a message.
@@ -193,9 +194,10 @@ class Sender:
         :param in_class: traffic class, if it differs from the default for the message type.
         :param urgent: whether a decision or stop waits for it, so that its loss is repaired fast.
             Messages of elections, the log and the agreement are classified without this flag.
+        :param clear: whether it is broadcast unencrypted, for members that may lack the frame key.
         """
         # Name probes must be broadcast, and an unlisted robot has no inbox here.
-        direct = to not in ((), self._own) and type(message) is not NotNamed
+        direct = to not in ((), self._own) and not clear
         slot: object = key or None
         if slot is None and self.budgeted:
             slot = coalescing_key(message, to)
@@ -205,15 +207,23 @@ class Sender:
             urgent |= self._is_urgent_raft_message(message, to)
         urgent = urgent or in_class is _AGREEMENT
         delivery = _DIRECT if direct else _BROADCAST
-        return self._enqueue(message, to, in_class, key=slot, delivery=delivery, urgent=urgent)
+        return self._enqueue(message, to, in_class, slot, delivery, urgent=urgent, clear=clear)
 
-    def offer_to_station(self, message: object, station: str, of_class: TrafficClass) -> None:
-        """Queue a message in a direct frame of its own."""
-        self._enqueue(message, (station,), of_class, None, FrameKind.SINGLE)
+    def offer_to_station(
+        self, message: object, station: str, of_class: TrafficClass, clear: bool = False
+    ) -> None:
+        """Queue a message in a direct frame of its own; `clear` is as in `offer`."""
+        self._enqueue(message, (station,), of_class, None, FrameKind.SINGLE, clear=clear)
 
     def send_to_other_generation(self, swarm: int, to: str, batch: bytes) -> None:
         """Send a batch at once to a robot of another generation, in a frame with this `swarm`."""
-        frame = self._outbox.framer.frame(TrafficClass.ELECTION, to, batch, swarm)
+        self._send_now(self._outbox.framer.frame(TrafficClass.ELECTION, to, batch, swarm))
+
+    def send_key_frame(self, to: str, batch: bytes, seal: bytes) -> None:
+        """Send a request for a frame key, or its answer, at once."""
+        self._send_now(self._outbox.framer.key_frame(to, batch, seal))
+
+    def _send_now(self, frame: Frame) -> None:
         if released := self.radio.release([frame], self.now_ns):
             self._transport.send(released)
 
@@ -224,10 +234,13 @@ class Sender:
         of_class: TrafficClass,
         key: object,
         delivery: FrameKind,
+        *,
         urgent: bool = False,
+        clear: bool = False,
     ) -> EnqueueResult:
+        clear = clear and self.encrypts
         try:
-            outcome = self._outbox.offer(message, to, of_class, key, delivery, urgent=urgent)
+            outcome = self._outbox.offer(message, to, of_class, key, delivery, urgent, clear)
         except EncodeError:
             # Protocols derive their numbers from those of peers, which may be the largest allowed.
             outcome = EnqueueResult.INVALID
@@ -307,23 +320,30 @@ class Sender:
         return len(self._peers.alive(self.now_ns)) - 1
 
     def _route(
-        self, of_class: TrafficClass, batch: bytes, to: str, receivers: Sequence[str], urgent: bool
+        self,
+        of_class: TrafficClass,
+        batch: bytes,
+        to: str,
+        receivers: Sequence[str],
+        urgent: bool,
+        clear: bool,
     ) -> list[Frame]:
         links = self.links
+        framer = self._outbox.framer
         frames = []
         urgent = urgent and self._needs_fast_repair(of_class, receivers)
         if not receivers:
             if to[:1] == DIRECT_MARK:
                 # The frame is for a station, which knows nothing of generations.
-                return [self._outbox.framer.frame(of_class, to, batch, self._station_swarm)]
+                return [framer.frame(of_class, to, batch, self._station_swarm, clear=clear)]
             small = len(batch) <= links.batch_bytes
             if small and not urgent:
-                return [self._outbox.framer.frame(of_class, to, batch)]
+                return [framer.frame(of_class, to, batch, clear=clear)]
             # Each robot loses different pieces, so the broadcast is sent to each one separately.
             receivers = tuple(r for r in self._peers.alive(self.now_ns) if r not in self._own)
             if small and of_class is _ELECTION:
                 # A stop must also reach the robots that are not known to be alive.
-                frames.append(self._outbox.framer.frame(of_class, to, batch))
+                frames.append(framer.frame(of_class, to, batch, clear=clear))
                 receivers = [robot for robot in receivers if robot in links.lossy]
         return frames + links.send(of_class, batch, receivers, self.now_ns, urgent)
 

@@ -12,7 +12,20 @@ from swarm_consensus.core.base.values import value
 VERSION = 2
 SIGNATURE_BYTES = 64
 # A direct frame may have a MAC in place of its signature (macs.py).
-MAC_BYTES = 32
+MAC_BYTES = 16
+# An encrypted frame has a seal in place of its signature (encryption/): the id of its key and a
+# nonce. If the frame has one receiver, the wrapped key follows.
+KEY_ID_BYTES = 8
+NONCE_BYTES = 16
+SEAL_BYTES = KEY_ID_BYTES + NONCE_BYTES
+WRAPPED_KEY_BYTES = 48
+# The batches of the frames that only carry a wrapped key. An encrypted batch is longer.
+KEY_GRANT = b'\x00'
+KEY_REQUEST = b'\x01'
+# Keys add this much to a signed broadcast, and equally to a direct frame with a MAC. It includes
+# the cipher's tag of 16 bytes, and one byte for the length of the signature.
+KEYED_BYTES = SEAL_BYTES + SIGNATURE_BYTES + 17
+KEYED_BYTES_MAX = KEYED_BYTES + WRAPPED_KEY_BYTES
 # Prefix of the receiver's name in a direct frame, which the carrier delivers to that robot only.
 DIRECT_MARK = '>'
 # The incarnation in a station's frames. A station has no storage, and so no boot numbers.
@@ -63,7 +76,8 @@ class Frame(NamedTuple):
     """
     A header and its batch of encoded messages.
 
-    :param signature: the sender's signature or MAC; empty if the swarm has no keys.
+    :param signature: the sender's signature or MAC, or the seal of an encrypted frame; empty if the
+        swarm has no keys.
     """
 
     header: FrameHeader
@@ -74,6 +88,16 @@ class Frame(NamedTuple):
 def direct_receiver(header: FrameHeader) -> str:
     """Return the receiver of a direct frame, or '' if the frame is broadcast."""
     return header.to[1:] if header.to[:1] == DIRECT_MARK else ''
+
+
+def is_encrypted(signature: bytes) -> bool:
+    """Return whether the field `signature` of a frame holds a seal."""
+    return len(signature) in (SEAL_BYTES, SEAL_BYTES + WRAPPED_KEY_BYTES)
+
+
+def carries_only_key(frame: Frame) -> bool:
+    """Return whether a frame is a request for a frame key, or its answer."""
+    return frame.batch in (KEY_REQUEST, KEY_GRANT) and is_encrypted(frame.signature)
 
 
 def batch_of(whole: bytes, signed: bool) -> bytes:

@@ -1,15 +1,13 @@
-"""Numbers and signs the frames of one boot of a robot."""
+"""Numbers, signs and encrypts the frames of one boot of a robot."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.transport.frame import (
     DIRECT_MARK,
-    SIGNATURE_BYTES,
     VERSION,
     Frame,
     FrameCounters,
@@ -18,6 +16,7 @@ from swarm_consensus.core.transport.frame import (
 )
 
 if TYPE_CHECKING:
+    from swarm_consensus.core.transport.encryption.cipher import Cipher
     from swarm_consensus.core.transport.macs import Macs
     from swarm_consensus.core.transport.signing import Signer
 
@@ -31,7 +30,7 @@ class Framer:
 
     :param signer: None if the swarm has no keys.
     :param macs: authenticates direct frames instead of the signer; None signs all frames.
-    :param reads_macs: returns whether a receiver can check a MAC.
+    :param cipher: encrypts the frames; None if the swarm has no keys.
     """
 
     robot: str
@@ -41,29 +40,42 @@ class Framer:
     signer: Signer | None
     counters: FrameCounters
     macs: Macs | None = None
-    reads_macs: Callable[[str], bool] = lambda receiver: True
+    cipher: Cipher | None = None
     _sequence: int = 0
 
     @property
-    def signature_bytes(self) -> int:
-        """Return the size of a signature."""
-        return 0 if self.signer is None else SIGNATURE_BYTES
+    def has_keys(self) -> bool:
+        """Return whether the frames are signed."""
+        return self.signer is not None
 
-    def frame(self, traffic_class: int, to: str, batch: bytes, swarm: int | None = None) -> Frame:
+    def frame(
+        self,
+        traffic_class: int,
+        to: str,
+        batch: bytes,
+        swarm: int | None = None,
+        *,
+        clear: bool = False,
+    ) -> Frame:
         """
         Return the next frame, and count it.
 
         :param swarm: replaces `self.swarm`, for a receiver outside this robot's generation.
+        :param clear: whether the frame is only signed, so that anybody can read it.
         """
-        self._sequence += 1
-        self.counters.sent += 1
-        self.counters.sent_bytes += len(batch)
-        header = self._header(traffic_class, to, self._sequence)
+        header = self._next_header(traffic_class, to, batch)
         if swarm is not None:
             header = replace(header, swarm=swarm)
         if self.signer is None:
             return Frame(header, batch)
-        return Frame(header, batch, self._mac(header, batch) or self.signer.sign(header, batch))
+        if clear:
+            return Frame(header, batch, self.signer.sign(header, batch))
+        frame = Frame(header, batch, self._mac(header, batch) or self.signer.sign(header, batch))
+        return frame if self.cipher is None else self.cipher.encrypt(frame)
+
+    def key_frame(self, to: str, batch: bytes, seal: bytes) -> Frame:
+        """Return the next frame as a request for a frame key, or as its answer."""
+        return Frame(self._next_header(TrafficClass.ELECTION, to, batch), batch, seal)
 
     def sign_batch(self, traffic_class: int, batch: bytes) -> bytes:
         """
@@ -80,7 +92,13 @@ class Framer:
         """Return the MAC of a frame, or None if it needs a signature."""
         if self.macs is None or header.to[:1] != DIRECT_MARK or header.traffic_class == _AGREEMENT:
             return None
-        return self.macs.create(header, batch) if self.reads_macs(header.to[1:]) else None
+        return self.macs.create(header, batch)
+
+    def _next_header(self, traffic_class: int, to: str, batch: bytes) -> FrameHeader:
+        self._sequence += 1
+        self.counters.sent += 1
+        self.counters.sent_bytes += len(batch)
+        return self._header(traffic_class, to, self._sequence)
 
     def _header(self, kind: int, to: str, sequence: int) -> FrameHeader:
         return FrameHeader(

@@ -36,6 +36,7 @@ from swarm_consensus.core.transport.frame import (
     FrameHeader,
     TrafficClass,
     batch_bytes_max,
+    is_encrypted,
 )
 from swarm_consensus.core.transport.replay_windows import BootWindows, StationWindows
 
@@ -285,6 +286,8 @@ class Guard(Generic[MessageT]):
             else:
                 work += SIGNATURE_WORK
             witness = Frame(header, batch, signature)
+        elif is_encrypted(signature):
+            return self._drop(FrameVerdict.MALFORMED, 'it is encrypted, and we have no keys')
         try:
             messages = self._decode_and_charge(header, batch, station, work)
         except OversizeError as error:

@@ -12,14 +12,25 @@ from dataclasses import dataclass, field
 from functools import cached_property
 import hashlib
 from itertools import starmap
+from typing import NamedTuple
 
 from swarm_consensus.core.transport import curve
+from swarm_consensus.core.transport.encryption.cipher import Cipher
 from swarm_consensus.core.transport.keyring import KeyHolder, Keyring
 from swarm_consensus.core.transport.macs import Macs
 from swarm_consensus.core.transport.rights import OPERATOR
 from swarm_consensus.core.transport.signing import PUBLIC_KEY_BYTES, Signer, Verifier
 
 _TAG = b'swarm_consensus/keys/1'
+
+
+class FrameProtection(NamedTuple):
+    """The means of one member to sign, check, encrypt and decrypt frames."""
+
+    signer: Signer
+    verifier: Verifier
+    macs: Macs
+    cipher: Cipher
 
 
 @dataclass(frozen=True)
@@ -164,6 +175,8 @@ class Keys:
         dealt = () if self.public is None else self.public.holders()
         return Keyring([*dealt, *self.members], self.roles)
 
-    def authentication(self, keyring: Keyring) -> tuple[Signer, Verifier, Macs]:
+    def authentication(self, keyring: Keyring) -> FrameProtection:
         """Return what this member needs to send and check frames; they follow the keyring."""
-        return self.signer(), Verifier(keyring), Macs(self.signing_key, keyring.key)
+        macs = Macs(self.signing_key, keyring.key)
+        cipher = Cipher(self.robot, self.signing_key, keyring, macs)
+        return FrameProtection(self.signer(), Verifier(keyring), macs, cipher)

@@ -18,7 +18,14 @@ from typing import Any
 
 from swarm_consensus.core.transport.budget import TokenBucket, least_wire_bytes
 from swarm_consensus.core.transport.codec import Codec
-from swarm_consensus.core.transport.frame import DIRECT_MARK, Frame, TrafficClass, batch_bytes_max
+from swarm_consensus.core.transport.frame import (
+    DIRECT_MARK,
+    KEYED_BYTES_MAX,
+    SIGNATURE_BYTES,
+    Frame,
+    TrafficClass,
+    batch_bytes_max,
+)
 from swarm_consensus.core.transport.framer import Framer
 from swarm_consensus.core.transport.link_meter import (
     CLEAN,
@@ -116,7 +123,8 @@ class Links:
         self._outage_ns = outage_ns
         self._applied = applied
         self._dropped = dropped
-        self._header_bytes = least_wire_bytes(name_bytes, name_bytes + 1, 0, framer.signature_bytes)
+        keyed_bytes = KEYED_BYTES_MAX if framer.has_keys else 0
+        self._header_bytes = least_wire_bytes(name_bytes, name_bytes + 1, 0, keyed_bytes)
         room = PACKET_BYTES - self._header_bytes - PIECE_OVERHEAD_BYTES
         self._piece_bytes = max(PIECE_BYTES_MIN, room)
         self.batch_bytes = self._piece_bytes + PIECE_OVERHEAD_BYTES
@@ -323,7 +331,7 @@ class Links:
             elif type(message) is BatchPiece:
                 if traffic_class not in link.incoming:
                     size = batch_bytes_max(traffic_class, self._frame_bytes_max)
-                    size += self._framer.signature_bytes
+                    size += SIGNATURE_BYTES if self._framer.has_keys else 0
                     link.incoming[traffic_class] = IncomingLane(TrafficClass(traffic_class), size)
                 wholes += link.incoming[traffic_class].receive(message)
                 delayed = self._uses_fast_repair(robot, traffic_class, now_ns)

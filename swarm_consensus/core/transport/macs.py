@@ -24,7 +24,7 @@ from swarm_consensus.core.transport.signing import signed_bytes
 
 
 @value
-class _Pair:
+class PairKeys:
     """The keys shared with the holder of one public key."""
 
     receive_key: bytes
@@ -45,22 +45,23 @@ class Macs:
         self._public = bindings.crypto_sign_ed25519_pk_to_curve25519(public)
         self._secret = bindings.crypto_sign_ed25519_sk_to_curve25519(secret)
         self._key_of = key_of
-        self._pairs: dict[bytes, _Pair | None] = {}
+        self._pairs: dict[bytes, PairKeys | None] = {}
 
     def create(self, header: FrameHeader, batch: bytes) -> bytes | None:
         """Return the MAC of a direct frame, or None if its receiver has no valid key."""
-        pair = self._pair(header.to[1:])
+        pair = self.pair_keys(header.to[1:])
         return None if pair is None else _mac(pair.send_key, header, batch)
 
     def is_valid(self, header: FrameHeader, batch: bytes, mac: bytes) -> bool:
         """Return whether a direct frame has the MAC of its sender; never raises on its content."""
-        pair = self._pair(header.sender)
+        pair = self.pair_keys(header.sender)
         try:
             return pair is not None and compare_digest(_mac(pair.receive_key, header, batch), mac)
         except ValueError:
             return False
 
-    def _pair(self, name: str) -> _Pair | None:
+    def pair_keys(self, name: str) -> PairKeys | None:
+        """Return the keys that are shared with a member, or None if it has no valid key."""
         key = self._key_of(name)
         if key is None:
             return None
@@ -68,7 +69,7 @@ class Macs:
             self._pairs[key] = self._derive_keys(key)
         return self._pairs[key]
 
-    def _derive_keys(self, key: bytes) -> _Pair | None:
+    def _derive_keys(self, key: bytes) -> PairKeys | None:
         """Derive the keys of a pair; return None if the public key is not a point of the group."""
         try:
             theirs = bindings.crypto_sign_ed25519_pk_to_curve25519(key)
@@ -78,7 +79,7 @@ class Macs:
                 keys = bindings.crypto_kx_server_session_keys(self._public, self._secret, theirs)
         except CryptoError:
             return None
-        return _Pair(*keys)
+        return PairKeys(*keys)
 
 
 def _mac(key: bytes, header: FrameHeader, batch: bytes) -> bytes:

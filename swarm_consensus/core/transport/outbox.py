@@ -25,6 +25,7 @@ from swarm_consensus.core.transport.codec import Codec, MessageT, array_header
 from swarm_consensus.core.transport.compression import Compressor
 from swarm_consensus.core.transport.frame import (
     DIRECT_MARK,
+    KEYED_BYTES,
     ClassTraffic,
     Frame,
     FrameCounters,
@@ -34,6 +35,7 @@ from swarm_consensus.core.transport.frame import (
 from swarm_consensus.core.transport.framer import Framer
 
 if TYPE_CHECKING:
+    from swarm_consensus.core.transport.encryption.cipher import Cipher
     from swarm_consensus.core.transport.macs import Macs
     from swarm_consensus.core.transport.signing import Signer
 
@@ -43,8 +45,9 @@ QUEUE_SECONDS = 2
 _NEVER = 2**62
 # Maximum factor by which well-compressing batches are enlarged.
 SHRINK_MAX = 8
-# Builds frames from (class, batch, the header's `to`, receivers if the batch is direct, urgent).
-Route = Callable[[TrafficClass, bytes, str, tuple[str, ...], bool], list[Frame]]
+# Builds frames from (class, batch, the header's `to`, receivers if the batch is direct, urgent,
+# clear).
+Route = Callable[[TrafficClass, bytes, str, tuple[str, ...], bool, bool], list[Frame]]
 
 
 class FrameKind(Enum):
@@ -109,6 +112,7 @@ class _Waiting:
     kind: type
     delivery: FrameKind
     urgent: bool
+    clear: bool
 
 
 @dataclass(slots=True)
@@ -119,6 +123,7 @@ class _Pack:
     :param to: the only receiver; '' if there are several receivers.
     :param size: total size of the parts in bytes.
     :param receivers: receivers of a direct batch.
+    :param clear: whether the messages leave unencrypted.
     :param batch: the batch as sent on the wire; empty until it is built.
     """
 
@@ -127,6 +132,7 @@ class _Pack:
     to: str
     size: int
     receivers: tuple[str, ...] = ()
+    clear: bool = False
     batch: bytes = b''
 
 
@@ -167,7 +173,7 @@ class Outbox(Generic[MessageT]):
         class_messages_max: int = 16_384,
         signer: Signer | None = None,
         macs: Macs | None = None,
-        reads_macs: Callable[[str], bool] = lambda receiver: True,
+        cipher: Cipher | None = None,
         route: Route | None = None,
         budget: Budget | None = None,
         compressor: Compressor | None = None,
@@ -184,7 +190,7 @@ class Outbox(Generic[MessageT]):
             signer=signer,
             counters=counters,
             macs=macs,
-            reads_macs=reads_macs,
+            cipher=cipher,
         )
         self.framer = framer
         self.route: Route = route or (lambda kind, batch, to, *_: [framer.frame(kind, to, batch)])
@@ -225,6 +231,7 @@ class Outbox(Generic[MessageT]):
         key: object = None,
         delivery: FrameKind = _BROADCAST,
         urgent: bool = False,
+        clear: bool = False,
     ) -> EnqueueResult:
         """
         Queue a message.
@@ -233,6 +240,7 @@ class Outbox(Generic[MessageT]):
         :param key: while this message is queued, a later one with an equal key in the same class
             replaces it (for example, a newer belief about a subject).
         :param urgent: whether the loss of its batch is worth a fast repair.
+        :param clear: whether it leaves unencrypted, in a batch of only such messages.
         :returns: whether the message was queued, or why not.
         :raises EncodeError: the message exceeds the bounds that every robot checks.
         """
@@ -258,7 +266,7 @@ class Outbox(Generic[MessageT]):
         self._waiting_bytes[traffic_class] = waiting_bytes
         if self._ready:
             self._ready.pop(traffic_class, None)
-        queue[slot] = _Waiting(tuple(to), data, type(message), delivery, urgent)
+        queue[slot] = _Waiting(tuple(to), data, type(message), delivery, urgent, clear)
         if older is None:
             self._waiting += 1
             count.waiting += 1
@@ -345,7 +353,7 @@ class Outbox(Generic[MessageT]):
         frames: list[Frame] = []
         self.due_ns = None
         costs = {
-            traffic_class: self._next_cost(traffic_class)
+            traffic_class: self._next_cost(budget, traffic_class)
             for traffic_class, queue in self._queues.items()
             if queue and traffic_class not in held and not self._is_lingering(traffic_class, now_ns)
         }
@@ -353,7 +361,7 @@ class Outbox(Generic[MessageT]):
             frames += self._send(chosen, self._ready.pop(chosen), now_ns)
             budget.spend(chosen, costs[chosen], now_ns)
             if self._queues[chosen]:
-                costs[chosen] = self._next_cost(chosen)
+                costs[chosen] = self._next_cost(budget, chosen)
             else:
                 del costs[chosen]
         budget.set_waiting(costs, now_ns)
@@ -361,18 +369,20 @@ class Outbox(Generic[MessageT]):
             self._schedule_flush(budget.due_ns(costs, now_ns))
         return frames
 
-    def _next_cost(self, traffic_class: TrafficClass) -> int:
+    def _next_cost(self, budget: Budget, traffic_class: TrafficClass) -> int:
         """Prepare the next frame of a class and return what `bytes_per_second` counts for it."""
         pack = self._ready.get(traffic_class)
         if pack is None:
             pack = self._prepare_pack(traffic_class)
             self._ready[traffic_class] = pack
-        return least_wire_bytes(
+        cost = least_wire_bytes(
             len(self.framer.robot.encode()),
             len(pack.to.encode()),
             len(pack.batch),
-            self.framer.signature_bytes,
+            KEYED_BYTES if self.framer.has_keys else 0,
         )
+        # The smallest permitted burst has no room for the encryption of the largest batch.
+        return min(cost, budget.burst)
 
     def _prepare_pack(self, traffic_class: TrafficClass) -> _Pack:
         """Return a pack that fills the budget's target frame size after compression."""
@@ -428,14 +438,18 @@ class Outbox(Generic[MessageT]):
         receivers: set[tuple[str, ...]] = set()
         size = 0
         delivery = None
+        clear = False
         first: tuple[str, ...] = ()
         kind = None
         for slot, waiting in self._queues[traffic_class].items():
-            delivery = delivery or waiting.delivery
-            if waiting.delivery is not delivery:
+            if delivery is None:
+                delivery = waiting.delivery
+                clear = waiting.clear
+            if waiting.delivery is not delivery or waiting.clear is not clear:
                 continue
             if delivery is _SINGLE:
-                return _Pack([slot], [waiting.data], DIRECT_MARK + waiting.to[0], len(waiting.data))
+                to = DIRECT_MARK + waiting.to[0]
+                return _Pack([slot], [waiting.data], to, len(waiting.data), clear=clear)
             first = first or waiting.to
             if delivery is _DIRECT and waiting.to != first:
                 if set(first).isdisjoint(waiting.to):
@@ -456,7 +470,7 @@ class Outbox(Generic[MessageT]):
             receivers.add(waiting.to)
         only = receivers.pop() if len(receivers) == 1 else ()
         whom = only[0] if len(only) == 1 else ''
-        return _Pack(slots, parts, whom, size, only if delivery is _DIRECT else ())
+        return _Pack(slots, parts, whom, size, only if delivery is _DIRECT else (), clear)
 
     def _send(self, traffic_class: TrafficClass, pack: _Pack, now_ns: int) -> list[Frame]:
         """Remove a pack from its queue, and return its frames."""
@@ -476,4 +490,4 @@ class Outbox(Generic[MessageT]):
         count.waiting -= sent
         count.frames += 1
         count.bytes += len(batch)
-        return self.route(traffic_class, batch, pack.to, pack.receivers, urgent)
+        return self.route(traffic_class, batch, pack.to, pack.receivers, urgent, pack.clear)

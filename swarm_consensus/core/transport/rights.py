@@ -22,6 +22,8 @@ OBSERVER = 'observer'
 # Every role has this right.
 STOP_ROBOTS = 'stop_robots'
 MANAGE_KEYS = 'manage_keys'
+# A role with this right can also decrypt the frames between robots.
+BACK_UP = 'back_up'
 
 RESERVED_NAMES = tuple(each for manifest in all_manifests() for each in manifest.reserved)
 

@@ -8,6 +8,7 @@ from swarm_consensus.core.runtime_types.events import FrameArrived
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.compression import MARK, Decompressor
 from swarm_consensus.core.transport.errors import MalformedError
+from swarm_consensus.core.transport.frame import is_encrypted
 from swarm_consensus.core.transport.keyring import Keyring
 from swarm_consensus.core.transport.links import PACKET_BYTES
 from swarm_consensus.core.transport.signing import Verifier
@@ -27,7 +28,7 @@ class NewsReader:
     def read(self, frame: FrameArrived) -> Iterator[KeyNews]:
         """Yield the KeyNews of a frame; a malformed frame has none."""
         batch = frame.batch
-        if frame.header.to or len(batch) > PACKET_BYTES:
+        if frame.header.to or len(batch) > PACKET_BYTES or is_encrypted(frame.signature):
             return
         try:
             if batch[:1] == bytes((MARK,)):

@@ -254,7 +254,8 @@ class AccessFeature(Feature):
         self._store()
         alive = self._alive(now_ns) if history.count else {}
         for news in self._gossip.news(alive, now_ns):
-            sender.offer(news)
+            # A member that lacks a change may not know the key of this robot.
+            sender.offer(news, clear=True)
             sender.send()
         problems = self._find_problems(alive)
         outputs += [Notice(each, error=True) for each in problems if each not in self._problems]

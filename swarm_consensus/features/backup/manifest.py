@@ -4,7 +4,9 @@ from swarm_consensus.core.graph.access import Right, Use, offer
 from swarm_consensus.core.graph.name import service
 from swarm_consensus.core.manifest import Manifest, Part, RuntimePart
 
-_RIGHT = Right('back_up', Use.PRIVATE, 'Read all stored data, including private memories.')
+_RIGHT = Right(
+    'back_up', Use.PRIVATE, 'Read all stored data, private memories, and the frames between robots.'
+)
 
 MANIFEST = Manifest(
     name='backup',

@@ -18,7 +18,12 @@ from swarm_consensus.core.storage.folder import is_valid_name
 from swarm_consensus.core.storage.port import Recovered
 from swarm_consensus.core.transport.compression import Decompressor
 from swarm_consensus.core.transport.errors import MalformedError
-from swarm_consensus.core.transport.frame import STATION_INCARNATION, TrafficClass, direct_receiver
+from swarm_consensus.core.transport.frame import (
+    STATION_INCARNATION,
+    TrafficClass,
+    direct_receiver,
+    is_encrypted,
+)
 from swarm_consensus.core.transport.hashes import FENCED_MARK, swarm_hash
 from swarm_consensus.core.transport.link_meter import LinkReport
 
@@ -99,6 +104,7 @@ class HeardSurvivors:
 
     :param robots: the robots of swarm.yaml.
     :ivar found: the robots, by name and generation.
+    :ivar encrypted: the robots whose frames were not decrypted, so that nothing is known of them.
     """
 
     def __init__(self, swarm: str, robots: Collection[str]) -> None:
@@ -106,6 +112,7 @@ class HeardSurvivors:
         self._swarm = swarm_hash(swarm)
         self._expander = Decompressor(_BATCH_BYTES_MAX)
         self.found: dict[tuple[str, int], Survivor] = {}
+        self.encrypted: set[str] = set()
 
     def hear(self, frame: FrameArrived) -> None:
         """Take note of a frame; those of other swarms and of stations are ignored."""
@@ -117,6 +124,9 @@ class HeardSurvivors:
         if direct_receiver(header) not in self._receivers:
             return
         if header.traffic_class > TrafficClass.LOG or not is_valid_name(robot):
+            return
+        if is_encrypted(frame.signature):
+            self.encrypted.add(robot)
             return
         try:
             messages = MESSAGES.decode_batch(self._expander.decompress(frame.batch))

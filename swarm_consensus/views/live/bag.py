@@ -125,13 +125,14 @@ def record(
     bag: Bag,
     stop: threading.Event,
     describe: Callable[[FrameArrived], list[str]],
-    of_link: Callable[[], Iterable[tuple[int, FrameArrived]]] = tuple,
+    of_link: Callable[[], Iterable[tuple[int, FrameArrived]]] | None = None,
 ) -> None:
     """
     Record received messages until `stop` is set.
 
     :param describe: returns a frame's contents as lines of text.
-    :param of_link: returns the new frames of a link outside the graph, each with its arrival time.
+    :param of_link: returns the new frames of the link, each with its arrival time; None takes them
+        from the graph.
     :raises OSError: the disk is full.
     """
     context = make_context()
@@ -160,7 +161,7 @@ def record(
         return take
 
     def subscribe(topic: str, kind: str, message: Any) -> None:
-        if topic in subscribed:
+        if topic in subscribed or (kind == FRAME and of_link is not None):
             return
         subscribed.add(topic)
         if message is None:
@@ -186,7 +187,7 @@ def record(
         flushed_s = time.monotonic()
         while not stop.is_set():
             executor.spin_once(timeout_sec=0.2)
-            for time_ns, frame in of_link():
+            for time_ns, frame in of_link() if of_link else ():
                 data = frame_to_serialized(frame.header, frame.batch, frame.signature)
                 bag.write(OF_LINK, FRAME, data, time_ns)
                 write_decoded(frame, time_ns)

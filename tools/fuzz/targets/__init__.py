@@ -7,4 +7,13 @@ raises an exception if a decoder breaks its contract. It may have
 """
 
 # The last two confine their process for good (sandbox.py).
-NAMES = ('frames', 'batches', 'cdr', 'channel', 'segments', 'recordings', 'swarm_file')
+NAMES = (
+    'frames',
+    'encryption',
+    'batches',
+    'cdr',
+    'channel',
+    'segments',
+    'recordings',
+    'swarm_file',
+)

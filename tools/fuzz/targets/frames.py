@@ -42,7 +42,7 @@ _Header = tuple[_Byte, _Byte, _Number, str, str, _Number, _Number, _Number]
 _Sent = tuple[int, int, _Header, bytes]
 _INPUT = msgspec.msgpack.Decoder(tuple[bool, list[_Sent]])
 _FRAMES_MAX, _WAIT_MS_MAX = 16, 5_000
-_MACS = {name: keys.authentication(keys.keyring())[2] for name, keys in KEYS.items()}
+_MACS = {name: keys.authentication(keys.keyring()).macs for name, keys in KEYS.items()}
 
 
 def seeds() -> Iterator[bytes]:

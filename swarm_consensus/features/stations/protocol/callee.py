@@ -115,11 +115,6 @@ class Callee:
         self._pace = pace(False, now_ns)
         self._overflow = TokenBucket(2, 2, now_ns)
 
-    @property
-    def stations(self) -> Collection[str]:
-        """Return the stations that have a session, or had one or asked for one recently."""
-        return self._stations.keys()
-
     # -- inputs -----------------------------------------------------------------------------------
 
     def receive(self, name: str, message: object, now_ns: int) -> None:

@@ -29,7 +29,6 @@ class StationsFeature(Feature):
     def __init__(self, core: Core) -> None:
         self._callee = Callee(core.boot.nonce, core.boot.time_ns)
         self._sender = core.sender
-        self._sender.stations = self._callee.stations
         self._keyring = core.credentials.keyring
         self._tick_ns = core.config.tick_ns
         # The key with which each station has signed, and the keyring's version at the last check.
@@ -112,7 +111,7 @@ class StationsFeature(Feature):
         self._callee.refused[counter] += 1
         if spend(self._rejections, now_ns):
             message = KeyRejected(header.nonce, reason)
-            self._sender.offer_to_station(message, name, class_of(message))
+            self._sender.offer_to_station(message, name, class_of(message), clear=True)
         if now_ns >= self._notice_ns:
             self._notice_ns = now_ns + NOTICE_PERIOD_NS
             outputs.append(Notice(f'a station is refused: {reason}', warning=True))

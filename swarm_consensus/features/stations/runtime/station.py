@@ -11,10 +11,12 @@ from swarm_consensus.core.comparison.releases import UPDATE_FIX, other_release_t
 from swarm_consensus.core.runtime.ports import Clock, Transport
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.runtime_types.events import FrameArrived, FrameUnreadable, Input, Output
+from swarm_consensus.core.transport.encryption.key_requests import Decryptor
 from swarm_consensus.core.transport.frame import (
     DIRECT_MARK,
     STATION_INCARNATION,
     VERSION,
+    Frame,
     FrameCounters,
     FrameHeader,
     TrafficClass,
@@ -80,9 +82,9 @@ class StationRuntime:
             raise ValueError(
                 f'"{config.name}" is a robot; a station needs a name and key of its own'
             )
-        signer = verifier = macs = None
+        signer = verifier = macs = cipher = None
         if keys is not None and keyring is not None:
-            signer, verifier, macs = keys.authentication(keyring)
+            signer, verifier, macs, cipher = keys.authentication(keyring)
         self.counters = FrameCounters()
         self._config = config
         self._clock = clock
@@ -91,8 +93,10 @@ class StationRuntime:
         self._swarm = swarm = swarm_hash(config.swarm)
         self._recovery = recovery_hash(config.swarm)
         nonce = random.getrandbits(63)
-        self._framer = Framer(config.name, swarm, STATION_INCARNATION, nonce, signer, self.counters)
-        self._framer.macs = macs
+        self._framer = Framer(
+            config.name, swarm, STATION_INCARNATION, nonce, signer, self.counters, macs, cipher
+        )
+        self._decryptor = cipher and Decryptor(cipher, self._send_key_frame, self.counters)
         self._guard: Guard[object] = Guard(
             robot=config.name,
             nonce=nonce,
@@ -130,7 +134,7 @@ class StationRuntime:
         caller.events.clear()
         if self._follower and (question := self._follower.question(now_ns, outputs)):
             batch = MESSAGES.encode_batch((question,))
-            self._transport.send([self._framer.frame(TrafficClass.BULK, '', batch)])
+            self._transport.send([self._framer.frame(TrafficClass.BULK, '', batch, clear=True)])
         return outputs
 
     def sleep_ns(self) -> int:
@@ -159,11 +163,16 @@ class StationRuntime:
                 class_of(message),
                 '' if robot == ALL_ROBOTS else DIRECT_MARK + robot,
                 MESSAGES.encode_batch((message,)),
+                # The search for guests holds only a random number and a clock.
+                clear=robot == ALL_ROBOTS,
             )
             for robot, message in requests
         ]
         if frames:
             self._transport.send(frames)
+
+    def _send_key_frame(self, to: str, batch: bytes, seal: bytes) -> None:
+        self._transport.send([self._framer.key_frame(to, batch, seal)])
 
     def _frame(self, frame: FrameArrived, now_ns: int) -> None:
         header, caller = frame.header, self._caller
@@ -176,7 +185,17 @@ class StationRuntime:
             if self._follower and same_swarm(header.swarm, self._swarm):
                 self._follower.overhear(frame, now_ns)
             return
-        receipt = self._guard.receive(header, frame.batch, frame.signature)
+        received = Frame(header, frame.batch, frame.signature)
+        if self._decryptor is None:
+            self._check(received, now_ns)
+            return
+        for decrypted, _ in self._decryptor.receive(received, now_ns):
+            self._check(decrypted, now_ns)
+
+    def _check(self, frame: Frame, now_ns: int) -> None:
+        """Pass the messages of a robot's frame to the caller, or explain why it was dropped."""
+        header, caller = frame.header, self._caller
+        receipt = self._guard.receive(*frame)
         if self.keyring and self.keyring.is_revoked(header.sender):
             caller.explain(header.sender, 'its key was revoked', now_ns)
         elif receipt.verdict is FrameVerdict.FORGED:

@@ -84,7 +84,7 @@ class StopBroadcasts:
             # With a byte budget, only the usual class is sure to leave before the log.
             if limits_floods and not self._sender.budgeted:
                 return
-        self._sender.offer(message, urgent=True)
+        self._offer(message, urgent=True)
 
     def step(self, stops: tuple[Stop, ...], now_ns: int) -> None:
         """Plan the broadcast of a crowded swarm's stops, and send those that are due."""
@@ -116,8 +116,23 @@ class StopBroadcasts:
         self._repeats_ns = [now_ns + delay_ns for delay_ns in REPEAT_AFTER_NS]
 
     def _send_marked(self, message: StopNews | HoldNews) -> None:
-        self._sender.offer(message, in_class=TrafficClass.LOG)
+        self._offer(message, TrafficClass.LOG)
         self._sender.skip_linger(TrafficClass.LOG)
+
+    def _offer(
+        self,
+        message: StopNews | HoldNews,
+        in_class: TrafficClass | None = None,
+        urgent: bool = False,
+    ) -> None:
+        """Queue a broadcast. Its stops are not encrypted, so that they never wait for a key."""
+        news = message.news if isinstance(message, HoldNews) else message
+        if self._sender.encrypts and news.stops:
+            stops = StopNews(news.stops, news.questions)
+            self._sender.offer(stops, in_class=in_class, urgent=urgent, clear=True)
+            if stops == message:
+                return
+        self._sender.offer(message, in_class=in_class, urgent=urgent)
 
 
 def _turn_order(stop: Stop) -> tuple[int, str]:

@@ -45,7 +45,7 @@ def frame(sender: str, version: int = VERSION - 1, swarm: int = ZOO, key: str = 
     batch = MESSAGES.encode_batch([Heartbeat(10**6, sender, 0, 1)])
     if not key:
         return FrameArrived(header, batch, b'')
-    signer, _, _ = KEYS[key].authentication(KEYS[key].keyring())
+    signer, _, _, _ = KEYS[key].authentication(KEYS[key].keyring())
     return FrameArrived(header, batch, signer.sign(header, batch))
 
 

@@ -59,7 +59,7 @@ def test_flooding_robot_is_rate_limited_and_reported_while_others_commit(seed: i
     swarm, random = VirtualSwarm(3, seed, keys=keys), Random(seed)
     swarm.world.crash('r3')
     leader = swarm.elect()
-    signer, _, macs = keys['r3'].authentication(keys['r3'].keyring())
+    signer, _, macs, _ = keys['r3'].authentication(keys['r3'].keyring())
     flood = Framer('r3', swarm_hash('zoo'), 9, 1, signer, FrameCounters(), macs)
     for _ in range(4):
         # The frames pile up while the leader is busy, and arrive in one step.

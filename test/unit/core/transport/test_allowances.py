@@ -44,7 +44,7 @@ class Receiver:
 
     def __init__(self, *, keyed: bool = True, stations: bool = True) -> None:
         self.keyring = KEYS['r1'].keyring()
-        _, verifier, macs = KEYS['r1'].authentication(self.keyring) if keyed else (None,) * 3
+        _, verifier, macs, _ = KEYS['r1'].authentication(self.keyring) if keyed else (None,) * 4
         self.allowances = Allowances()
         self.guard: Guard[Any] = Guard(
             robot='r1', nonce=1, swarm=1, robots=ROBOTS, codec=MESSAGES, frame_bytes_max=60_000,
@@ -63,7 +63,9 @@ class Receiver:
 def sender(keys: Keys | str, nonce: int = 6) -> Framer:
     """Return the framer of a robot or station; a name instead of keys gives unsigned frames."""
     name = keys if isinstance(keys, str) else keys.robot
-    signer, _, macs = (None,) * 3 if isinstance(keys, str) else keys.authentication(keys.keyring())
+    signer, _, macs, _ = (
+        (None,) * 4 if isinstance(keys, str) else keys.authentication(keys.keyring())
+    )
     incarnation = 5 if name in ROBOTS else STATION_INCARNATION
     return Framer(name, 1, incarnation, nonce, signer, FrameCounters(), macs)
 

@@ -33,12 +33,12 @@ LOG = TrafficClass.LOG
 
 
 def framer(keys: Keys, incarnation: int = 5) -> Framer:
-    signer, _, macs = keys.authentication(keys.keyring())
+    signer, _, macs, _ = keys.authentication(keys.keyring())
     return Framer(keys.robot, 1, incarnation, 6, signer, FrameCounters(), macs)
 
 
 def guard(robot: str, keyring: Keyring | None = None) -> Guard[Any]:
-    _, verifier, macs = KEYS[robot].authentication(keyring or KEYS[robot].keyring())
+    _, verifier, macs, _ = KEYS[robot].authentication(keyring or KEYS[robot].keyring())
     return Guard(
         robot=robot, nonce=1, swarm=1, robots=ROBOTS, codec=MESSAGES, frame_bytes_max=9_000,
         counters=FrameCounters(), verifier=verifier, macs=macs,
@@ -89,7 +89,7 @@ def test_mac_key_is_specific_to_pair_and_direction() -> None:
 @pytest.mark.parametrize(('traffic_class', 'to'), [(TrafficClass.AGREEMENT, '>r1'), (LOG, 'r1')])
 def test_a_correct_mac_is_refused_where_a_signature_is_required(traffic_class, to) -> None:
     header = FrameHeader(VERSION, traffic_class, 1, 'r2', to, 5, 6, 1)
-    frame = Frame(header, BATCH, _mac(macs_of('r2')._pair('r1').send_key, header, BATCH))
+    frame = Frame(header, BATCH, _mac(macs_of('r2').pair_keys('r1').send_key, header, BATCH))
     it = guard('r1')
     assert macs_of('r1').is_valid(*frame) and it.receive(*frame).verdict is FrameVerdict.FORGED
 

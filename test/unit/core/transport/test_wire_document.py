@@ -20,8 +20,10 @@ from swarm_consensus.core.state.storage_format import STORAGE_FORMAT
 from swarm_consensus.core.transport import curve
 from swarm_consensus.core.transport.compression import MARK, WINDOW_BYTES_MAX, Decompressor
 from swarm_consensus.core.transport.dealing import deal
-from swarm_consensus.core.transport.frame import VERSION, FrameHeader
+from swarm_consensus.core.transport.frame import VERSION, Frame, FrameHeader
 from swarm_consensus.core.transport.hashes import labels_hash, swarm_hash
+from swarm_consensus.core.transport.keyring import KeyHolder
+from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.core.transport.macs import Macs
 from swarm_consensus.core.transport.signing import Signer, signed_bytes, signed_item_bytes
 from swarm_consensus.core.transport.threshold_coin import ThresholdCoin
@@ -168,7 +170,7 @@ def test_documented_coin_example_matches_code(repository: Path) -> None:
     assert f'The side is {side}.' in (repository / 'docs' / 'wire.md').read_text()
 
 
-def test_documented_mac_example_matches_code(repository) -> None:
+def test_documented_examples_of_mac_and_encryption_match_code(repository) -> None:
     seeds = bytes(range(32)), bytes(range(32, 64))
     pairs = [bindings.crypto_sign_seed_keypair(seed) for seed in seeds]
     own, other = (bindings.crypto_sign_ed25519_pk_to_curve25519(public) for public, _ in pairs)
@@ -180,10 +182,27 @@ def test_documented_mac_example_matches_code(repository) -> None:
         VERSION, 1, swarm_hash('team'), 'r1', '>r2', 1_700_000_000_000, 0x0123456789ABCDEF, 1
     )
     mac = bindings.crypto_generichash_blake2b_salt_personal(
-        signed_bytes(header, b'\x90'), digest_size=32, key=sending
+        signed_bytes(header, b'\x90'), digest_size=16, key=sending
     )
     assert hex_blocks(repository, 'MACs') == [sending, receiving, mac]
     assert Macs(seeds[0], {'r2': pairs[1][0]}.get).create(header, b'\x90') == mac
+
+    def hashed(data, size, key=b''):
+        return hashlib.blake2b(data, digest_size=size, key=key).digest()
+
+    def box(data, nonce, key):
+        return bindings.crypto_secretbox(data, nonce.ljust(24, b'\0'), key)
+
+    key_id = hashed(b'swarm_consensus/readers/1' + b''.join(sorted(x for x, _ in pairs)), 8)
+    key = hashed(b'swarm_consensus/frame_key/1' + key_id, 32, seeds[0])
+    wrapped = box(key, key_id, hashed(b'swarm_consensus/wrapping/1', 32, sending))
+    nonce = hashed(mac, 16)
+    encrypted = [box(b'\x10' + mac + b'\x90', nonce, key), key_id + nonce + wrapped]
+    assert hex_blocks(repository, 'Encryption') == encrypted
+    members = KeyHolder('r1', pairs[0][0]), KeyHolder('r2', pairs[1][0])
+    keys = Keys('r1', None, seeds[0], members=members)
+    cipher = keys.authentication(keys.keyring()).cipher
+    assert cipher.encrypt(Frame(header, b'\x90', mac)) == Frame(header, *encrypted)
 
 
 def test_documented_key_change_example_matches_digest(repository: Path) -> None:

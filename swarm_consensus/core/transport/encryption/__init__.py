@@ -1,0 +1,1 @@
+"""Encryption of frames in a swarm with keys (docs/wire.md, 'Encryption')."""
