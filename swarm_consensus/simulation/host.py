@@ -70,7 +70,7 @@ class Host:
         self.config = config
         self.keys = keys
         # Decrypts this robot's frames for the observers.
-        self.cipher = keys and keys.authentication(keys.keyring()).cipher
+        self.cipher = None if keys is None else keys.authentication(keys.keyring()).cipher
         # Model chunks survive a crash, like the disk.
         self.chunks = MemoryChunks()
         self.clock = DriftingClock(world)

@@ -43,6 +43,7 @@ from swarm_consensus.core.transport.hashes import swarm_hash
 
 if TYPE_CHECKING:
     from swarm_consensus.core.recovery.generation import GenerationRecord
+    from swarm_consensus.core.transport.encryption.key_requests import Decryptor
     from swarm_consensus.core.transport.keyring import Keyring
     from swarm_consensus.core.transport.keys import Keys
 
@@ -166,6 +167,7 @@ class CoreBuilder:
             members=members,
             log_members=log_members,
             sender=sender,
+            decryptor=self._build_decryptor(sender),
             coordinator=coordinator,
             request_ids=request_ids,
             proposals=proposals,
@@ -241,6 +243,15 @@ class CoreBuilder:
             applied=lambda: state.index,
             now_ns=self._boot.time_ns,
         )
+
+    def _build_decryptor(self, sender: Sender) -> Decryptor | None:
+        cipher = self._credentials.cipher
+        if cipher is None:
+            return None
+        # Imported late, because robots without keys need no cryptography.
+        from swarm_consensus.core.transport.encryption.key_requests import Decryptor
+
+        return Decryptor(cipher, sender.send_key_frame, self.guard.counters)
 
     def _build_raft(self, sender: Sender) -> Raft:
         links = sender.links

@@ -48,7 +48,6 @@ from swarm_consensus.core.transport.link_meter import LinkReport
 
 if TYPE_CHECKING:
     from swarm_consensus.core.recovery.fence import Fence
-    from swarm_consensus.core.transport.encryption.key_requests import Decryptor
 
 # Enum member lookup is slow, and this code runs for every frame.
 _ACCEPTED = FrameVerdict.ACCEPTED
@@ -110,7 +109,7 @@ class FrameReceiver:
             admission=admission,
             on_name_taken=self._on_name_taken,
         )
-        self._decryptor = _build_decryptor(core, guard)
+        self._decryptor = core.decryptor
         self.must_stop = False
         self.fence = self._load_fence() if has_generation(core.boot.records) else None
 
@@ -312,15 +311,6 @@ class FrameReceiver:
             'in swarm.yaml, or rename the swarm if that robot belongs to another team'
         )
         outputs.append(NameTaken(reason))
-
-
-def _build_decryptor(core: Core, guard: Guard[object]) -> Decryptor | None:
-    if core.credentials.cipher is None:
-        return None
-    # Imported late, because robots without keys need no cryptography.
-    from swarm_consensus.core.transport.encryption.key_requests import Decryptor
-
-    return Decryptor(core.credentials.cipher, core.sender.send_key_frame, guard.counters)
 
 
 def _after_wait(messages: Iterable[object], waited_ns: int) -> Sequence[object]:

@@ -28,6 +28,7 @@ from swarm_consensus.core.transport.codec import Codec
 
 if TYPE_CHECKING:
     from swarm_consensus.core.transport.encryption.cipher import Cipher
+    from swarm_consensus.core.transport.encryption.key_requests import Decryptor
     from swarm_consensus.core.transport.keyring import Keyring
     from swarm_consensus.core.transport.keys import Keys
     from swarm_consensus.core.transport.macs import Macs
@@ -109,6 +110,7 @@ class Core:
 
     :param random: shared random generator; `random_for` gives a feature its own.
     :param arguments: the keyword arguments of `RobotRuntime` that are meant for features.
+    :param decryptor: None if the swarm has no keys.
     :param carried: feature items carried by the evidence relay.
     :param interlock: keeps mission steps from running during a stop.
     :param commands: codec for the commands in the log.
@@ -127,6 +129,7 @@ class Core:
     members: PeerTracker
     log_members: LogMembers
     sender: Sender
+    decryptor: Decryptor | None
     coordinator: DecisionCoordinator
     requests: Requests = field(default_factory=Requests)
     request_ids: RequestIds

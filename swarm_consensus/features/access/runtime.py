@@ -253,7 +253,7 @@ class AccessFeature(Feature):
             return
         self._store()
         alive = self._alive(now_ns) if history.count else {}
-        for news in self._gossip.news(alive, now_ns):
+        for news in self._gossip.news(self._unreadable(now_ns) | alive, now_ns):
             # A member that lacks a change may not know the key of this robot.
             sender.offer(news, clear=True)
             sender.send()
@@ -297,6 +297,14 @@ class AccessFeature(Feature):
         """Return the incarnation of each other live robot."""
         members, own = self._core.members, self._config.robot
         return {r: members.silence(r, now_ns)[1] for r in members.alive(now_ns) if r != own}
+
+    def _unreadable(self, now_ns: int) -> dict[str, int]:
+        """Return the robots that may withhold their frame key since they lack our admission."""
+        decryptor = self._core.decryptor
+        if decryptor is None or not self._history.count:
+            return {}
+        # Their boot is unknown.
+        return dict.fromkeys(decryptor.unreadable_senders(now_ns), 0)
 
     def ticks_until_due(self, now_ns: int) -> int:
         """Return the number of ticks until news may be due."""

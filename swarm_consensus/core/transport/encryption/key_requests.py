@@ -33,6 +33,8 @@ GRANT_NS = 20 * MILLISECOND
 HELD_FRAMES_MAX = 16
 HELD_BYTES_MAX = 2_000
 HELD_NS_MAX = SECOND
+# A sender counts as unreadable for this long after its last held frame.
+UNREADABLE_NS = 5 * SECOND
 
 # A frame for the guard, and the time for which it was held.
 Released = tuple[Frame, int]
@@ -101,6 +103,12 @@ class Decryptor:
         self._hold(frame, now_ns - waited_ns)
         self._request(sender, now_ns)
         return ()
+
+    def unreadable_senders(self, now_ns: int) -> list[str]:
+        """Return the robots under whose name frames arrive that wait for a key."""
+        since_ns = now_ns - UNREADABLE_NS
+        peers = self._peers.items()
+        return [name for name, peer in peers if peer.held and peer.held[-1][1] >= since_ns]
 
     def _hold(self, frame: Frame, received_ns: int) -> None:
         held = self._peers.setdefault(frame.header.sender, _Peer()).held

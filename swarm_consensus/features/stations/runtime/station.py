@@ -96,7 +96,9 @@ class StationRuntime:
         self._framer = Framer(
             config.name, swarm, STATION_INCARNATION, nonce, signer, self.counters, macs, cipher
         )
-        self._decryptor = cipher and Decryptor(cipher, self._send_key_frame, self.counters)
+        self._decryptor = None
+        if cipher is not None:
+            self._decryptor = Decryptor(cipher, self._send_key_frame, self.counters)
         self._guard: Guard[object] = Guard(
             robot=config.name,
             nonce=nonce,

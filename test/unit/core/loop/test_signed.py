@@ -63,13 +63,14 @@ def forged(sender: str, number: int, signature: bytes = b'', to: str = '') -> Fr
 
 def test_signed_swarm_decides_and_all_frames_are_authenticated() -> None:
     swarm = VirtualSwarm(3, keys=KEYS, name_probe_ns=SECOND)
-    recorder = Recorder(swarm.world)
+    swarm.record_frames()
     swarm.elect()
     decides(swarm)
     verifier = Verifier(KEYS['r1'].keyring())
-    assert len({frame.header.traffic_class for frame in recorder.frames}) >= 2
-    macs = {f'>{robot}': keys.authentication(keys.keyring())[2] for robot, keys in KEYS.items()}
-    for frame in recorder.frames:
+    frames = [frame for _, _, frame in swarm.frames]
+    assert len({frame.header.traffic_class for frame in frames}) >= 2
+    macs = {f'>{robot}': keys.authentication(keys.keyring()).macs for robot, keys in KEYS.items()}
+    for frame in frames:
         assert verifier.verify_frame(*frame) or macs[frame.header.to].is_valid(*frame)
     for robot in ROBOTS:
         counters = swarm.status(robot).status.frames
