@@ -1,7 +1,7 @@
 """
 Members, routers and certificates for tests of the Zenoh link, the last two as in docs/zenoh.md.
 
-    python -m swarm_testing.zenoh_network router DIRECTORY
+    python -m swarm_testing.zenoh_network router [DIRECTORY]
     python -m swarm_testing.zenoh_network member NAME NETWORK_AS_JSON
 
 The router is a session of the Python package in router mode: `zenohd` runs the same code, but is in
@@ -33,6 +33,7 @@ MANUAL = Path(__file__).resolve().parents[3] / 'docs' / 'zenoh.md'
 COMMAND = ['env', f'PYTHONPATH={Path(__file__).parents[1]}', sys.executable, '-m', __name__]
 PERIOD_S = 0.05
 LOST_S = 1.0
+PLAIN_ROUTER = '{mode: "router", listen: {endpoints: ["tcp/0.0.0.0:7447"]}}'
 
 
 def make_certificates(directory: Path, router: str = '127.0.0.1') -> Path:
@@ -104,6 +105,7 @@ if __name__ == '__main__':
     if sys.argv[1] == 'member':
         _member(sys.argv[2], json.loads(sys.argv[3]))
     else:
-        with zenoh.open(router_config(Path(sys.argv[2]))):
+        plain = zenoh.Config.from_json5(PLAIN_ROUTER)
+        with zenoh.open(router_config(Path(sys.argv[2])) if sys.argv[2:] else plain):
             print('started', flush=True)
             signal.pause()

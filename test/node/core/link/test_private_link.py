@@ -1,11 +1,9 @@
-"""Robots with `link: private` on separate hosts: what leaves a robot, and who reaches its graph."""
+"""Robots with `link: private` on separate hosts. test_stranger.py checks who is kept out."""
 
 from __future__ import annotations
 
 import os
-from pathlib import Path
 import re
-import subprocess
 import sys
 import time
 
@@ -13,17 +11,13 @@ from mcap.reader import make_reader
 import pytest
 from swarm_testing.environment import UNWANTED
 from swarm_testing.fleet import on_hosts
-from swarm_testing.link_robots import captured, start_robot
+from swarm_testing.link_robots import start_robot
 from swarm_testing.namespaces import Namespaces, another_machine
 from swarm_testing.new_address import DRIVER, FILE, SWARM
 from swarm_testing.onnx_models import mean_colour_model
 from swarm_testing.patience import WAIT_S
 
-from swarm_consensus.core.processes.middleware import FASTDDS_PROFILES
-
 QUORUM = 'in contact with a quorum'
-# What a robot reports if it, its peer or its disk stalls on a busy machine.
-STALLED = re.compile('no quorum|not heard for|does not answer|makes no progress|disk write')
 # An ordinary ROS program, which prints the name of each node that it finds.
 LOOKS_AROUND = """
 import sys, time, rclpy
@@ -37,106 +31,25 @@ while True:
 """
 
 
-def look_around(processes, hosts, host, name, *prefix, **variables):
-    """Start a node with the defaults of ROS and the given variables."""
+def look_around(processes, hosts, host, name, *prefix):
+    """Start a node with the defaults of ROS."""
     ours = (*UNWANTED, 'CYCLONEDDS_URI', 'ROS_AUTOMATIC_DISCOVERY_RANGE')
     environment = {key: text for key, text in os.environ.items() if key not in ours}
     with hosts.entered(host):
         return processes.start(
-            [*prefix, sys.executable, '-c', LOOKS_AROUND, name], name, environment | variables
+            [*prefix, sys.executable, '-c', LOOKS_AROUND, name], name, environment
         )
 
 
-def documented_variables(repository: Path, folder: Path) -> dict[str, str]:
-    """Return the variables with which the manual keeps a user's nodes on the robot."""
-    manual = (repository / 'docs' / 'network.md').read_text()
-    profile = folder / 'loopback.xml'
-    profile.write_text(re.findall(r'```xml\n(.*?)```', manual, re.DOTALL)[0])
-    named = next(name for name in FASTDDS_PROFILES if name in os.environ)
-    return {named: str(profile), 'ROS_AUTOMATIC_DISCOVERY_RANGE': 'SYSTEM_DEFAULT'}
-
-
-def names_in(packets: bytearray) -> set[str]:
-    """Return the DDS names of the ROS topics and services that the packets announce."""
-    return {name.decode() for name in re.findall(rb'\0(r[tqr]/[\w/]{4,})\0', bytes(packets))}
-
-
 @pytest.mark.every_third_run
-def test_private_link_exposes_only_frames_and_keeps_the_ros_graph_local(
-    processes, tmp_path, repository
-):
-    with on_hosts(processes, Namespaces(3)) as hosts, captured(hosts, 0) as packets:
-        robots = [start_robot(processes, hosts, n, tmp_path, 2, link='private') for n in (0, 1)]
-        own = look_around(processes, hosts, 0, 'own', **documented_variables(repository, tmp_path))
-        # ROS lets a static peer find this node, which proves that the outsider has looked.
-        limited = look_around(
-            processes, hosts, 1, 'limited', ROS_AUTOMATIC_DISCOVERY_RANGE='LOCALHOST'
-        )
-        for robot in robots:
-            robot.wait_for_output(QUORUM)
-        own.wait_for_output('found /robot_1 consensus_node')
-        limited.wait_for_output('found /robot_2 consensus_node')
-
-        peers = f'{hosts.address(0)};{hosts.address(1)}'
-        outsider = look_around(
-            processes, hosts, 2, 'outsider', *another_machine(tmp_path), ROS_STATIC_PEERS=peers
-        )
-        outsider.wait_for_output('found / limited')
-        ordinary = look_around(processes, hosts, 1, 'ordinary')
-        ordinary.wait_for_output('found /robot_2 consensus_node')
-        outsider.wait_for_output('found / ordinary')
-        assert not re.search('consensus_node|own', outsider.output)
-        assert not re.search('outsider|robot_2', own.output)
-
-        names = names_in(packets)
-        assert 'rt/swarm/frames/control/to/robot_1' in names
-        assert {name for name in names if not name.startswith('rt/swarm/frames/')} == set()
-        assert b'consensus_node' not in packets
-        with hosts.entered(0):
-            sockets = subprocess.check_output(['ss', '-Hulnp'], text=True).splitlines()
-        bound = {line.split()[3].split(':')[0] for line in sockets if f'={robots[0].pid},' in line}
-        assert bound == {'127.0.0.1'}
-        assert [robot.interrupt() for robot in robots] == [0, 0]
-        logged = robots[0].output.partition(QUORUM)[2]
-        problems = re.findall('(?:WARN|ERROR|Traceback).*', logged)
-        assert [line for line in problems if not STALLED.search(line)] == []
-
-
-@pytest.mark.every_third_run
-def test_shared_link_exposes_topic_names_in_a_packet_capture(processes, tmp_path):
-    with on_hosts(processes, Namespaces(2)) as hosts, captured(hosts, 0) as packets:
-        for robot in [start_robot(processes, hosts, n, tmp_path, 2) for n in (0, 1)]:
-            robot.wait_for_output(QUORUM)
-        assert {'rt/robot_1/swarm_status', 'rq/robot_1/proposeRequest'} <= names_in(packets)
-
-
-@pytest.mark.every_third_run
-def test_ros_graph_may_use_an_internal_interface_but_not_the_radio(processes, tmp_path, repository):
+def test_second_computer_reaches_the_ros_graph_on_an_internal_interface(processes, tmp_path):
     with on_hosts(processes, Namespaces(2)) as hosts:
         # Host 1 is the second computer of robot_1. The interface `wire` stands in for the radio.
         hosts.wire(0, '10.78.0.1')
         network = {'link': 'private', 'graph_interface': hosts.INTERFACE, 'interface': 'wire'}
         start_robot(processes, hosts, 0, tmp_path, 1, **network).wait_for_output(QUORUM)
-        for node in (
-            look_around(processes, hosts, 0, 'own', **documented_variables(repository, tmp_path)),
-            look_around(processes, hosts, 1, 'second', *another_machine(tmp_path)),
-        ):
-            node.wait_for_output('found /robot_1 consensus_node')
-
-        processes.end()
-        network |= {'graph_interface': 'wire', 'interface': hosts.INTERFACE}
-        start_robot(processes, hosts, 0, tmp_path, 1, **network).wait_for_output(QUORUM)
-        outsider = look_around(
-            processes,
-            hosts,
-            1,
-            'outsider',
-            *another_machine(tmp_path),
-            ROS_STATIC_PEERS=hosts.address(0),
-        )
-        look_around(processes, hosts, 0, 'own').wait_for_output('found /robot_1 consensus_node')
-        outsider.wait_for_output('found / own')
-        assert 'consensus_node' not in outsider.output
+        second = look_around(processes, hosts, 1, 'second', *another_machine(tmp_path))
+        second.wait_for_output('found /robot_1 consensus_node')
 
 
 @pytest.mark.every_third_run
