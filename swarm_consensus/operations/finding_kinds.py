@@ -118,14 +118,14 @@ OTHER_MIDDLEWARE = FindingKind(
     'other-middleware',
     FindingGroup.FILE,
     meaning='this shell cannot call the robots',
-    fix='[set `RMW_IMPLEMENTATION`](network.md#two-middlewares-in-one-domain)',
+    fix='[set `RMW_IMPLEMENTATION`](middleware.md#two-middlewares-in-one-domain)',
 )
 CYCLONE_LOOPBACK = FindingKind(
     'cyclone-loopback',
     FindingGroup.FILE,
     meaning='the nodes use Cyclone DDS on loopback, but this shell does not. A `CYCLONEDDS_URI` '
     'file is not examined',
-    fix='[set `CYCLONEDDS_URI`](network.md#ros-tools-beside-cyclone-dds)',
+    fix='[set `CYCLONEDDS_URI`](middleware.md#ros-tools-beside-cyclone-dds)',
 )
 ZENOH_ROUTER = FindingKind(
     'zenoh-router',
@@ -155,13 +155,13 @@ DISK_TEMPORARY = FindingKind(
 WIFI_POWER_SAVING = FindingKind(
     'wifi-power-saving',
     FindingGroup.MACHINE,
-    meaning="a robot's Wi-Fi [saves power](network.md#wi-fi-power-saving), which delays its frames",
+    meaning="a robot's Wi-Fi [saves power](wifi.md#wi-fi-power-saving), which delays its frames",
     fix="run the printed `iw` command, and set NetworkManager's `wifi.powersave` to 2",
 )
 SEND_BUFFER_SMALL = FindingKind(
     'send-buffer-small',
     FindingGroup.MACHINE,
-    meaning='[unreachable robots](network.md#robots-out-of-reach) would block frames to the others',
+    meaning='[unreachable robots](wifi.md#robots-out-of-reach) would block frames to the others',
     fix='run the printed `sysctl` command',
 )
 RECEIVE_BUFFER_SMALL = FindingKind(

@@ -1,4 +1,4 @@
-"""What a station may do at a ROS name, and the rights that it needs there (docs/keys.md)."""
+"""What a station may do at a ROS name, and the rights that it needs there (docs/roles.md)."""
 
 from __future__ import annotations
 

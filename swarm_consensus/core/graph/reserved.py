@@ -1,4 +1,4 @@
-"""Names that a feature uses internally, and the right that changing them needs (docs/keys.md)."""
+"""Names that a feature uses internally, and the right that a change needs (docs/roles.md)."""
 
 from __future__ import annotations
 

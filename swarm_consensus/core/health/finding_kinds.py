@@ -6,7 +6,7 @@ LINK_PROBLEM = FindingKind(
     'link-problem',
     FindingGroup.NETWORK,
     meaning='a private or Zenoh link is impaired, or frames cannot be '
-    '[marked](network.md#priority-on-wi-fi)',
+    '[marked](wifi.md#priority-on-wi-fi)',
     fix='if the link is down, run the doctor on that robot',
 )
 NAME_CONFLICT = FindingKind(

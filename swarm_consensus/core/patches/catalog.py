@@ -73,7 +73,7 @@ PACKET_MARKS = Patch(
     'packet-marks',
     defect='DDS has no DSCP for each writer, and Zenoh has none for the peers that it discovers',
     change="Sets `IP_TOS` on the middleware's UDP sockets: with DDS, only while a frame is written",
-    when_off='Frames have no [priority on Wi-Fi](network.md#priority-on-wi-fi)',
+    when_off='Frames have no [priority on Wi-Fi](wifi.md#priority-on-wi-fi)',
     tested_on=f'{_FAST_DDS}, {_RCLPY}, Zenoh 1.10.2',
     report='eclipse-cyclonedds/cyclonedds/issues/2225',
 )

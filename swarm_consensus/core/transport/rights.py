@@ -1,5 +1,5 @@
 """
-The rights that a role can have, and the built-in roles (docs/keys.md).
+The rights that a role can have, and the built-in roles (docs/roles.md).
 
 A role lists rights as `agents: grants` does: `add_task`, or `propose:mode`, which also covers the
 names below it, such as `mode/7`. The manifests declare the rights, with their ROS names.

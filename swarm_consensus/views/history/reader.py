@@ -2,7 +2,7 @@
 Bounded, cached reads of the robots' built-in streams (docs/event-log.md).
 
 A record never changes once it is written, so records are cached in blocks by offset. Only streams
-whose content is public (docs/keys.md) can be read, because the dashboard shows it without a token.
+whose content is public (docs/roles.md) can be read, because the dashboard shows it without a token.
 """
 
 from __future__ import annotations

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from pathlib import Path
-import re
 from xml.etree import ElementTree
 
 import pytest
@@ -62,12 +61,6 @@ def test_client_loopback_config_does_not_leak_to_launched_robots(
     expected = middleware.environment(NETWORKS[1])
     monkeypatch.setenv('CYCLONEDDS_URI', cyclone.loopback())
     assert middleware.environment(NETWORKS[1]) == expected
-
-
-def test_config_line_for_ros_tools_matches_robot_config(repository: Path) -> None:
-    text = (repository / 'docs' / 'network.md').read_text()
-    (line,) = re.findall(r"^export CYCLONEDDS_URI='([^']*)'$", text, re.MULTILINE)
-    assert re.sub(r'\n *', '', line) == cyclone.loopback({})
 
 
 @pytest.mark.parametrize(

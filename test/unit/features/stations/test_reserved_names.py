@@ -242,7 +242,7 @@ def test_the_manual_lists_each_reserved_name():
         scope = f':<{each.right.scope}>' if each.right and each.scope_of(example(each)) else ''
         right = f'`{each.right.name}{scope}`' if each.right else 'only the robots change it'
         rows.setdefault((each.space.value, right), []).append(f'`{each.form}`')
-    manual = (ROOT / 'docs' / 'keys.md').read_text().partition('## Reserved names')[2]
+    manual = (ROOT / 'docs' / 'roles.md').read_text().partition('## Reserved names')[2]
     listed = re.findall(r'^\| [a-z ]+ \| `.*$', manual.partition('\n## ')[0], re.MULTILINE)
     expected = [
         f'| {space} | {", ".join(sorted(x))} | {right} |' for (space, right), x in rows.items()

@@ -1,4 +1,4 @@
-"""The rights that requests need, and the table in docs/keys.md."""
+"""The rights that requests need, and the table in docs/roles.md."""
 
 from pathlib import Path
 import re
@@ -16,7 +16,7 @@ from swarm_consensus.msg import KeyOperation, Task
 from swarm_consensus.srv import ChangeMission, KeyValue
 
 ENDPOINTS = {each.key: each for each in endpoints([], {}).values()}
-MANUAL = Path(__file__).parents[4] / 'docs' / 'keys.md'
+MANUAL = Path(__file__).parents[4] / 'docs' / 'roles.md'
 KEYS, MISSION = KeyValue.Request, ChangeMission.Request
 QUESTION = 'swarm_approvals/1'
 
