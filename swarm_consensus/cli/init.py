@@ -30,7 +30,7 @@ from swarm_consensus.core.settings.swarm_file import load_swarm, parse_swarm
 from swarm_consensus.core.settings.swarm_paths import missing, resolve
 from swarm_consensus.core.transport.dealing import deal
 from swarm_consensus.core.transport.errors import KeysError
-from swarm_consensus.core.transport.key_files import KEY_SUFFIX, write_keys, write_own_key
+from swarm_consensus.core.transport.key_files import write_keys, write_own_key
 from swarm_consensus.core.transport.signing import SEED_BYTES, Signer
 from swarm_consensus.features.site.checks import site_settings
 from swarm_consensus.features.site.settings import SiteSettings
@@ -462,10 +462,7 @@ def _make_keys(swarm: Swarm, undo: ExitStack) -> str:
     """Write the keys of the robots and of the operator; return the operator's public key."""
     folder = swarm.file.parent / KEYS_FOLDER
     _require_free(folder)
-    folder.mkdir(mode=0o700)
-    undo.callback(shutil.rmtree, folder)
-    chown_to_directory_owner(folder)
-    _create(folder / '.gitignore', f'*{KEY_SUFFIX}\n', undo)
+    undo.callback(shutil.rmtree, folder, ignore_errors=True)
     names = [robot.name for robot in swarm.robots]
     write_keys(folder, deal(swarm.name, names, tolerable_faults(len(names), lies=True)))
     secret = secrets.token_bytes(SEED_BYTES)

@@ -58,7 +58,7 @@ def run(arguments: argparse.Namespace) -> int:
     from swarm_consensus.cli._support.link_frames import LinkFrames, collecting
 
     try:
-        frames = LinkFrames(swarm)
+        frames = LinkFrames(swarm, arguments.station)
     except ValueError as error:
         print(error, file=sys.stderr)
         return 1

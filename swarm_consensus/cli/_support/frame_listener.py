@@ -28,16 +28,17 @@ REQUEST_GAP_NS = 400 * MICROSECOND
 ANSWER_NS = 4 * SECOND
 
 
-def reading_keys(swarm: Swarm) -> Keys | None:
+def reading_keys(swarm: Swarm, only: str = '') -> Keys | None:
     """
     Return the keys of a member on this machine that may read the frames between robots, or None.
 
+    :param only: the member to use; '' tries each one that has its key here.
     :raises KeysError: a key file is invalid.
     """
     folder = Path(swarm.keys_folder)
     robots = [robot.name for robot in swarm.robots]
     local_robots = [name for name in robots if (folder / key_file(name)).exists()]
-    for name in (*local_robots, *own_key_names(folder)):
+    for name in (only,) if only else (*local_robots, *own_key_names(folder)):
         keys = load_keys(folder, swarm.name, name, robots, members_of(swarm), roles_of(swarm))
         if keys.authentication(keys.keyring()).cipher.is_reader(name):
             return keys

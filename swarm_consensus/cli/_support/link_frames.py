@@ -33,13 +33,14 @@ class LinkFrames:
 
     In a swarm with keys, it decrypts the frames if this machine has a key that may read them.
 
+    :param member: the member whose key to use; '' chooses one.
     :raises ValueError: the link cannot be opened, or a key file is invalid; the message says why.
     """
 
-    def __init__(self, swarm: Swarm) -> None:
+    def __init__(self, swarm: Swarm, member: str = '') -> None:
         names = [robot.name for robot in swarm.robots]
         values = {**swarm.robots[0].consensus, 'swarm': swarm.name, 'robots': names}
-        self._listener = _listener_for(swarm) if swarm.keys_folder else None
+        self._listener = _listener_for(swarm, member) if swarm.keys_folder else None
         self._link = open_carrier(replace(link_settings(values, 'listener'), network=swarm.network))
         self._hint = silence_hint(swarm)
         self._silent_since_s: float | None = time.monotonic()
@@ -76,25 +77,25 @@ class LinkFrames:
         return [] if self._listener is None else self._listener.unanswered(time.monotonic_ns())
 
 
-def _listener_for(swarm: Swarm) -> FrameListener | None:
+def _listener_for(swarm: Swarm, member: str) -> FrameListener | None:
     # Imported late, because a swarm without keys needs no cryptography.
     from swarm_consensus.cli._support.frame_listener import FrameListener, reading_keys
 
     try:
-        keys = reading_keys(swarm)
+        keys = reading_keys(swarm, member)
     except KeysError as error:
         raise ValueError(str(error)) from None
     if keys is None:
         _report(
-            f'the frames stay encrypted: {swarm.keys_folder} has no key of a robot, or of a role '
-            'with the right `back_up`, such as operator'
+            'the frames stay encrypted: reading them needs the key of a robot, or of a role with '
+            f'the right `back_up` such as operator, in {swarm.keys_folder}'
         )
         return None
     return FrameListener(swarm.name, keys)
 
 
 def _unanswered(robot: str) -> str:
-    return f'{robot} does not send the key of its frames: it rejects our key'
+    return f'{robot} does not send the key of its frames: it may not accept our key'
 
 
 @contextmanager

@@ -27,7 +27,7 @@ from swarm_consensus.core.link.inbox_topics import (
 )
 from swarm_consensus.core.link.settings import LinkSettings
 from swarm_consensus.core.patches.node_internals import NodeWithoutParameterEvents
-from swarm_consensus.core.patches.packet_marks import DdsMarker
+from swarm_consensus.core.patches.packet_marks import DdsMarker, Publish
 from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.msg import Frame as FrameMessage
 
@@ -82,11 +82,9 @@ class DdsTopics:
                 'listener': (_ALL,),
             }[settings.role]
         )
-        if settings.role != 'listener' or settings.name:
-            # A reliable subscription matches only a reliable publisher.
-            qos = QoSProfile(depth=depth, reliability=reliability)
-            publisher = self._node.create_publisher(FrameMessage, _ALL, qos)
-            self._to_all = self.marker.publish_function(publisher.handle)
+        # A reliable subscription matches only a reliable publisher.
+        self._broadcast_qos = QoSProfile(depth=depth, reliability=reliability)
+        self._to_all: Publish | None = None
         if not self._is_listener:
             self._advertise(settings)
 
@@ -98,6 +96,7 @@ class DdsTopics:
         if settings.role == 'robot':
             receivers = expected_receivers(settings.name, settings.robots, settings.voters_max)
         marker = self.marker
+        self._broadcaster()
         self._stations_publisher = node.create_publisher(FrameMessage, _FOR_STATIONS, qos).handle
         self._to_stations = marker.publish_function(self._stations_publisher)
         self._robots = InboxPublishers(
@@ -107,6 +106,13 @@ class DdsTopics:
             node, _FOR_STATIONS, qos, receivers=(), others=(), clock=time.monotonic, marker=marker
         )
         self._named_robots = others
+
+    def _broadcaster(self) -> Publish:
+        """Return the function that publishes to all. A listener creates it only when it sends."""
+        if self._to_all is None:
+            publisher = self._node.create_publisher(FrameMessage, _ALL, self._broadcast_qos)
+            self._to_all = self.marker.publish_function(publisher.handle)
+        return self._to_all
 
     def _subscribe(self, *topics: str) -> None:
         for topic in topics:
@@ -132,9 +138,9 @@ class DdsTopics:
     def send(self, receiver: str, data: bytes) -> None:
         """Publish a serialized frame for one member, or for all if `receiver` is empty."""
         if not receiver:
-            self._to_all(data)
+            self._broadcaster()(data)
         elif receiver in self._named_robots or self._robots.has_inbox(receiver):
-            self._robots.send(receiver, data, self._to_all)
+            self._robots.send(receiver, data, self._broadcaster())
         elif self._has_several_stations() and self._stations.has_inbox(receiver):
             self._stations.send(receiver, data, self._to_stations)
         else:

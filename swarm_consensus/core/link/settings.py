@@ -10,8 +10,7 @@ from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.transport.frame import TrafficClass
 
 # A `robot`, which may be a guest, and a `station` get broadcast frames and their own direct frames.
-# A `listener` gets the direct frames of all members too, and can only broadcast. Without a name, it
-# sends nothing.
+# A `listener` gets the direct frames of all members too, and can only broadcast.
 LinkRole = Literal['robot', 'station', 'listener']
 
 

@@ -25,7 +25,6 @@ KEY_REQUEST = b'\x01'
 # Keys add this much to a signed broadcast, and equally to a direct frame with a MAC. It includes
 # the cipher's tag of 16 bytes, and one byte for the length of the signature.
 KEYED_BYTES = SEAL_BYTES + SIGNATURE_BYTES + 17
-KEYED_BYTES_MAX = KEYED_BYTES + WRAPPED_KEY_BYTES
 # Prefix of the receiver's name in a direct frame, which the carrier delivers to that robot only.
 DIRECT_MARK = '>'
 # The incarnation in a station's frames. A station has no storage, and so no boot numbers.

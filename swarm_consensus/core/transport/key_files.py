@@ -503,6 +503,9 @@ def _make_folder(folder: Path) -> None:
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     for each in reversed(missing):
         chown_to_directory_owner(each)
+    if missing:
+        # The directory is usually beside a swarm.yaml that is under version control.
+        _write(folder / '.gitignore', f'*{KEY_SUFFIX}\n', _PUBLIC_MODE)
 
 
 def _write(path: Path, text: str, mode: int) -> None:

@@ -20,7 +20,6 @@ from swarm_consensus.core.transport.budget import TokenBucket, least_wire_bytes
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.frame import (
     DIRECT_MARK,
-    KEYED_BYTES_MAX,
     SIGNATURE_BYTES,
     Frame,
     TrafficClass,
@@ -48,7 +47,7 @@ from swarm_consensus.core.transport.repair import CONGESTED_NS, RepairGate
 
 LINK_MESSAGES = (BatchPiece, PieceAck, LinkReport)
 # IP packet size by `least_wire_bytes`. With the rest of Fast DDS's headers, it stays below the
-# smallest common MTU, 1,280.
+# smallest common MTU, 1,280. Encryption adds up to 89 bytes, which fit WireGuard's MTU of 1,420.
 PACKET_BYTES = 1_200
 # Maximum size of a report in a batch.
 _REPORT_BYTES = 44
@@ -123,8 +122,8 @@ class Links:
         self._outage_ns = outage_ns
         self._applied = applied
         self._dropped = dropped
-        keyed_bytes = KEYED_BYTES_MAX if framer.has_keys else 0
-        self._header_bytes = least_wire_bytes(name_bytes, name_bytes + 1, 0, keyed_bytes)
+        self._signature_bytes = SIGNATURE_BYTES if framer.has_keys else 0
+        self._header_bytes = least_wire_bytes(name_bytes, name_bytes + 1, 0, self._signature_bytes)
         room = PACKET_BYTES - self._header_bytes - PIECE_OVERHEAD_BYTES
         self._piece_bytes = max(PIECE_BYTES_MIN, room)
         self.batch_bytes = self._piece_bytes + PIECE_OVERHEAD_BYTES
@@ -331,7 +330,7 @@ class Links:
             elif type(message) is BatchPiece:
                 if traffic_class not in link.incoming:
                     size = batch_bytes_max(traffic_class, self._frame_bytes_max)
-                    size += SIGNATURE_BYTES if self._framer.has_keys else 0
+                    size += self._signature_bytes
                     link.incoming[traffic_class] = IncomingLane(TrafficClass(traffic_class), size)
                 wholes += link.incoming[traffic_class].receive(message)
                 delayed = self._uses_fast_repair(robot, traffic_class, now_ns)

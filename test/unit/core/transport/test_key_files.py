@@ -71,7 +71,9 @@ def test_robot_needs_only_public_file_and_own_key_file(folder: Path) -> None:
 
 def test_secret_files_are_private_and_public_file_is_readable(folder: Path) -> None:
     modes = {path.name: stat.S_IMODE(path.stat().st_mode) for path in folder.iterdir()}
-    assert modes == {PUBLIC_FILE: 0o644, **{f'{robot}.key': 0o600 for robot in ROBOTS}}
+    secret = {f'{robot}.key': 0o600 for robot in ROBOTS}
+    assert modes == {PUBLIC_FILE: 0o644, '.gitignore': 0o644, **secret}
+    assert (folder / '.gitignore').read_text() == '*.key\n'
 
 
 def test_key_files_are_yaml_with_string_values(folder: Path) -> None:
@@ -85,7 +87,7 @@ def test_key_files_are_yaml_with_string_values(folder: Path) -> None:
     )
     key = yaml.safe_load((folder / 'r1.key').read_text())
     assert key['signing_key'] == DEALT['r1'].signing_key.hex()
-    for path in folder.iterdir():
+    for path in folder.glob('[!.]*'):
         names = yaml.safe_load(path.read_text())
         assert names['version'] == 1 and names['swarm'] == 'team'
 

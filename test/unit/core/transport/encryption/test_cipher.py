@@ -13,8 +13,8 @@ from swarm_consensus.core.transport.encryption.key_requests import Decryptor
 from swarm_consensus.core.transport.frame import (
     KEY_ID_BYTES,
     KEYED_BYTES,
-    KEYED_BYTES_MAX,
     SEAL_BYTES,
+    SIGNATURE_BYTES,
     Frame,
     FrameCounters,
     TrafficClass,
@@ -71,7 +71,7 @@ def test_frame_shows_neither_its_batch_nor_its_signature(to, traffic_class):
     _, batch, signature = sender.framer.cipher.decrypt_own(frame)
     assert batch == SECRET
     assert SECRET not in frame.batch and signature[:8] not in frame.batch + frame.signature
-    assert len(frame.batch + frame.signature) - len(SECRET) <= KEYED_BYTES_MAX
+    assert len(frame.batch + frame.signature) - len(SECRET) <= SIGNATURE_BYTES + 89
 
 
 @pytest.mark.parametrize('to', ['', '>r2'])
