@@ -14,7 +14,7 @@ SIGNATURE_BYTES = 64
 # A direct frame may have a MAC in place of its signature (macs.py).
 MAC_BYTES = 16
 # An encrypted frame has a seal in place of its signature (encryption/): the id of its key and a
-# nonce. If the frame has one receiver, the wrapped key follows.
+# nonce. The wrapped key may follow.
 KEY_ID_BYTES = 8
 NONCE_BYTES = 16
 SEAL_BYTES = KEY_ID_BYTES + NONCE_BYTES
@@ -22,7 +22,7 @@ WRAPPED_KEY_BYTES = 48
 # The batches of the frames that only carry a wrapped key. An encrypted batch is longer.
 KEY_GRANT = b'\x00'
 KEY_REQUEST = b'\x01'
-# Keys add this much to a signed broadcast, and equally to a direct frame with a MAC. It includes
+# Keys add this much to a signed broadcast, and at most to a direct frame with a MAC. It includes
 # the cipher's tag of 16 bytes, and one byte for the length of the signature.
 KEYED_BYTES = SEAL_BYTES + SIGNATURE_BYTES + 17
 # Prefix of the receiver's name in a direct frame, which the carrier delivers to that robot only.

@@ -36,6 +36,7 @@ class ByzantineNode(ConsensusNode):
         assert self._swarm_keys is not None, 'a liar needs a valid key'
         self._random = Random(SEED)
         self._signer = Signer(self._swarm_keys.signing_key)
+        self._cipher = self._swarm_keys.authentication(self._swarm_keys.keyring()).cipher
         self._receivers = [name for name in self._config.robots if name != self._config.robot]
         self._send = self._link.frames.send
         self._old: list[Statement] = []
@@ -48,7 +49,7 @@ class ByzantineNode(ConsensusNode):
                 self._send([frame])
                 continue
             for receiver in self._receivers:
-                self._tell(receiver, frame)
+                self._tell(receiver, self._cipher.decrypt_own(frame))
 
     def _tell(self, receiver: str, frame: Frame) -> None:
         messages = MESSAGES.decode_batch(frame.batch, receiver)

@@ -76,6 +76,7 @@ class _Process:
         self.reason = ''
         self.items: dict[int, bytes] = {}
         self.ended: dict[int, CallEnded] = {}
+        self._cipher = keys and keys.authentication(keys.keyring()).cipher
         self._link = link
         self._robot = config.robots[0]
         self._numbers = itertools.count()
@@ -86,7 +87,8 @@ class _Process:
 
     def send(self, frames: Sequence[Frame]) -> None:
         if self.disguise is not None:
-            frames = [disguised(each, self.disguise) for each in frames if has_call(each)]
+            readable = (self._cipher.decrypt_own(each) for each in frames if each.header.to)
+            frames = [disguised(each, self.disguise) for each in readable if has_call(each)]
         self.sent += frames
         self._link.send(frames)
 

@@ -5,8 +5,8 @@ The cipher is libsodium's `crypto_secretbox`. It only hides the batch and the si
 still decides whether the frame is authentic.
 
 A sender has one *frame key* for each set of readers. It derives that key from its private key and
-from the readers' public keys, so a revocation changes it. A frame for one member carries the key,
-*wrapped* for that member. The receivers of a broadcast must know it already (key_requests.py).
+from the readers' public keys, so a revocation changes it. An urgent frame for one member carries
+the key, *wrapped* for that member. Other receivers must know it already (key_requests.py).
 
 The nonce is a hash of the frame's signature or MAC, which covers the header and the batch. Two
 different frames therefore never share a nonce, whatever happens to disks, clocks or random numbers.
@@ -28,12 +28,14 @@ from swarm_consensus.core.transport.frame import (
     SEAL_BYTES,
     Frame,
     FrameHeader,
+    TrafficClass,
 )
 from swarm_consensus.core.transport.keyring import Keyring
 from swarm_consensus.core.transport.macs import Macs
 from swarm_consensus.core.transport.rights import BACK_UP, ROBOT, covers
 
 _KEY_BYTES = 32
+_ELECTION = TrafficClass.ELECTION
 # Domain separation tags.
 _READERS_TAG = b'swarm_consensus/readers/1'
 _FRAME_KEY_TAG = b'swarm_consensus/frame_key/1'
@@ -45,11 +47,17 @@ _KEYS_PER_SENDER_MAX = 4
 
 @value
 class _Outgoing:
-    """A frame key, its id, and its wrapped form for one receiver; that is empty for a broadcast."""
+    """
+    The frame key for one receiver.
+
+    :param wrapped: the key, wrapped for the receiver; empty for a broadcast.
+    :param is_call: whether the frames are between a station and a robot, which alone have the key.
+    """
 
     key_id: bytes
     key: bytes
     wrapped: bytes
+    is_call: bool
 
 
 def receiver_of(header: FrameHeader) -> str:
@@ -92,12 +100,16 @@ class Cipher:
         nonce = blake2b(signature, digest_size=NONCE_BYTES).digest()
         plain = b''.join((bytes((len(signature),)), signature, batch))
         box = crypto_secretbox(plain, nonce + _NONCE_PADDING, outgoing.key)
-        return Frame(header, box, b''.join((outgoing.key_id, nonce, outgoing.wrapped)))
+        seal = outgoing.key_id + nonce
+        # Elections, stops and the calls of stations never wait for a key.
+        if header.traffic_class == _ELECTION or outgoing.is_call:
+            seal += outgoing.wrapped
+        return Frame(header, box, seal)
 
     def shared_seal(self, reader: str) -> bytes:
         """Return a seal without a nonce, which gives a reader the key of our broadcasts."""
-        shared = self._wrap(self._outgoing_for('').key_id, reader)
-        return b''.join((shared.key_id, bytes(NONCE_BYTES), shared.wrapped))
+        key_id = self._outgoing_for('').key_id
+        return key_id + bytes(NONCE_BYTES) + self._wrap(key_id, reader)
 
     def learn(self, sender: str, seal: bytes) -> bool:
         """Keep the frame key of a seal; return whether the sender has wrapped it for us."""
@@ -148,29 +160,28 @@ class Cipher:
 
     def _outgoing_for(self, receiver: str) -> _Outgoing:
         self._follow_keyring()
+        outgoing = self._outgoing.get(receiver)
+        if outgoing is not None:
+            return outgoing
         keyring = self.keyring
         public_key = keyring.key(receiver)
-        if public_key is None:
-            receiver = ''
-        outgoing = self._outgoing.get(receiver)
-        if outgoing is None:
-            key_id = self._readers_id
-            if public_key is not None and (
-                keyring.is_station(receiver) or not keyring.is_robot(self.name)
-            ):
-                # The calls of a station concern only the station and the robot.
-                key_id = _key_id((public_key,))
-            outgoing = self._outgoing[receiver] = self._wrap(key_id, receiver)
+        if public_key is None and receiver:
+            return self._outgoing_for('')
+        is_between_robots = keyring.is_robot(receiver) and keyring.is_robot(self.name)
+        is_call = bool(receiver) and not is_between_robots
+        key_id = _key_id((public_key,)) if public_key and is_call else self._readers_id
+        outgoing = _Outgoing(key_id, self._derive(key_id), self._wrap(key_id, receiver), is_call)
+        self._outgoing[receiver] = outgoing
         return outgoing
 
-    def _wrap(self, key_id: bytes, receiver: str) -> _Outgoing:
-        key = self._derive(key_id)
+    def _wrap(self, key_id: bytes, receiver: str) -> bytes:
+        """Return a frame key that only a receiver can unwrap; empty if it has no valid key."""
         pair = self._macs.pair_keys(receiver)
         if pair is None:
-            return _Outgoing(key_id, key, b'')
+            return b''
         # The id determines the key, so this nonce is never used for other data.
-        wrapped = crypto_secretbox(key, _wrapping_nonce(key_id), _wrapping_key(pair.send_key))
-        return _Outgoing(key_id, key, wrapped)
+        nonce = _wrapping_nonce(key_id)
+        return crypto_secretbox(self._derive(key_id), nonce, _wrapping_key(pair.send_key))
 
     def _derive(self, key_id: bytes) -> bytes:
         return blake2b(_FRAME_KEY_TAG + key_id, key=self._seed, digest_size=_KEY_BYTES).digest()

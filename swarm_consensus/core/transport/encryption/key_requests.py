@@ -1,9 +1,9 @@
 """
 Decrypts incoming frames, and requests the frame keys that are missing.
 
-A broadcast does not carry its key. Its receiver holds the frame, and requests the key with its own
-attached, so that one round trip serves both directions. There is no timer: the sender's next
-unreadable frame repeats a lost request.
+Most frames do not carry their key. A receiver that lacks it holds the frame, and sends a request
+with its own key attached, so that one round trip serves both directions. There is no timer: the
+sender's next unreadable frame repeats a lost request.
 """
 
 from __future__ import annotations
@@ -29,7 +29,8 @@ from swarm_consensus.core.transport.frame import (
 REQUEST_NS_MIN, REQUEST_NS_MAX = 20 * MILLISECOND, SECOND
 # Anybody can replay a request, so a member is answered at most this often.
 GRANT_NS = 20 * MILLISECOND
-# Limits of the held frames of one sender. Anybody can send them; a real broadcast fits a packet.
+# Limits of the held frames of one sender. Anybody can send them. A larger frame holds pieces, which
+# are sent again.
 HELD_FRAMES_MAX = 16
 HELD_BYTES_MAX = 2_000
 HELD_NS_MAX = SECOND
@@ -95,10 +96,12 @@ class Decryptor:
         key = cipher.frame_key(sender, seal)
         if key is not None:
             return ((decrypt(frame, key), waited_ns),)
-        if receiver == cipher.name and len(seal) > SEAL_BYTES and cipher.learn(sender, seal):
+        if receiver == cipher.name and len(seal) > SEAL_BYTES:
+            if not cipher.learn(sender, seal):
+                return ((frame, waited_ns),)
             return [*self._release(sender, now_ns), *self.receive(frame, now_ns, waited_ns)]
-        is_shared = not receiver or (self._listens and cipher.keyring.is_robot(receiver))
-        if not (is_shared and cipher.keyring.is_robot(sender)):
+        keyring = cipher.keyring
+        if not keyring.is_robot(sender) or (receiver and not keyring.is_robot(receiver)):
             return ((frame, waited_ns),)
         self._hold(frame, now_ns - waited_ns)
         self._request(sender, now_ns)

@@ -197,12 +197,13 @@ def test_documented_examples_of_mac_and_encryption_match_code(repository) -> Non
     key = hashed(b'swarm_consensus/frame_key/1' + key_id, 32, seeds[0])
     wrapped = box(key, key_id, hashed(b'swarm_consensus/wrapping/1', 32, sending))
     nonce = hashed(mac, 16)
-    encrypted = [box(b'\x10' + mac + b'\x90', nonce, key), key_id + nonce + wrapped]
-    assert hex_blocks(repository, 'Encryption') == encrypted
+    encrypted = [box(b'\x10' + mac + b'\x90', nonce, key), key_id + nonce]
+    assert hex_blocks(repository, 'Encryption') == [*encrypted, wrapped]
     members = KeyHolder('r1', pairs[0][0]), KeyHolder('r2', pairs[1][0])
     keys = Keys('r1', None, seeds[0], members=members)
     cipher = keys.authentication(keys.keyring()).cipher
     assert cipher.encrypt(Frame(header, b'\x90', mac)) == Frame(header, *encrypted)
+    assert cipher.shared_seal('r2') == key_id + bytes(16) + wrapped
 
 
 def test_documented_key_change_example_matches_digest(repository: Path) -> None:

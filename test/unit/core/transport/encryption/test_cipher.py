@@ -41,7 +41,7 @@ class Member:
     def _send(self, *parts):
         self.sent.append(self.framer.key_frame(*parts))
 
-    def says(self, to='', batch=SECRET, traffic_class=TrafficClass.LOG):
+    def says(self, to='', batch=SECRET, traffic_class=TrafficClass.ELECTION):
         return self.framer.frame(traffic_class, to, batch)
 
     def reads(self, frame, now_ns=0):
@@ -83,10 +83,20 @@ def test_usual_frames_have_the_size_that_budgets_count(to):
 @pytest.mark.parametrize(
     ('sender', 'receiver'), [('r1', 'r2'), ('r1', OBSERVER), (OBSERVER, 'r1'), ('r1', OPERATOR)]
 )
-def test_direct_frame_needs_no_exchange(sender, receiver):
+def test_urgent_direct_frame_needs_no_exchange(sender, receiver):
     member = Member(receiver)
     assert member.reads(Member(sender).says(f'>{receiver}')) == [SECRET]
     assert member.sent == []
+
+
+def test_other_direct_frames_carry_their_key_only_for_stations():
+    sender, robot = Member('r1'), Member('r2')
+    bulk = TrafficClass.BULK
+    assert Member(OBSERVER).reads(sender.says(f'>{OBSERVER}', traffic_class=bulk)) == [SECRET]
+    assert sender.reads(Member(OPERATOR).says('>r1', traffic_class=bulk)) == [SECRET]
+    frame = sender.says('>r2', traffic_class=bulk)
+    assert len(frame.signature) == SEAL_BYTES
+    assert robot.asks_and_reads(sender, frame) == [SECRET]
 
 
 def test_clones_with_equal_headers_never_share_a_nonce():
