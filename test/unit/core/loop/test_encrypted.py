@@ -18,6 +18,7 @@ from swarm_consensus.core.runtime_types.events import FrameArrived
 from swarm_consensus.core.transport.frame import carries_only_key, is_encrypted
 from swarm_consensus.features.access.history.messages import KeyNews
 from swarm_consensus.features.keyvalue.protocol.operations import Put
+from swarm_consensus.features.stations.protocol.messages import KeyRejected
 from swarm_consensus.features.stop.messages import StopNotification, StopRequest
 from swarm_consensus.features.stop.protocol.messages import StopNews
 from swarm_consensus.simulation.network import Faults
@@ -81,19 +82,19 @@ def test_only_stops_and_changes_of_keys_are_readable_on_the_air():
     call = stations.call(OBSERVER, 'r1', SECRET)
     for value in (SECRET, SECRET + Random(2).randbytes(5_000)):
         swarm.change('r2', Put('door_code', value))
-    for robot in swarm.keys.keys() & swarm.running:
-        if robot != OBSERVER:
-            swarm.believe(robot, 0.98, 0.01, 0.01)
+    for robot in names(4):
+        swarm.believe(robot, 0.98, 0.01, 0.01)
     swarm.request('r2', StopRequest, True, SECOND)
     swarm.run(1.0)
     revoke(swarm, 'r1', 'r4')
-    swarm.run(1.0)
+    swarm.run(3.0)
     assert stations.items(call) == [SECRET]
     assert swarm.decisions('r3')[-1].status is Status.DECIDED
     assert any(SECRET in frame.batch for _, _, frame in swarm.frames)
     assert not any(SECRET in frame.batch for frame in air.frames)
     messages = air.clear_messages()
-    assert {type(message) for message in messages} == {KeyNews, StopNews}
+    # The revoked robot can no longer read the station, and tells it so.
+    assert {type(message) for message in messages} == {KeyNews, KeyRejected, StopNews}
     assert not any(message.reports for message in messages if isinstance(message, StopNews))
 
 
