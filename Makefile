@@ -82,8 +82,6 @@ gazebo:  ## install Gazebo from conda-forge into build/ (3 GB), unless this mach
 	@$(BIN)/python build_support/install_gazebo.py
 
 TESTS ?=
-PART ?= all
-ROTATION ?= all
 PYTEST_ARGS ?=
 # Robots mostly wait, so one more file of their tests runs at a time than there are cores. With
 # more, each swarm would run for longer, and use more CPU time in all.
@@ -100,9 +98,9 @@ OTHER_RUNS := '--beside=-n auto --dist loadscope -m "slow and $(REGULAR)" $(WITH
 	'-m "alone and $(REGULAR)" test/node'
 
 COSTS = build/test-costs/$@.jsonl
-# $(call run_tests,RUNS,OPTIONS)
+# $(call run_tests,RUNS)
 run_tests = rm -f $(COSTS); $(BIN)/python build_support/run_tests.py $(1) -- \
-	--costs=$(COSTS) $(2) $(PYTEST_ARGS)
+	--costs=$(COSTS) $(PYTEST_ARGS)
 
 # Threads of BLAS wait by spinning, on cores that robots need.
 test test-all test-libraries test-downloads check soak: export OPENBLAS_NUM_THREADS := 1
@@ -125,12 +123,9 @@ test:
 	@$(BIN)/pytest $(TESTS) $(PYTEST_ARGS)
 endif
 
-CHOICE = $(addprefix --part=,$(filter-out all,$(PART))) \
-	$(addprefix --rotation=,$(filter-out all,$(ROTATION)))
-
-test-all:  ## all other tests, except soaks and downloads of models (PART=core, features or rest; ROTATION=n)
+test-all:  ## all other tests, except soaks and downloads of models
 	@$(SET_UP) demo sim view test bench docs
-	@$(call run_tests,$(OTHER_RUNS),$(CHOICE))
+	@$(call run_tests,$(OTHER_RUNS))
 
 # Each worker compiles all tests for the older pytest. 0 runs them in one process.
 LIBRARY_WORKERS ?= auto
@@ -161,20 +156,29 @@ check:  ## lint, types, the tests of one feature and a few seeds (FEATURE=name)
 		test/package/test_layers.py $(FEATURE_TESTS)
 	@$(BIN)/swarm simulate --seeds 4
 
-SEEDS ?= 10000
+IS_SHORT = $(filter-out 0,$(SHORT))
+SEEDS ?= $(if $(IS_SHORT),50,10000)
 SEED_BASE ?= 1
+# $(call within,MINUTES)
+within = $(if $(IS_SHORT),--minutes=$(1))
+SOAKS := soak and not download
+SOAK_RUNS = '--beside=-m "$(SOAKS)" $(call within,20) $(WITHOUT_ROBOTS)' \
+	'-m "not alone and $(SOAKS)" $(call within,20) test/node test/launch' \
+	'-m "alone and $(SOAKS)" $(call within,3) test/node'
 
-soak:  ## the tests marked soak, and many seeds of the simulations and random tests (SEEDS=n SEED_BASE=b)
+soak:  ## the tests marked soak, and many seeds of the simulations and random tests (SEEDS=n SEED_BASE=b; SHORT=1 for 30 minutes)
 	@$(SET_UP) demo sim view test
 	@status=0; \
-	$(BIN)/pytest -m 'soak and not download' || status=1; \
+	export SEED_BASE=$(SEED_BASE); \
+	$(call run_tests,$(SOAK_RUNS)) || status=1; \
 	$(BIN)/swarm simulate --seeds $(SEEDS) --base $(SEED_BASE) || status=1; \
 	$(BIN)/swarm simulate --wifi --seeds $(SEEDS) --base $(SEED_BASE) || status=1; \
 	$(BIN)/swarm simulate --agreed --seeds $(SEEDS) --base $(SEED_BASE) || status=1; \
 	$(BIN)/swarm simulate --disks --seeds $(SEEDS) --base $(SEED_BASE) || status=1; \
 	$(BIN)/swarm simulate --cameras --seeds $$((($(SEEDS) + 4) / 5)) --base $(SEED_BASE) || status=1; \
 	$(BIN)/swarm simulate --cameras --smallest-file --seeds $$((($(SEEDS) + 4) / 5)) --base $(SEED_BASE) || status=1; \
-	SEED_BASE=$(SEED_BASE) SEED_TIMES=$$((($(SEEDS) + 1999) / 2000)) \
+	$(if $(IS_SHORT),exit $$status;) \
+	SEED_TIMES=$$((($(SEEDS) + 1999) / 2000)) \
 		$(BIN)/pytest -n auto --dist loadscope -m 'seeds and not download' test/unit test/simulation \
 			--ignore test/simulation/test_storm.py \
 			--ignore test/simulation/features/agreed/test_adversary.py \

@@ -16,9 +16,8 @@ import pytest
 from swarm_testing import skips
 from swarm_testing.costs import Costs
 from swarm_testing.environment import UNWANTED, loopback_variables, process_environment
-from swarm_testing.parts import PARTS, part_of
 from swarm_testing.processes import ProcessGroup, heed_interrupts
-from swarm_testing.rotation import Rotation
+from swarm_testing.time_limit import TimeLimit
 
 from swarm_consensus.core.base.garbage import GARBAGE_THRESHOLDS
 from swarm_consensus.core.processes.domains import reserve_domain_id
@@ -35,8 +34,7 @@ settings.load_profile('untimed')
 def pytest_addoption(parser: pytest.Parser) -> None:
     """Declare the options of this project."""
     parser.addoption('--costs', type=Path, help='append the time of each test to this file')
-    parser.addoption('--part', choices=PARTS, help='run only the test files of this part')
-    parser.addoption('--rotation', type=int, help='choose some cases of tests marked `rotate`')
+    parser.addoption('--minutes', type=float, help='shuffle the files; start no test after this')
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -44,16 +42,8 @@ def pytest_configure(config: pytest.Config) -> None:
     heed_interrupts()
     if file := config.getoption('costs'):
         config.pluginmanager.register(Costs(file.absolute()))
-    if (number := config.getoption('rotation')) is not None:
-        config.pluginmanager.register(Rotation(number))
-
-
-def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
-    """Leave out the test files of other parts."""
-    part = config.getoption('part')
-    if part and collection_path.match('test_*.py') and part_of(collection_path) != part:
-        return True
-    return None
+    if minutes := config.getoption('minutes'):
+        config.pluginmanager.register(TimeLimit(minutes))
 
 
 @pytest.hookimpl(wrapper=True, tryfirst=True)

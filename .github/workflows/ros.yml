@@ -48,10 +48,10 @@ jobs:
           colcon test
           colcon test-result --verbose
 
-  # The tests on the ROS 2 wheels: one part of `make test-all` for each change, and all every night.
+  # The tests on the ROS 2 wheels.
   wheels:
     runs-on: ubuntu-24.04
-    timeout-minutes: 300
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
         with:
@@ -59,7 +59,5 @@ jobs:
           fetch-depth: 0
       - uses: mamba-org/setup-micromamba@v2
       - name: Run the tests
-        env:
-          PART: ${{ github.event_name == 'schedule' && 'all' || '' }}
         # Network namespaces and mounts need root.
-        run: sudo env PATH="$PATH" PART="$PART" ROTATION=all bash .ci/run
+        run: sudo env PATH="$PATH" bash .ci/run

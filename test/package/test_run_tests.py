@@ -11,7 +11,6 @@ import sys
 import time
 
 import pytest
-from swarm_testing.parts import PARTS
 
 PROGRAM = Path(__file__).resolve().parents[2] / 'build_support' / 'run_tests.py'
 NICENESS = 5
@@ -106,21 +105,3 @@ def test_test_runner_cleans_up_on_ctrl_c_and_on_exit(
     # On SIGTERM, unlike Ctrl-C, the foreground run exits without cleanup.
     left = 'ended' if number == signal.SIGINT else 'begun'
     assert [mark.read_text() for mark in marks] == ['ended', left], output
-
-
-@pytest.mark.slow
-def test_each_test_file_is_in_exactly_one_part(repository: Path) -> None:
-    directories = ['test/unit/core/base', 'test/unit/features/metrics', 'test/unit/support']
-
-    def collected(part: str) -> list[str]:
-        command = [
-            Path(sys.executable).with_name('pytest'),
-            '--collect-only',
-            '-qq',
-            '--part',
-            part,
-        ]
-        listing = subprocess.check_output([*command, *directories], cwd=repository, text=True)
-        return re.findall(r'^(test/\S+)/test_\w+\.py: \d+$', listing, re.MULTILINE)
-
-    assert [set(collected(part)) for part in PARTS] == [{each} for each in directories]

@@ -7,11 +7,12 @@ import re
 
 import pytest
 
-# Skip reasons for machine capabilities that .ci/run cannot provide.
+# Skip reasons for machine capabilities that .ci/run cannot provide, and for a short soak.
 ALLOWED = re.compile(
     '|'.join(
         (
             'needs root',
+            'the time limit of .* minutes is over',
             'needs Debian on x86-64',
             'no (radio|network namespaces|tmpfs can be mounted) here',
             'comes only with a ROS 2 installation',
