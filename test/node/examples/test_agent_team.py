@@ -126,6 +126,7 @@ def red_boxes(found: ObjectList) -> list[str]:
     return sorted(names)
 
 
+@pytest.mark.soak
 def test_agent_team_sends_a_robot_to_each_box_once_despite_a_leader_kill(
     processes: ProcessGroup, tmp_path: Path, repository: Path
 ) -> None:

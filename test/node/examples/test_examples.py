@@ -37,7 +37,6 @@ async def propose(choice: str) -> None:
         await made(client)
 
 
-@pytest.mark.every_third_run
 def test_example_behaviours_react_to_a_decision_and_only_one_claims_it(
     processes: ProcessGroup, tmp_path: Path
 ) -> None:
@@ -87,7 +86,6 @@ def test_example_behaviours_react_to_a_decision_and_only_one_claims_it(
         assert outcomes == ['mine', f'of /{owner}'], words
 
 
-@pytest.mark.every_third_run
 def test_example_client_proposes_and_prints_decisions(
     processes: ProcessGroup, tmp_path: Path
 ) -> None:
@@ -121,7 +119,7 @@ subjects:
 """
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_federated_learning_example_learns_all_classes_from_one_per_robot(
     processes: ProcessGroup, tmp_path: Path
 ) -> None:

@@ -158,6 +158,7 @@ def shared_places(world: Path) -> list[dict[str, Any]]:
     return found
 
 
+@pytest.mark.soak
 @pytest.mark.seeds
 @pytest.mark.timeout(LIMIT_S + 60)
 def test_each_order_is_delivered_once_or_put_back(

@@ -217,13 +217,10 @@ PROCEDURES = {
 }
 
 
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     'chosen',
     [
-        pytest.param({set_up, change_file_and_monitor, update}, id='settings'),
-        pytest.param({set_up, roll_out_model}, id='model'),
-        pytest.param({set_up, back_up, replace_robot, recover}, id='losses'),
+        pytest.param({set_up, back_up}, id='backup'),
         pytest.param(set(PROCEDURES), id='all', marks=pytest.mark.soak),
     ],
 )

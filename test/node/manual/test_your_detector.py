@@ -27,6 +27,7 @@ def take_picture(path: Path) -> None:
         Image.fromarray(physics.look('camera')).save(path)
 
 
+@pytest.mark.soak
 def test_detector_guide_leads_to_an_object_map_on_three_robots(
     repository: Path, processes: ProcessGroup, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

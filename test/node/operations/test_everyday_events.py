@@ -11,6 +11,7 @@ import subprocess
 import sys
 import time
 
+import pytest
 from swarm_testing.doctor_fleet import until
 from swarm_testing.fleet import on_hosts
 from swarm_testing.namespaces import Namespaces, ip
@@ -80,6 +81,7 @@ class Site:
         )
 
 
+@pytest.mark.soak
 def test_fleet_with_host_names_survives_an_absent_robot_a_cleaned_tmp_and_a_new_address(
     processes, tmp_path
 ):

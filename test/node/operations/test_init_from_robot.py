@@ -103,7 +103,7 @@ def after_env_script(name: str, network: str, command: list[str]) -> list[str]:
     return ['bash', '-c', f'source {name}.env.sh && exec "$@"', 'bash', *command]
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_gate_reaches_a_base_on_usb0_only_with_the_interface_that_init_finds(robot) -> None:
     base = robot.start(1, BASE, 'base')
     robot.start(0, NAV2, 'nav2').wait_for_output('has odometry')
@@ -121,7 +121,6 @@ def test_gate_reaches_a_base_on_usb0_only_with_the_interface_that_init_finds(rob
     base.wait_for_output(DRIVES)
 
 
-@pytest.mark.every_third_run
 def test_env_script_reaches_the_base_and_hides_the_robot(robot) -> None:
     robot.start(1, BASE, 'base')
     cut_off = robot.start(0, after_env_script('loopback', 'discovery: subnet', NAV2), 'loopback')

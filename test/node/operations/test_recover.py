@@ -10,6 +10,7 @@ import pytest
 from swarm_testing.keyed_swarm import OPERATOR, write_keys_section
 from swarm_testing.polling import wait_until
 from swarm_testing.robot_processes import IN_CONTACT, RobotProcesses
+from swarm_testing.seeds import rest_in_soak
 
 FENCED = 'the swarm was recovered without'
 
@@ -67,9 +68,8 @@ class Fleet:
         assert code == 0, text
 
 
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
-    ('count', 'link'), [(3, 'shared'), (5, 'shared'), (3, 'private'), (3, 'zenoh')]
+    ('count', 'link'), rest_in_soak([(3, 'shared'), (5, 'shared'), (3, 'private'), (3, 'zenoh')])
 )
 def test_a_swarm_is_recovered_and_its_old_voters_are_fenced(processes, tmp_path, count, link):
     fleet = Fleet(processes, tmp_path, count, link)

@@ -98,7 +98,6 @@ def test_report_does_not_overwrite_an_existing_archive(file: Path) -> None:
     assert code == 1 and 'exists already' in errors and file.read_text() == FILE
 
 
-@pytest.mark.every_third_run
 def test_report_of_a_running_swarm_has_status_and_logs_but_no_secrets(
     file: Path, processes: ProcessGroup
 ) -> None:

@@ -60,7 +60,6 @@ async def carry_out(name, x, y):
             await asyncio.sleep(0.3)
 
 
-@pytest.mark.every_third_run
 def test_gazebo_robot_finds_an_object_and_drives_to_it(processes, tmp_path):
     file = tmp_path / 'swarm.yaml'
     simulation = f'seed: {SEED}, objects: 1, starts: {list(START)}, {RATES}'
@@ -81,7 +80,7 @@ def test_gazebo_robot_finds_an_object_and_drives_to_it(processes, tmp_path):
     assert 'frame_id' not in run.output and 'Traceback' not in run.output
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_custom_gazebo_world_handles_wheel_slip_reset_and_crashes(processes, tmp_path, repository):
     world = shutil.copy(repository / 'worlds' / 'search.sdf', tmp_path / 'my world.sdf')
     file = tmp_path / 'swarm.yaml'
@@ -142,7 +141,7 @@ def test_custom_gazebo_world_handles_wheel_slip_reset_and_crashes(processes, tmp
     assert run.wait() == 1 and 'gazebo died (SIGKILL); not restarted' in run.output
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_amcl_in_gazebo_updates_after_motion_and_restarts_with_the_world(
     processes, tmp_path, repository
 ):
@@ -183,7 +182,7 @@ def test_amcl_in_gazebo_updates_after_motion_and_restarts_with_the_world(
 REAL = [(2.2, 1.4), (-1.9, 2.3), (2.6, -2.1), (-2.7, -1.6), (0.4, 3.2)]
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_repeated_false_detections_are_not_decided_as_objects(processes, tmp_path, repository):
     """The detector is that of release 0.2.0, which mistakes floor and walls for objects."""
     shutil.copy(Path(__file__).with_name('poor_detector.onnx'), tmp_path / 'poor.onnx')
@@ -218,6 +217,7 @@ def score(run, row):
     return map(int, re.findall(r'\d+', re.search(f'{row}(.*%.*)', run.output)[1]))
 
 
+@pytest.mark.soak
 @pytest.mark.alone
 def test_the_search_demo_reports_its_result_at_a_time_limit(processes, tmp_path):
     gazebo.require()

@@ -35,7 +35,6 @@ WORLD = {
 }
 
 
-@pytest.mark.every_third_run
 def test_robot_behind_a_wall_is_partitioned_until_back_in_range(processes: ProcessGroup) -> None:
     robots = RobotProcesses(processes, 3, PARAMETERS)
     here, away = robots.names[:2], robots.names[2]

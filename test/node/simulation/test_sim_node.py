@@ -53,7 +53,6 @@ def wait_until_matched(probe: NodeProbe, *clients: ActionClient) -> None:
     probe.state('/sim_node')
 
 
-@pytest.mark.every_third_run
 def test_sim_node_offers_gazebo_bridge_topics_and_simulates_motion_and_cameras(
     processes: ProcessGroup, repository: Path
 ) -> None:
@@ -120,7 +119,6 @@ def test_sim_node_offers_gazebo_bridge_topics_and_simulates_motion_and_cameras(
         }
 
 
-@pytest.mark.every_third_run
 def test_sim_node_publishes_floor_plan_poses_and_routes(processes: ProcessGroup) -> None:
     start(processes, map_frame='map', navigator='cmd_vel', camera_rate=0.0)
     with NodeProbe('/') as probe:
@@ -146,7 +144,6 @@ def test_sim_node_publishes_floor_plan_poses_and_routes(processes: ProcessGroup)
         assert route[-1] == (9.0, 1.0) and max(y for _, y in route) > 2.2
 
 
-@pytest.mark.every_third_run
 def test_navigator_feeds_the_gate_and_can_be_deactivated(processes: ProcessGroup) -> None:
     start(processes, navigator='cmd_vel_in', camera_rate=0.0)
     with NodeProbe('/a') as probe:
@@ -170,7 +167,6 @@ def test_navigator_feeds_the_gate_and_can_be_deactivated(processes: ProcessGroup
             feedback.clear()
 
 
-@pytest.mark.every_third_run
 def test_mppi_follows_a_path_by_the_estimate_of_amcl(processes: ProcessGroup) -> None:
     start(
         processes,
@@ -241,7 +237,6 @@ def test_mppi_follows_a_path_by_the_estimate_of_amcl(processes: ProcessGroup) ->
         assert all((now.sec + 1, now.nanosec) == (then.sec, then.nanosec) for now, then in ahead)
 
 
-@pytest.mark.every_third_run
 def test_sim_time_pauses_while_inactive_and_follows_the_speed_parameter(
     processes: ProcessGroup,
 ) -> None:
@@ -299,8 +294,6 @@ def test_missing_mujoco_gives_an_install_hint(processes: ProcessGroup, tmp_path:
     assert 'Traceback' not in process.output
 
 
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('parameters', 'problem'),
     [

@@ -55,7 +55,6 @@ def swarm_file(tmp_path: Path) -> Path:
     return path
 
 
-@pytest.mark.every_third_run
 def test_simulated_robots_decide_and_shut_down_cleanly(
     processes: ProcessGroup, swarm_file: Path
 ) -> None:

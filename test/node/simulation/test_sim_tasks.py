@@ -82,6 +82,7 @@ def visited(thing: Thing, done: list[TaskState]) -> bool:
     )
 
 
+@pytest.mark.soak
 def test_simulated_robots_detect_objects_and_drive_to_each(
     processes: ProcessGroup, tmp_path: Path
 ) -> None:

@@ -87,6 +87,7 @@ def add_and_cancel(api, names):
         wait_until(lambda path=path, key=key: api.post(f'{path}/cancel', headers=key).is_success)
 
 
+@pytest.mark.soak
 def test_stop_works_and_each_end_is_seen_once_through_a_restart(processes, tmp_path, locations):
     swarm = RobotProcesses.from_text(processes, tmp_path, SWARM)
     swarm.start_all()

@@ -41,7 +41,6 @@ def dashboard(*words: str, **variables: str) -> tuple[int, str]:
     return done.returncode, done.stderr
 
 
-@pytest.mark.every_third_run
 def test_dashboard_rejects_a_short_token_and_an_unusable_address(ros_environment, tmp_path):
     code, error = dashboard(SWARM_DASHBOARD_TOKEN='short')
     assert (code, error) == (2, 'the token has 5 characters, give it 16 or more\n')
@@ -59,7 +58,7 @@ def test_dashboard_rejects_a_short_token_and_an_unusable_address(ros_environment
 # -- in a browser ----------------------------------------------------------------------------------
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_browser_user_proposes_transfers_leadership_and_sees_the_decision(
     swarm, probe, processes, tmp_path
 ):
@@ -129,7 +128,7 @@ def test_browser_user_proposes_transfers_leadership_and_sees_the_decision(
         keep_screenshot(page, 'dashboard_after_a_kill')
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_dashboard_shows_detector_status(processes):
     """The page shows one working detector and one that receives no images."""
     find_browser()
@@ -161,7 +160,7 @@ def test_dashboard_shows_detector_status(processes):
         keep_screenshot(page, 'detectors')
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_dashboard_shows_link_metrics_and_leaves_unmeasured_ones_blank(processes):
     """Link figures are shown even if published only once, before the first status."""
     find_browser()
@@ -196,7 +195,7 @@ def test_dashboard_shows_link_metrics_and_leaves_unmeasured_ones_blank(processes
         assert best.split('\t') == ['r1', 'r2', '25 %', '0 %', '4.0 ms', '0', '']
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_dashboard_plots_traffic_and_beliefs_over_time(processes):
     find_browser()
     pytest.importorskip('plotly', reason='plotly is not installed')
@@ -283,7 +282,7 @@ def hosts(processes) -> Iterator[Namespaces]:
         yield hosts
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_a_partition_appears_in_the_page_and_heals(hosts, processes):
     """The page shows a partition, first from the isolated robot and then from the majority."""
     robots = RobotProcesses(processes, 3)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
 from rclpy.qos import qos_profile_sensor_data
 from swarm_testing.browser import PHONE, assert_accessible, console_page, keep_screenshot
 from swarm_testing.dashboard import EVIL, Served
@@ -56,6 +57,7 @@ def texts(page: Any, selector: str) -> list[str]:
     return [' '.join(each.split()) for each in page.locator(selector).all_inner_texts()]
 
 
+@pytest.mark.soak
 def test_opening_a_decision_shows_its_original_evidence(processes):
     swarm = RobotProcesses(processes, 3, PARAMETERS)
     swarm.start_all()

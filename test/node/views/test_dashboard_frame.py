@@ -137,6 +137,7 @@ def test_each_finding_that_needs_an_operator_has_a_button(console: Console) -> N
         assert shown == [code for code, kind in kinds.items() if kind.button]
 
 
+@pytest.mark.soak
 def test_the_keyboard_opens_and_closes_a_sheet_and_updates_keep_the_focus(console: Console) -> None:
     with console_page(console.served.url) as page, SwarmProbe(console.robots.names) as probe:
         wait_until_live(page)
@@ -155,7 +156,6 @@ def test_the_keyboard_opens_and_closes_a_sheet_and_updates_keep_the_focus(consol
         page.wait_for_selector('#robots a:text-is("robot_2"):focus')
 
 
-@pytest.mark.every_third_run
 def test_each_kind_of_lost_connection_is_shown_and_the_page_recovers(console: Console) -> None:
     with console_page(console.served.url) as page:
         page.goto(f'{console.served.url}/#token={console.served.token}')

@@ -8,6 +8,7 @@ import time
 from typing import Any
 
 from geometry_msgs.msg import TransformStamped
+import pytest
 from rclpy.qos import qos_profile_sensor_data
 from swarm_testing.browser import PHONE, assert_accessible, console_page, keep_screenshot
 from swarm_testing.dashboard import EVIL, Served
@@ -83,6 +84,7 @@ def act_out(probe: NodeProbe, client: SwarmClient) -> tuple[int, int, int]:
     return first, second, next_second()
 
 
+@pytest.mark.soak
 def test_history_page_shows_events_from_before_the_dashboard_started(
     processes: ProcessGroup,
 ) -> None:

@@ -41,7 +41,6 @@ SEARCHED = """() => {
 }"""
 
 
-@pytest.mark.every_third_run
 def test_operator_sees_the_images_and_answers(processes, tmp_path):
     fleet = Fleet(processes, tmp_path)
     fleet.write(1)
@@ -82,6 +81,7 @@ def test_operator_sees_the_images_and_answers(processes, tmp_path):
         assert page.is_visible('.card:has-text("66 %")')
 
 
+@pytest.mark.soak
 def test_map_draws_the_search_of_an_in_process_swarm(tmp_path):
     searchers = Searchers(tmp_path, scripted((3.0, 9.0, lambda _: {'crate': 0.95})))
     with watched_simulation(searchers.simulation, 0, 1e6, fleet_survey(searchers.fleet)) as address:

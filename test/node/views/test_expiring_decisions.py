@@ -200,7 +200,6 @@ def laptop(site, monkeypatch):
         assert station.interrupt() == 0
 
 
-@pytest.mark.every_third_run
 def test_http_stream_behind_a_station_follows_an_answer_and_its_expiry(site, laptop):
     with Api(Served(laptop, None).url) as api:
         api.wait_until_ready()
@@ -211,7 +210,7 @@ def test_http_stream_behind_a_station_follows_an_answer_and_its_expiry(site, lap
             assert next(answers)['expired']
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_views_behind_a_station_show_the_present_age_and_the_expiry(site, laptop):
     served = Served(laptop, None)
     with cameras(site.probe, LEVELS):

@@ -163,6 +163,7 @@ def assert_nothing_is_cut_off(page: Any, name: str) -> None:
     assert page.locator('img[src=x]').count() == 0
 
 
+@pytest.mark.soak
 def test_tabs_and_first_screen_follow_the_features_that_a_real_swarm_uses(processes, tmp_path):
     RobotProcesses(processes, 1).start_all()
     served = Served(processes, tmp_path / 'token', patient=True)
@@ -208,6 +209,7 @@ def test_tabs_and_first_screen_follow_the_features_that_a_real_swarm_uses(proces
         wait_for_tile(page, 'waiting', '0')
 
 
+@pytest.mark.soak
 def test_fleet_shows_what_needs_a_person_and_what_waits(fleet: Snapshots) -> None:
     with console_page(fleet.url, '', TOKEN) as page:
         wait_for_tile(page, 'needs', '2')
@@ -234,6 +236,7 @@ def test_fleet_shows_what_needs_a_person_and_what_waits(fleet: Snapshots) -> Non
         wait_for_tile(page, 'needs', '?')
 
 
+@pytest.mark.soak
 def test_work_of_today_is_read_rarely_and_only_while_it_is_shown(fleet: Snapshots) -> None:
     asked: list[str] = []
     response: dict[str, Any] = {'json': NO_ENDS | {'done': 1204, 'failed': 2}}
@@ -306,6 +309,7 @@ def test_only_a_current_answer_is_shown_as_one(source: Snapshots) -> None:
         page.wait_for_selector('.answer b')
 
 
+@pytest.mark.soak
 def test_twenty_robots_and_many_subjects_stay_readable(source: Snapshots) -> None:
     subjects = [subject(f'aisle_{at:02}/{"shelf_" * 10}') for at in range(39)]
     detectors = [
@@ -331,6 +335,7 @@ def test_twenty_robots_and_many_subjects_stay_readable(source: Snapshots) -> Non
         page.wait_for_selector('#sheet .evidence-robots li >> nth=18')
 
 
+@pytest.mark.soak
 def test_header_and_three_banners_take_at_most_a_third_of_a_phone(fleet: Snapshots) -> None:
     robots = tuple(RobotSummary(x, 'parking', '', LONG, progress='failed') for x in ROBOTS)
     parked = FleetView(FleetListing(Status.DECIDED, '', True, 'fire drill', robots))

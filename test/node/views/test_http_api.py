@@ -284,7 +284,7 @@ def test_deeply_nested_input_harms_neither_the_server_nor_the_robot(api):
 
 
 # Keep this test last: it stops and parks the fleet.
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_schemathesis_finds_no_error_and_no_response_that_differs_from_the_document(api, tmp_path):
     (tmp_path / 'schemathesis.toml').write_text("""
         [parameters]

@@ -7,6 +7,7 @@ import subprocess
 import sys
 
 import httpx
+import pytest
 from swarm_testing.http_api import POINT, Api, instant_workers, problem
 from swarm_testing.monitoring import free_ports
 from swarm_testing.polling import wait_until
@@ -72,6 +73,7 @@ def ends_seen(apis, last_id):
     return ends, last_id
 
 
+@pytest.mark.soak
 def test_each_order_is_done_once_and_each_end_is_seen_once(processes, tmp_path, monkeypatch):
     port = free_ports(2)
     swarm = RobotProcesses.from_text(processes, tmp_path, SWARM.format(port, port + 1))

@@ -55,6 +55,7 @@ def place_orders(api):
     wait_until(lambda: ok(api.get(f'{api.url}/api/history/work'))['totals'] == TOTALS)
 
 
+@pytest.mark.soak
 def test_shift_counts_the_ends_of_orders_without_figures_of_workers(api):
     shift = ok(api.get(f'{api.url}/api/shift'))
     period = {'since': shift['start_s'], 'until': shift['end_s']}
@@ -110,6 +111,7 @@ def test_page_filters_pages_and_exports_the_record(api):
         keep_screenshot(page, 'record_phone')
 
 
+@pytest.mark.soak
 def test_page_asks_for_a_local_day_and_shows_gaps_and_late_times(api):
     history = ok(api.get(f'{api.url}/api/history/work', params={'text': 'tray'}))
     history['items'][0]['late'] = True

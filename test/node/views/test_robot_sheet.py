@@ -60,7 +60,7 @@ def start(processes: Any, module: str, **parameters: object) -> None:
     processes.start(command, module.rpartition('.')[2])
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_the_sheet_shows_a_robot_and_subscribes_to_its_camera_only_while_open(processes, tmp_path):
     robots = RobotProcesses(processes, 1)
     robots.start_all()

@@ -24,7 +24,7 @@ from swarm_consensus.views.values import SwarmView
 LATCHED = QoSProfile(depth=10, durability=DurabilityPolicy.TRANSIENT_LOCAL)
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_top_snapshot_tracks_the_swarm_through_a_leader_kill(swarm, probe):
     """The snapshot tracks beliefs, a decision, a task, and the leader's death and return."""
     with Listener() as listener:

@@ -19,7 +19,6 @@ from swarm_consensus.msg import WorkerState
 from swarm_consensus.views.view_spec import compose_view
 
 
-@pytest.mark.every_third_run
 def test_markers_show_robot_positions_and_follow_a_leader_change(
     swarm, probe, processes, repository: Path, tmp_path: Path
 ):
@@ -112,7 +111,6 @@ def test_markers_show_robot_positions_and_follow_a_leader_change(
     screen.wait_for(lambda: not screen.layer('headline'))
 
 
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('parameters', 'said'),
     [

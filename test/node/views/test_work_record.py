@@ -6,6 +6,7 @@ import io
 import time
 
 import httpx
+import pytest
 from swarm_testing.dashboard import Served
 from swarm_testing.http_api import POINT, Api, instant_workers, problem
 from swarm_testing.polling import wait_until
@@ -42,6 +43,7 @@ def work_a_shift(api):
     api.change('fleet/stop/release', stops=api.change('fleet/stop')['stops'])
 
 
+@pytest.mark.soak
 def test_export_lists_each_order_once_and_agrees_with_the_shift(processes, tmp_path):
     began_s = time.time()
     swarm = RobotProcesses.from_text(processes, tmp_path, SWARM)

@@ -62,7 +62,7 @@ SqliteStorage.write = faulty
 # -- the swarm -------------------------------------------------------------------------------------
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_doctor_without_a_station_does_not_report_live_peers_as_absent(fleet: Fleet) -> None:
     with reserve_domain_id() as link, reserve_domain_id() as graph:
         network = f'link: private, link_domain_id: {link}'
@@ -78,7 +78,6 @@ def test_doctor_without_a_station_does_not_report_live_peers_as_absent(fleet: Fl
         fleet.expect(verdicts.dead_peer_without_station)
 
 
-@pytest.mark.every_third_run
 def test_doctor_escalates_from_no_finding_to_error_as_voters_are_lost(fleet: Fleet) -> None:
     fleet.write(3)
     fleet.start(1, 2, 3)
@@ -154,15 +153,8 @@ def test_doctor_reports_differing_versions(fleet: Fleet) -> None:
 # -- machines --------------------------------------------------------------------------------------
 
 
-@pytest.mark.every_third_run
-@pytest.mark.parametrize(
-    'link',
-    [
-        pytest.param('shared', marks=pytest.mark.soak),
-        pytest.param('private', marks=pytest.mark.soak),
-        'zenoh',
-    ],
-)
+@pytest.mark.soak
+@pytest.mark.parametrize('link', ['shared', 'private', 'zenoh'])
 def test_doctor_reports_clock_skew(fleet: Fleet, link: str) -> None:
     with reserve_domain_id() as domain:
         other = f'link: {link}, link_domain_id: {domain}'
@@ -202,7 +194,7 @@ def test_doctor_reports_a_slow_disk(fleet: Fleet) -> None:
     fleet.expect(verdicts.slow_disk, 'reported_by_robot')
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_doctor_reports_a_full_disk_as_the_cause_of_lag(fleet: Fleet) -> None:
     fleet.write(3)
     fleet.start(1, 2)
@@ -312,7 +304,6 @@ def expect_everywhere(
     wait_for_diagnostics(probe, found, publish)
 
 
-@pytest.mark.every_third_run
 @pytest.mark.parametrize(
     ('verdict', 'kind', 'topic'),
     [
@@ -350,10 +341,8 @@ def test_doctor_reports_a_camera_topic_fault_through_a_station(fleet: Fleet) -> 
         wait_for_top(fleet, found)
 
 
-@pytest.mark.every_third_run
-@pytest.mark.parametrize(
-    'task', [pytest.param('classification', marks=pytest.mark.soak), 'detection']
-)
+@pytest.mark.soak
+@pytest.mark.parametrize('task', ['classification', 'detection'])
 def test_doctor_reports_an_inference_node_that_has_exited(
     fleet: Fleet, probe: NodeProbe, processes: ProcessGroup, task: str
 ) -> None:

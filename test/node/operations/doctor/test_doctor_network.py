@@ -121,7 +121,6 @@ def field(processes, tmp_path):
         yield Field(processes, hosts, tmp_path)
 
 
-@pytest.mark.every_third_run
 @pytest.mark.parametrize(
     ('variant', 'network'),
     [
@@ -159,22 +158,12 @@ def test_doctor_reports_blocked_multicast(field, link):
     field.expect(verdicts.blocked_multicast, link)
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 @pytest.mark.parametrize(
     ('link', 'rule', 'verdict'),
     [
-        pytest.param(
-            'shared',
-            'udp dport 7400-32000 drop',
-            verdicts.firewall_on_shared_link,
-            marks=pytest.mark.soak,
-        ),
-        pytest.param(
-            'private',
-            'reject with icmp type admin-prohibited',
-            verdicts.firewall_on_private_link,
-            marks=pytest.mark.soak,
-        ),
+        ('shared', 'udp dport 7400-32000 drop', verdicts.firewall_on_shared_link),
+        ('private', 'reject with icmp type admin-prohibited', verdicts.firewall_on_private_link),
         ('zenoh', 'meta l4proto udp drop', verdicts.firewall_on_zenoh_link),
     ],
     ids=LINKS,
@@ -222,7 +211,7 @@ def test_doctor_reports_a_robot_with_another_discovery_range(field):
     field.expect(verdicts.robot_searches_localhost)
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_doctor_without_a_swarm_file_passively_detects_range_or_domain_mismatch(field):
     field.start(FIRST)
     field.filter(LAPTOP, 'output', 'meta l4proto { udp, tcp } counter')
@@ -304,7 +293,7 @@ def test_doctor_reports_that_the_laptop_has_no_ip_address(field):
     field.expect(verdicts.laptop_without_address, heard=())
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_doctor_reports_a_stopped_or_firewalled_zenoh_router(field):
     field.network |= {'link': 'zenoh', 'routers': [PEERS[0]]}
     field.expect(verdicts.stopped_router, heard=())

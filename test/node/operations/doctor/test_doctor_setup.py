@@ -116,6 +116,7 @@ def test_doctor_reports_too_many_nodes_as_the_cause_of_a_missing_robot(fleet: Fl
 # -- links and names -------------------------------------------------------------------------------
 
 
+@pytest.mark.soak
 def test_doctor_reports_a_down_link_as_the_cause_of_a_missing_robot(
     fleet: Fleet, link_domain: int
 ) -> None:

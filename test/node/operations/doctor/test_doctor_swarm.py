@@ -56,6 +56,7 @@ def test_doctor_reports_voters_that_elect_no_leader(fleet: Fleet) -> None:
     expect(fleet, verdicts.no_election)
 
 
+@pytest.mark.soak
 def test_doctor_reports_a_lost_log_as_the_cause_of_quorum_loss(fleet: Fleet) -> None:
     fleet.write(1)
     fleet.start(1)

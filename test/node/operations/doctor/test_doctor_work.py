@@ -1,5 +1,6 @@
 """The doctor and the dashboard show failed work of real robots, and acknowledging clears it."""
 
+import pytest
 from swarm_testing import doctor_swarm_verdicts as verdicts
 from swarm_testing.browser import console_page
 from swarm_testing.commands import swarm
@@ -9,6 +10,7 @@ from swarm_testing.patience import WAIT_S
 ROBOT = ('--robot', 'robot_1', '--timeout', str(WAIT_S))
 
 
+@pytest.mark.soak
 def test_an_expired_task_shows_until_it_is_acknowledged(fleet, processes, tmp_path):
     fleet.write(2)
     fleet.start(1, 2)

@@ -106,6 +106,7 @@ def publishing(repeated: list[tuple[Any, Any]]) -> Iterator[None]:
             running.result()
 
 
+@pytest.mark.soak
 def test_map_page_shows_floor_plan_robots_and_objects_at_their_positions(
     swarm, processes, tmp_path
 ):
