@@ -14,6 +14,7 @@ import sys
 
 import numpy as np
 import pytest
+from swarm_testing.seeds import rest_in_soak
 
 from swarm_consensus.core.decisions import contradiction, number_fusion
 from swarm_consensus.core.decisions.fusion import RULES, Floats, fuse
@@ -272,23 +273,25 @@ def test_recorded_seed_breaks_its_rule_with_the_bug(bug: Bug) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('seed', sorted({seed for seed, _ in RECORDED.values()}))
+@pytest.mark.parametrize(
+    'seed', rest_in_soak(sorted({seed for seed, _ in RECORDED.values()}), kept=3)
+)
 def test_recorded_seed_passes_without_the_bug(seed: int) -> None:
     assert CameraRun(seed).run().totals['steady answers']
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(3)
-@pytest.mark.parametrize('seed', [*range(1, 10), 34, 83, 287, 10, 12, 16, 44, 430, 803])
+@pytest.mark.parametrize(
+    'seed', rest_in_soak([*range(1, 10), 34, 83, 287, 10, 12, 16, 44, 430, 803], kept=7)
+)
 def test_seed_passes(seed: int) -> None:
     CameraRun(seed).run()
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(3)
-@pytest.mark.parametrize('seed', sorted({*range(12), *(x for x, _ in RECORDED_SMALLEST.values())}))
+@pytest.mark.parametrize(
+    'seed', rest_in_soak(sorted({*range(12), *(x for x, _ in RECORDED_SMALLEST.values())}), kept=6)
+)
 def test_programs_hold_right_answers_with_the_smallest_file(seed: int) -> None:
     CameraRun(seed, smallest=True).run()
 
@@ -299,7 +302,6 @@ def test_agreed_decision_that_is_renewed_in_the_first_step_is_not_withdrawn() ->
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_seed_repeats_exactly() -> None:
     first, _, _ = run_seed(29)
     second, _, _ = run_seed(29)

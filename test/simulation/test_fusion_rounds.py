@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 import pytest
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.simulations.fusion.experiment import CUT_ROUNDS, Case, average, relay
 from swarm_testing.simulations.fusion.graphs import GRAPHS
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(4)
 @pytest.mark.parametrize('graph', sorted(GRAPHS))
 @pytest.mark.parametrize(
-    ('loss', 'moving'), [(0.0, False), (0.1, False), (0.3, False), (0.0, True)]
+    ('loss', 'moving'),
+    rest_in_soak([(0.3, False), (0.0, True), (0.0, False), (0.1, False)], kept=2),
 )
 def test_averaging_converges_to_the_centralized_result(
     graph: str, loss: float, moving: bool
@@ -41,7 +42,6 @@ def test_relaying_delivers_every_item_to_every_robot(graph: str, loss: float, mo
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_rounds_and_bytes_barely_grow_with_swarm_size_on_a_full_graph() -> None:
     """On a full graph, four times as many robots barely increase rounds and bytes."""
     small, large = (average(Case('full', robots, seed=1)) for robots in (40, 160))

@@ -88,7 +88,6 @@ class Team:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_area_search_completes_despite_a_lost_robot() -> None:
     team = Team()
     area = {'x': [0, 10], 'y': [0, 6], 'width': 2}
@@ -107,7 +106,6 @@ def test_area_search_rejects_a_nonpositive_lane_width() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_patrol_continues_while_robots_charge() -> None:
     team = Team()
     route = [[0, 0], [8, 0], [8, 8]]
@@ -118,7 +116,6 @@ def test_patrol_continues_while_robots_charge() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_patrol_continues_after_a_robot_is_lost() -> None:
     team = Team()
     team.missions.begin('r1', 'night', 'patrol', {'route': [[0, 0], [8, 0]], 'legs': 12})
@@ -128,7 +125,7 @@ def test_patrol_continues_after_a_robot_is_lost() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_rendezvous_replaces_a_lost_robot() -> None:
     team = Team()
     team.missions.begin('r1', 'meeting', 'gather', {'at': [5, 5], 'robots': 3, 'radius': 1})

@@ -31,21 +31,19 @@ def weathered(seed: int) -> StormReport | None:
     return report
 
 
-@pytest.mark.every_third_run
 @seeds(SEEDS)
 def test_invariants_hold_under_random_faults(seed: int) -> None:
     weathered(seed)
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_replies_to_retried_proposals_do_not_starve_the_log_under_a_budget() -> None:
     """In this seed, eight robots write 2 kB each with a budget of 9.6 kB/s."""
     weathered(862)
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_storms_actually_inject_faults() -> None:
     """The drawn faults really occur, so the invariants do not hold trivially."""
     reports: list[StormReport] = []
@@ -72,7 +70,7 @@ def test_storms_actually_inject_faults() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_storm_run_is_deterministic_across_processes() -> None:
     """A seed gives the same digest in processes with different string hashing."""
     program = (

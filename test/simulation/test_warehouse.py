@@ -20,7 +20,7 @@ from swarm_consensus.features.tasks.messages import WorkerUpdate
 from swarm_consensus.features.tasks.protocol.allocation.values import Worker
 from swarm_consensus.missions import Registry
 
-ORDERS = 50
+ORDERS = 25
 STEPS = ('drive', 'pick', 'hand_over', 'put_back')
 # With the example's 30 s timeout, a run would mostly be waiting.
 PATIENCE_S = 5.0
@@ -106,7 +106,7 @@ class Warehouse:
 
 
 @pytest.mark.slow
-@seeds(2)
+@seeds(2, soak=2, costly=True)
 def test_every_order_is_delivered_once_or_put_back(
     seed: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:

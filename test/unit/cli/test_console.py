@@ -65,7 +65,6 @@ def test_json_record_is_flushed_without_waiting_for_the_next() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @given(st.lists(st.text()))
 def test_arbitrary_node_output_becomes_printable_json(lines: list[str]) -> None:
     console = JsonConsole(stream := io.StringIO())

@@ -39,7 +39,6 @@ def files() -> set[str]:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(8)
 @pytest.mark.parametrize('nav2', [[], ['--nav2']])
 @pytest.mark.parametrize('model', [[], CLASSIFIER, DETECTOR])
 @pytest.mark.parametrize(

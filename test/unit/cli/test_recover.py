@@ -200,7 +200,6 @@ def test_joining_fenced_robot_keeps_agreements_and_stops_and_drops_shared_state(
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('action', ['recover', 'join', 'follow'])
 def test_interrupted_recovery_loses_nothing_and_resumes_on_the_next_run(tmp_path, action):
     following = GenerationRecord(Generation(70), Standing.FOLLOWING).record()

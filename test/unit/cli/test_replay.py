@@ -70,7 +70,6 @@ def test_replay_rejects_files_that_are_not_recordings(
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_a_replay_needs_no_ros(tmp_path: Path) -> None:
     """Without ROS, the command runs until it finds that the file is missing."""
     code = (

@@ -22,7 +22,6 @@ def test_simulate_prints_summary_and_trace_of_a_seed(capsys: pytest.CaptureFixtu
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_simulate_counts_results_of_several_seeds(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(['simulate', '--seeds', '3', '--base', '8', '--jobs', '2']) == 0
     assert '3 seeds from 8: 0 failed' in capsys.readouterr().out
@@ -93,7 +92,6 @@ def test_simulate_wifi_failure_prints_the_flag_in_the_replay_command(
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_simulate_cameras_counts_the_checked_answers(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(['simulate', '--cameras', '--seeds', '1', '--base', '29', '--jobs', '1']) == 0
     said = capsys.readouterr().out

@@ -91,7 +91,6 @@ def test_simulation_dashboard_shows_a_crashed_robot_as_unreachable() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_dashboard_flag_prints_a_url_and_does_not_change_the_result(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], taken_port: int
 ) -> None:

@@ -62,7 +62,6 @@ def test_loss_and_partition_cause_no_missing_or_conflicting_decisions() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_in_process_run_is_deterministic_per_seed() -> None:
     (one, first), (other, second) = run(5, 0.1), run(5, 0.1)
     assert one.world.steps == other.world.steps

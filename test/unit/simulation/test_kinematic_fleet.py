@@ -82,7 +82,6 @@ def test_each_contact_is_counted_once_by_the_true_pose(yaw, end_m, counts):
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(('floor', 'passed'), [(ROOM, True), (DOOR, False)])
 def test_robots_pass_each_other_in_a_room_but_not_in_a_door(floor, passed):
     swarm, fleet, west, east = fleet_of(WEST, EAST, floor=floor)

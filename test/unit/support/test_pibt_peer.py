@@ -32,7 +32,6 @@ def workload(pibt, robots, seconds):
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('aside', [True, False])
 def test_pibt_keeps_the_spacing_and_no_robot_gets_stuck(pibt, aside):
     class Checked(pibt.PibtFleet):

@@ -73,7 +73,6 @@ def test_interrupt_works_when_tests_run_in_the_background():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_process_runs_in_the_network_namespace_of_its_host():
     show = "print(__import__('socket').if_nameindex())"
     shows = [sys.executable, '-m', 'timeit', '-n1', '-r1', show]

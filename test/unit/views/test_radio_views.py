@@ -135,7 +135,6 @@ def test_large_swarm_view_shows_the_worst_links_and_the_stuck_robot(status):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_a_running_swarm_with_direct_frames_looks_healthy_until_it_is_split():
     swarm = VirtualSwarm(12)
     swarm.elect()

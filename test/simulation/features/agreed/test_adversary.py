@@ -48,7 +48,6 @@ def fought(seed: int) -> tuple[AdversaryReport | None, Exception | None]:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @seeds(150, costly=True)
 def test_agreement_invariants_hold_against_an_adversary(seed: int) -> None:
     _, error = fought(seed)
@@ -79,7 +78,6 @@ def test_seeds_cover_every_size_strategy_and_style() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_adversary_runs_actually_inject_faults() -> None:
     """The drawn faults really occur, so the guarantees do not hold trivially."""
     reports: list[AdversaryReport] = []
@@ -122,7 +120,6 @@ def test_three_robots_with_one_byzantine_robot_lose_liveness(
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_adversary_run_is_deterministic_across_processes() -> None:
     """A seed gives the same digest in processes with different string hashing."""
     program = (

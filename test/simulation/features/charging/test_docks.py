@@ -6,6 +6,7 @@ from functools import partial
 
 import pytest
 from swarm_testing.dock_trial import DOCKS, PARTS, DockTrial
+from swarm_testing.seeds import rest_in_soak
 
 FAST = {'robots': 1, 'start': 0.19, 'charge_s': 100.0, 'range_m': 300.0}
 
@@ -34,10 +35,8 @@ def test_robot_charges_although_docking_misses_and_then_works(battery):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(8)
-@pytest.mark.parametrize('battery', ['counter', 'lead_acid'])
-@pytest.mark.parametrize('moment', ['docking', 'charging', 'undocking'])
+@pytest.mark.parametrize('battery', rest_in_soak(['counter', 'lead_acid']))
+@pytest.mark.parametrize('moment', rest_in_soak(['charging', 'docking', 'undocking']))
 @pytest.mark.parametrize('part', PARTS)
 def test_robot_never_turns_in_its_dock_after_a_restart(part, moment, battery):
     trial = DockTrial(battery, misses=0.0, **FAST)
@@ -72,7 +71,6 @@ def test_a_turn_in_the_dock_is_counted():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_restarted_robot_holds_the_line_to_its_dock_until_it_has_undocked(monkeypatch):
     trial = DockTrial('voltage', misses=0.0, **FAST)
     body = trial.fleet.robots['robot_1'].body
@@ -91,7 +89,6 @@ def test_restarted_robot_holds_the_line_to_its_dock_until_it_has_undocked(monkey
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_robot_that_has_backed_out_does_not_dock_again_after_a_restart_of_the_server():
     trial = DockTrial('voltage', misses=0.0, **FAST)
     body = trial.fleet.robots['robot_1'].body

@@ -3,6 +3,7 @@
 import math
 
 import pytest
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.dock_trial import DockTrial
 
 from swarm_consensus.core.base.units import SECOND
@@ -61,9 +62,7 @@ def _own_cache(tmp_path, monkeypatch):
     monkeypatch.setenv('XDG_CACHE_HOME', str(tmp_path))
 
 
-@pytest.mark.parametrize(
-    ('robots', 'seed'), [(1, 1), *(pytest.param(3, x, marks=pytest.mark.slow) for x in (2, 3))]
-)
+@pytest.mark.parametrize(('robots', 'seed'), rest_in_soak([(1, 1), (3, 2), (3, 3)]))
 def test_robots_undock_wait_for_their_scan_and_then_work(robots, seed):
     trial = DockTrial('counter', robots=robots, seed=seed, **FAST)
     savers = [PowerSaver(robot, start_s=15) for robot in trial.fleet.robots.values()]

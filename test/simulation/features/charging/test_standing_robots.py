@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 from swarm_testing.depot import Depot
 from swarm_testing.finding_codes import produces
+from swarm_testing.seeds import rest_in_soak
 
 CHARGER = 'dock: {at: [0.7, 7.0], charger: true}'
 BATTERY = 'battery_start: 0.8'
@@ -55,7 +56,7 @@ def test_robot_on_a_site_without_chargers_reports_its_reserve():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize('battery', ['exact', 'counter', 'voltage', 'limited'])
+@pytest.mark.parametrize('battery', rest_in_soak(['voltage', 'exact', 'counter', 'limited']))
 @pytest.mark.parametrize(('level', 'is_sent'), [(0.19, False), (0.6, True), (0.6, False)])
 def test_robot_at_a_dead_charger_is_not_shown_as_charging(battery, level, is_sent):
     depot = Depot(1, locations=CHARGER, simulation=f'battery: {battery}, battery_start: {level}')

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 from swarm_testing.depot import TIMEOUT_NS, Depot
+from swarm_testing.seeds import rest_in_soak
 
 from swarm_consensus.features.controls.alarm import ACTIVE, MISSED
 from swarm_consensus.features.controls.messages import ControlRequest
@@ -42,7 +43,7 @@ def cut_off_depot():
     return depot
 
 
-@pytest.mark.parametrize('asked', ['robot_1', 'robot_2'])
+@pytest.mark.parametrize('asked', rest_in_soak(['robot_2', 'robot_1']))
 @pytest.mark.parametrize('end', ['false', 'silence'])
 def test_release_warns_while_an_alarm_is_active_on_any_robot(asked, end):
     depot = Depot(3)

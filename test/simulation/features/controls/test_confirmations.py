@@ -101,7 +101,6 @@ def test_robot_that_waits_for_long_charges_and_comes_back():
     assert depot.confirm('tray')
 
 
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('right_of_way', [True, False])
 def test_step_is_not_confirmed_while_the_robot_is_away(right_of_way):
     depot = Depot(

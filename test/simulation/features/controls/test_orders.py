@@ -102,8 +102,7 @@ def test_robot_charges_on_order_and_returns_to_its_earlier_state():
     assert depot.body('robot_2').battery.level > 0.88
 
 
-@pytest.mark.every_third_run
-@pytest.mark.parametrize('robots', [3, pytest.param(10, marks=pytest.mark.slow)])
+@pytest.mark.parametrize('robots', [3, pytest.param(10, marks=pytest.mark.soak)])
 def test_park_all_clears_the_passages_and_each_load_is_then_delivered_once(robots):
     depot = Depot(robots)
     steps_done = Counter()
@@ -208,7 +207,7 @@ def test_robot_undocks_before_it_goes_out_of_service():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
+@pytest.mark.soak
 @pytest.mark.parametrize('seed', [0])
 def test_random_orders_lose_no_load_and_leave_no_robot_behind(seed):
     random = Random(seed)

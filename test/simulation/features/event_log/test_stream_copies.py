@@ -14,7 +14,7 @@ from swarm_testing.simulations.event_log.storm import run_seed
 
 
 @pytest.mark.slow
-@seeds(2, soak=20)
+@seeds(2, soak=20, costly=True)
 def test_acknowledged_records_survive_robot_losses(seed: int) -> None:
     report = run_seed(seed)
     assert report.records >= 2 * report.robots and report.losses > 0

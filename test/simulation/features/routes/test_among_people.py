@@ -47,7 +47,6 @@ def test_robot_passes_a_standing_person_without_a_stop():
     assert depot.finishes('tray') and not depot.fleet.floor.people_contacts
 
 
-@pytest.mark.every_third_run
 def test_people_who_walk_by_and_other_robots_close_no_floor():
     depot = depot_of(3, starts='', simulation=f'{NAV2}, people: 4, people_stay: 0')
     for number in range(1, 4):

@@ -124,7 +124,6 @@ def test_an_uncertain_or_old_pose_is_no_pose(fault):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_an_uncertain_robot_drives_on_wider_floor_and_only_a_lost_one_stands():
     floor = Floor(r1=WEST)
     floor.go('r1', EAST)
@@ -141,7 +140,6 @@ def test_an_uncertain_robot_drives_on_wider_floor_and_only_a_lost_one_stands():
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('margin_min', 'deviation', 'leeway'), [(0.0, 0.01, 0.25), (0.3, 0.01, 0.15), (0.3, 0.0, 0.25)]
 )
@@ -158,7 +156,6 @@ def test_a_robot_holds_less_only_if_its_file_and_a_covariance_allow_it(
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @produces('floor-too-narrow')
 def test_a_robot_without_a_way_to_more_room_is_a_finding_until_the_other_moves():
     floor = Floor(r1=WEST, r2=EAST)
@@ -175,7 +172,6 @@ def test_a_robot_without_a_way_to_more_room_is_a_finding_until_the_other_moves()
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_a_wait_names_the_robot_and_the_place():
     floor = Floor(r1=WEST, r2=EAST)
     floor.go('r2', DOOR)
@@ -193,7 +189,6 @@ def test_a_wait_names_the_robot_and_the_place():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_a_blocked_edge_reopens_by_itself_each_time():
     floor = Floor(r1=WEST)
     for goal in (EAST, WEST):
@@ -208,7 +203,6 @@ def test_a_blocked_edge_reopens_by_itself_each_time():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_a_fleet_stop_keeps_all_routes():
     floor = Floor(r1=WEST, r2=EAST)
     floor.go('r1', (11.0, 2.0))
@@ -232,7 +226,6 @@ def test_a_fleet_stop_keeps_all_routes():
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('fault', ['partition', 'stall', 'unheard'])
 def test_a_robot_that_was_cleared_meanwhile_never_gets_its_old_path(fault):
     floor = Floor(r1=WEST, r2=EAST)
@@ -279,7 +272,6 @@ def test_the_robot_continues_after_each_restart_of_its_runtime():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_others_keep_clear_of_a_robot_that_is_driven_by_hand():
     floor = Floor(r1=WEST, r2=EAST)
     assert 'no such robot' in floor.operate(SetManual('r9', True)).reason
@@ -304,8 +296,6 @@ def test_others_keep_clear_of_a_robot_that_is_driven_by_hand():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(('robot', 'cleared'), [('r2', False), ('r2', True), ('r3', True)])
 def test_all_wait_while_the_position_of_a_manual_robot_is_unknown(robot, cleared):
     floor = Floor(r1=WEST, r2=(12.0, 7.0))
@@ -327,7 +317,6 @@ def test_all_wait_while_the_position_of_a_manual_robot_is_unknown(robot, cleared
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_a_restarted_robot_does_not_trust_a_stored_manual_mode():
     floor = Floor(r1=WEST, r2=EAST)
     floor.operate(SetManual('r2', True))

@@ -9,6 +9,7 @@ from swarm_consensus.simulation.embedded import physics
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_ten_bodies_share_one_door_without_contact(monkeypatch):
     if missing := physics.missing(render=False):
         pytest.skip(missing)

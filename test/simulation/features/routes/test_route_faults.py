@@ -19,19 +19,16 @@ from swarm_consensus.features.routes.protocol.table import RouteTable
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_promise_holds_with_a_modelled_log():
     assert run_seeds(range(8)).keys() >= {*FAULTS, 'lost', 'cleared', 'arrival'}
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_promise_holds_on_real_runtimes():
     assert run_seeds(range(1), RuntimeRouteRobots)['arrival']
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_promise_holds_while_clearances_change():
     assert run_seeds(range(8), blurs=True).keys() >= {'clearance 0.5', 'clearance 0.9', 'escape'}
 

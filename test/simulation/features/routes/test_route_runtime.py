@@ -11,6 +11,7 @@ from queue import SimpleQueue
 import threading
 
 import pytest
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import SECOND
@@ -128,9 +129,7 @@ class Floor:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize(('distance', 'dock_x'), [(0.7, 1.3), (-0.7, 2.7)])
+@pytest.mark.parametrize(('distance', 'dock_x'), rest_in_soak([(-0.7, 2.7), (0.7, 1.3)]))
 def test_drive_to_a_charger_ends_at_its_location_with_the_floor_to_the_dock(distance, dock_x):
     charger = '{c: {at: [2, 4], heading: 180 deg, charger: true}}'
     floor = Floor(site=f'{SITE[:-1]}, dock_distance: {distance}, locations: {charger}}}')
@@ -142,7 +141,6 @@ def test_drive_to_a_charger_ends_at_its_location_with_the_floor_to_the_dock(dist
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_robots_cross_during_a_leader_change_and_an_idle_fleet_writes_nothing():
     floor = Floor()
     floor.send(*ROBOTS)
@@ -167,7 +165,6 @@ def test_robots_cross_during_a_leader_change_and_an_idle_fleet_writes_nothing():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_a_robot_that_installs_a_snapshot_goes_on():
     floor = Floor(lambda config: replace(config, snapshot_entries=10, trailing_entries=0))
     behind, *others = sorted(ROBOTS, key=lambda name: name == floor.swarm.simulation.leader)
@@ -182,7 +179,6 @@ def test_a_robot_that_installs_a_snapshot_goes_on():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_a_restarted_runtime_claims_anew_and_gets_its_goal_again():
     floor = Floor()
     floor.send(*ROBOTS)
@@ -199,7 +195,6 @@ def test_a_restarted_runtime_claims_anew_and_gets_its_goal_again():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_a_dead_robot_keeps_the_door_and_waiting_for_it_fails_no_task():
     floor = Floor()
     floor.send(A)
@@ -221,7 +216,6 @@ def test_a_dead_robot_keeps_the_door_and_waiting_for_it_fails_no_task():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_a_goal_off_the_map_fails_and_a_closed_door_is_waited_for():
     floor = Floor()
     floor.settle()
@@ -234,9 +228,7 @@ def test_a_goal_off_the_map_fails_and_a_closed_door_is_waited_for():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('controller', ['pure_pursuit', 'mppi'])
+@pytest.mark.parametrize('controller', rest_in_soak(['pure_pursuit', 'mppi']))
 def test_robots_with_a_stock_amcl_cross_the_door_and_the_gate_hardly_brakes(controller):
     floor = Floor(**STOCK, controller=controller)
     floor.send(*ROBOTS)
@@ -248,7 +240,6 @@ def test_robots_with_a_stock_amcl_cross_the_door_and_the_gate_hardly_brakes(cont
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_a_door_frame_in_the_way_of_a_badly_localized_robot_is_sidestepped():
     floor = Floor(controller='pure_pursuit')
     body = floor.fleet.robots[A].body
@@ -295,9 +286,7 @@ def closures(floor):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('controller', ['pure_pursuit', 'mppi'])
+@pytest.mark.parametrize('controller', rest_in_soak(['pure_pursuit', 'mppi']))
 def test_a_box_stalls_no_robot_and_its_floor_reopens_when_seen_free(controller):
     floor = Floor(controller=controller)
     goals = {A: (1.5, 4.15)}
@@ -324,9 +313,7 @@ def test_a_box_stalls_no_robot_and_its_floor_reopens_when_seen_free(controller):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('seed', [0, 7, 10])
+@pytest.mark.parametrize('seed', rest_in_soak([10, 0, 7]))
 def test_the_jumps_of_a_stock_amcl_do_not_hide_that_mppi_sways_before_a_box(seed, monkeypatch):
     """With these seeds, a driver that takes the jumps as progress needs over 35 s."""
     monkeypatch.setattr(ObstacleFinder, 'ahead', lambda *_: [])
@@ -342,7 +329,7 @@ def test_the_jumps_of_a_stock_amcl_do_not_hide_that_mppi_sways_before_a_box(seed
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_a_trolley_in_the_only_door_is_waited_for_with_mppi():
     floor = Floor()
     trolley = put_box(floor, (7.0, 4.0))
@@ -355,7 +342,6 @@ def test_a_trolley_in_the_only_door_is_waited_for_with_mppi():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_without_a_scan_an_obstacle_closes_its_edge_for_a_while(monkeypatch):
     monkeypatch.setattr(KinematicBody, 'scan', lambda body: None)
     floor = Floor(controller='pure_pursuit')
@@ -370,7 +356,6 @@ def test_without_a_scan_an_obstacle_closes_its_edge_for_a_while(monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_a_stop_keeps_an_idle_robot_from_parking():
     floor = Floor()
     floor.send(A)
@@ -403,8 +388,6 @@ def recover_b(floor, backup):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(('renew', 'back'), [(restore, (B, C)), (recover_b, (B,))])
 def test_after_a_restore_or_recovery_no_robot_moves_until_all_are_accounted_for(renew, back):
     floor = Floor()
@@ -438,7 +421,6 @@ def test_after_a_restore_or_recovery_no_robot_moves_until_all_are_accounted_for(
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_leader_without_right_of_way_writes_the_progress_of_the_others():
     def off_on_c(config):
         off = config.having(replace(config.of(SiteSettings), right_of_way=False))
@@ -487,7 +469,6 @@ def test_searches_run_in_a_thread():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_robot_with_an_urgent_task_plans_ahead_of_the_others():
     floor = Floor()
     floor.settle()

@@ -9,6 +9,7 @@ from swarm_consensus.simulation.fleet.shift import TransportShift
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_three_robots_at_two_tables_do_four_fifths_of_the_tasks(tmp_path):
     shifts = []
     for right_of_way in (True, False):

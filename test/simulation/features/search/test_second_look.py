@@ -6,7 +6,7 @@ from random import Random
 
 import pytest
 from swarm_testing.finding_codes import produces
-from swarm_testing.seeds import half_in_soak
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.simulations.search import Searchers, scripted
 
 from swarm_consensus.core.base.units import SECOND
@@ -44,7 +44,6 @@ def from_the_start(score, elsewhere):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_another_robot_decides_a_weak_track_from_a_new_angle(tmp_path):
     searchers = watching(tmp_path, from_the_start(0.35, {'crate': 0.95}), 2)
     searchers.until(lambda: searchers.table().looks)
@@ -58,7 +57,6 @@ def test_another_robot_decides_a_weak_track_from_a_new_angle(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_robot_with_another_model_looks_first(tmp_path):
     for other in ('robot_2', 'robot_3'):
         searchers = watching(tmp_path, lambda _: {'crate': 0.6}, 3)
@@ -74,7 +72,6 @@ def test_subject_without_its_quorum_gets_a_second_robot(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_reflection_is_not_there_and_does_not_hide_a_later_object(tmp_path):
     searchers = watching(tmp_path, from_the_start(0.7, None), more='tracks_detected: 0.1')
     question = settled(searchers)
@@ -85,7 +82,6 @@ def test_reflection_is_not_there_and_does_not_hide_a_later_object(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @produces('question-waiting')
 def test_person_gets_the_images_and_can_correct_the_answer(tmp_path):
     searchers = watching(tmp_path, lambda _: {'crate': 0.4}, 2, 'second_look_views: 1')
@@ -115,7 +111,6 @@ def test_budget_bounds_the_looks_and_the_question_still_ends(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_tasks_of_users_go_before_further_looks(tmp_path):
     searchers = watching(tmp_path, lambda _: {'crate': 0.4}, places=((4, 4), (5, 3)))
     searchers.until(lambda: searchers.state().tasks.tasks_of('robot_1'))
@@ -132,9 +127,7 @@ def test_tasks_of_users_go_before_further_looks(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('seed', half_in_soak(range(3)))
+@pytest.mark.parametrize('seed', rest_in_soak(range(3)))
 def test_each_question_has_one_task_through_failovers_and_splits(tmp_path, seed):
     more, places = 'snapshot_entries: 30, trailing_entries: 0', ((4, 4), (5, 3))
     searchers, random = (

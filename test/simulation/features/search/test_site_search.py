@@ -4,6 +4,7 @@ from contextlib import closing
 
 import pytest
 from swarm_testing.finding_codes import produces
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.simulations.search import Pillar, Searchers, scripted
 
 from swarm_consensus.core.base.units import SECOND
@@ -24,9 +25,7 @@ ROOM = {'side': 6.0, 'walls': ()}
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('right_of_way', [False, True])
+@pytest.mark.parametrize('right_of_way', rest_in_soak([True, False]))
 def test_search_finds_its_label_and_names_a_closed_room(tmp_path, right_of_way):
     detector = scripted((1, 5, lambda _: {'crate': 0.95}), (5, 1, lambda _: {'ball': 0.95}))
     closet = [(4, 4, 6, 4.2), (4, 4, 4.2, 6)]
@@ -43,7 +42,6 @@ def test_search_finds_its_label_and_names_a_closed_room(tmp_path, right_of_way):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_one_robot_fills_the_gaps_of_a_dead_camera_and_a_lost_leader(tmp_path):
     searchers = Searchers(tmp_path, side=7.0, walls=[(3.4, 0, 3.6, 4)])
     name, leader = searchers.start(), searchers.simulation.leader
@@ -70,7 +68,6 @@ def test_floor_behind_an_unknown_obstacle_is_unseen_or_the_result_warns(tmp_path
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @produces('search-stalled')
 def test_search_without_a_camera_is_reported_and_sees_nothing(tmp_path):
     searchers = Searchers(tmp_path, robots=1, **ROOM)
@@ -105,7 +102,6 @@ def test_retry_starts_one_search_and_cancel_ends_its_tasks(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_object_that_a_restart_has_lost_is_found_again(tmp_path):
     searchers = Searchers(tmp_path, scripted((5.5, 3, lambda _: {'crate': 0.95})), 1, **ROOM)
     searchers.place('robot_1', 3.0, 3.0)
@@ -119,7 +115,6 @@ def test_object_that_a_restart_has_lost_is_found_again(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_search_continues_from_a_backup(tmp_path):
     searchers = Searchers(tmp_path, robots=1, **ROOM)
     name = searchers.start()
@@ -136,7 +131,7 @@ def test_search_continues_from_a_backup(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_search_leaves_a_closed_room_until_it_is_reopened(tmp_path):
     world = Searchers(tmp_path, robots=2, right_of_way=True)
     room = closure_of(world.site, 'room', (0, 0, 5.8, 5.8), 1.0, '')

@@ -13,6 +13,7 @@ from swarm_testing.drawn_sites import (
     write_swarm,
 )
 from swarm_testing.finding_codes import produces
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.sized_fleets import ACROSS_THE_DOOR, MIR100, WORLDS, deliveries, sized_shift
 
 from swarm_consensus.cli.main import main
@@ -212,15 +213,15 @@ def test_robots_of_two_sizes_deliver_through_a_door_that_is_narrower_than_a_circ
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('floor', 'warning'),
-    [
-        ([(0.5, 1, 15.5, 2.2), *((x, 2.2, x + 1, 3.2) for x in (3, 6, 9, 12))], ''),
-        ([(0.5, 1, 6, 2)], 'only 1 of 3 robots drive'),
-    ],
-    ids=['corridor with niches', 'bare corridor'],
+    rest_in_soak(
+        [
+            ([(0.5, 1, 6, 2)], 'only 1 of 3 robots drive'),
+            ([(0.5, 1, 15.5, 2.2), *((x, 2.2, x + 1, 3.2) for x in (3, 6, 9, 12))], ''),
+        ]
+    ),
+    ids=['bare corridor', 'corridor with niches'],
 )
 def test_tutorial_delivers_a_load_in_single_lanes(tmp_path, capsys, floor, warning):
     write_map(tmp_path / 'map.yaml', drawn(16, 4, *floor, background=205), free_thresh=0.25)
@@ -232,7 +233,6 @@ def test_tutorial_delivers_a_load_in_single_lanes(tmp_path, capsys, floor, warni
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_robots_whose_graphs_differ_during_an_update_share_a_door(tmp_path):
     shades = drawn(12, 8, (0.5, 0.5, 5.9, 7.5), (5.9, 3.5, 6.1, 4.5), (6.1, 0.5, 11.5, 7.5))
     shades[120:150, 10:60] = 205

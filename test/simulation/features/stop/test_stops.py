@@ -27,7 +27,6 @@ def test_moving_robot_is_never_reported_at_rest_and_only_release_ends_a_stop(see
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('owner', 'method', 'mistake', 'finding'),
     [

@@ -29,8 +29,7 @@ TROUBLED_NS = 30 * SECOND
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@seeds(2, soak=2)
+@seeds(2, soak=2, costly=True)
 def test_no_task_is_assigned_twice_or_lost_under_faults(seed: int) -> None:
     report = Storm(seed, TROUBLED_NS).run()
     # The run included both faults and completed tasks.
@@ -39,7 +38,7 @@ def test_no_task_is_assigned_twice_or_lost_under_faults(seed: int) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_allocation_simulation_is_deterministic() -> None:
     assert Storm(12, 5 * SECOND).run() == Storm(12, 5 * SECOND).run()
 

@@ -39,7 +39,6 @@ def depot():
     return depot
 
 
-@pytest.mark.every_third_run
 def test_adding_a_task_visits_neither_the_queue_nor_its_group(depot, monkeypatch):
     ranking = Mock(wraps=explainer.task_ranks)
     visit = Mock(wraps=TaskBook.blocked)
@@ -50,7 +49,6 @@ def test_adding_a_task_visits_neither_the_queue_nor_its_group(depot, monkeypatch
     assert not ranking.called and visit.call_count < COUNT / 10
 
 
-@pytest.mark.every_third_run
 def test_urgent_task_goes_first_among_thousands(depot):
     add(depot, ['urgent'], priority=5, x_m=11.5, group='day', order=1)
     for before, after in (('first', 'urgent'), ('urgent', 'newest')):
@@ -60,7 +58,6 @@ def test_urgent_task_goes_first_among_thousands(depot):
         add(depot, ['newest'], priority=1, x_m=11.5)
 
 
-@pytest.mark.every_third_run
 def test_pages_explain_each_task_once(depot):
     names = []
     more = True

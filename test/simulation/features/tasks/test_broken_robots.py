@@ -96,7 +96,6 @@ class Shift:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @pytest.mark.parametrize('size', ['short', pytest.param('full', marks=pytest.mark.soak)])
 def test_broken_robots_are_named_and_fail_no_task(size):
     shift = Shift(BASE, broken=True)

@@ -8,7 +8,7 @@ from swarm_testing.depot_checker import DepotChecker
 from swarm_testing.depot_storm import DepotStorm
 from swarm_testing.depot_truth import TOWED
 from swarm_testing.finding_codes import produces
-from swarm_testing.seeds import seeds
+from swarm_testing.seeds import rest_in_soak, seeds
 
 from swarm_consensus.features.routes.blockage_watch import BlockageWatch
 from swarm_consensus.features.routes.messages import PlaceDemand
@@ -34,7 +34,6 @@ def trigger(depot):
     assert depot.change(ScheduleRequest, UpdateSchedule('daily', ScheduleAction.TRIGGER))
 
 
-@pytest.mark.every_third_run
 @seeds(8, costly=True)
 def test_fleet_works_through_random_faults(seed):
     DepotStorm(seed).run()
@@ -52,7 +51,6 @@ def test_checker_finds_robots_that_ignore_closed_floor(monkeypatch):
         depot.run(150, checker.check)
 
 
-@pytest.mark.every_third_run
 def test_checker_finds_a_spare_that_delivers_nothing(monkeypatch):
     monkeypatch.setattr(LoadMemory, '_awaits_person', lambda *_: True)
     depot = Depot(3, starts=ONE_WEST_TWO_EAST)
@@ -66,7 +64,6 @@ def test_checker_finds_a_spare_that_delivers_nothing(monkeypatch):
         depot.run(120, checker.check)
 
 
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('locations', [('east_1',), ('east_1', 'west_2'), ('east_3', 'east_1')])
 def test_empty_robot_hands_back_a_task_that_is_closed_off_and_takes_it_later(locations):
     depot = Depot(1, starts=WEST)
@@ -83,7 +80,6 @@ def test_empty_robot_hands_back_a_task_that_is_closed_off_and_takes_it_later(loc
     assert depot.finishes('far')
 
 
-@pytest.mark.every_third_run
 def test_loaded_robot_waits_out_of_the_way_and_leaves_other_tasks_to_others():
     depot = Depot(2, starts=f'{WEST}, 0.55,7.45,0')
     carry(depot, 'pallet', 'west_1', 'east_1')
@@ -106,7 +102,6 @@ def test_robot_in_a_closed_area_finishes_its_work_and_leaves_for_the_next_task()
     assert depot.finishes('long', 30) and depot.finishes('next')
 
 
-@pytest.mark.every_third_run
 def test_dead_robot_in_the_door_costs_only_the_tasks_through_it():
     depot = Depot(3, starts=ONE_WEST_TWO_EAST)
     carry(depot, 'pallet', 'west_1', 'east_1')
@@ -132,10 +127,10 @@ def test_robot_does_not_choose_the_nearer_charger_behind_a_closed_door():
     assert depot.run(60, lambda: visit.charger) and visit.charger.name == 'far'
 
 
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('localization', ['', 'localization: amcl, amcl_deviation: 0.05'])
-@pytest.mark.parametrize('pause_s', [0, 20])
+@pytest.mark.parametrize(
+    'localization', rest_in_soak(['localization: amcl, amcl_deviation: 0.05', ''])
+)
+@pytest.mark.parametrize('pause_s', rest_in_soak([0, 20]))
 def test_neighbours_part_each_time_the_margin_is_raised(localization, pause_s):
     depot = Depot(2, starts=NEIGHBOURS, simulation=localization)
     for margin in (0.8, 1.1):
@@ -164,9 +159,9 @@ def test_robots_that_are_put_too_near_to_part_safely_stay():
     assert not any(depot.body(each).driven_m for each in depot.running)
 
 
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize(('down_s', 'resolution'), [(2, 'AT_PICKUP'), (45, 'ON_ROBOT')])
+@pytest.mark.parametrize(
+    ('down_s', 'resolution'), rest_in_soak([(2, 'AT_PICKUP'), (45, 'ON_ROBOT')])
+)
 def test_spare_vouches_for_neither_the_load_nor_the_floor(down_s, resolution):
     depot = Depot(3, starts=ONE_WEST_TWO_EAST)
     carry(depot, 'pallet', 'west_1', 'east_3')
@@ -185,7 +180,6 @@ def test_spare_vouches_for_neither_the_load_nor_the_floor(down_s, resolution):
     assert depot.finishes('pallet') and not depot.findings()
 
 
-@pytest.mark.every_third_run
 @produces('robot-replaced')
 def test_spare_that_restarts_before_it_has_a_worker_still_does_not_vouch():
     depot = Depot(3, starts=ONE_WEST_TWO_EAST)
@@ -201,7 +195,6 @@ def test_spare_that_restarts_before_it_has_a_worker_still_does_not_vouch():
     assert {'load-waiting', 'robot-replaced'} <= depot.findings().keys()
 
 
-@pytest.mark.every_third_run
 def test_parked_robot_that_has_lost_its_disk_needs_no_person():
     depot = Depot(3, starts=ONE_WEST_TWO_EAST)
     depot.fleet.power_off('robot_1')
@@ -212,8 +205,6 @@ def test_parked_robot_that_has_lost_its_disk_needs_no_person():
     assert depot.finishes('pallet') and not depot.routes.closures
 
 
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('keeps_loads', [True, False])
 @produces('transport-may-repeat')
 def test_restored_mission_does_not_repeat_its_pickup(keeps_loads):
@@ -251,8 +242,6 @@ def test_each_unknown_load_needs_its_own_acknowledgement():
     assert [(x.code, x.robots) for x in depot.fleet.findings()] == [('load-unknown', ('robot_1',))]
 
 
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('is_triggered', [False, True])
 @produces('schedule-stuck')
 def test_run_that_does_not_end_is_a_finding_of_its_schedule(is_triggered):
@@ -286,7 +275,6 @@ def test_driver_learns_when_a_mission_uses_the_robot(mission):
     assert missions[1:] == ['']
 
 
-@pytest.mark.every_third_run
 def test_driver_learns_which_robot_waits_for_its_place():
     depot = Depot(2, starts=f'{WEST}, 0.55,7.45,0')
     demands = {}

@@ -40,7 +40,6 @@ def shift_of(more=''):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_tutorial_leads_to_a_transport_in_four_commands(capsys):
     page = (ROOT / 'docs/first-transport.md').read_text()
     *names, directory = re.search(r'copy `(.+?)` and `(.+?)` from `(.+?)`', page).groups()
@@ -70,7 +69,6 @@ def test_seed_determines_the_run():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_load_on_a_dead_robot_stays_unfinished_until_it_is_back():
     shift = shift_of('simulation: {starts: [2, 3, 0, 4, 5, 0, 5, 1, 0]}')
     swarm, fleet = shift.swarm, shift.fleet
@@ -92,7 +90,6 @@ def test_load_on_a_dead_robot_stays_unfinished_until_it_is_back():
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('more', 'options', 'code', 'text'),
     [

@@ -4,6 +4,7 @@ from random import Random
 
 import pytest
 from swarm_testing.carriers import PICKUP, Carriers
+from swarm_testing.seeds import rest_in_soak
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
@@ -82,9 +83,7 @@ def under_a_stream(seed, robots):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize(('seed', 'robots'), [(0, 1), (1, 1), (2, 3), (3, 3)])
+@pytest.mark.parametrize(('seed', 'robots'), rest_in_soak([(3, 3), (0, 1), (1, 1), (2, 3)]))
 def test_low_priorities_get_their_turns_under_a_stream_of_urgent_work(seed, robots):
     order = under_a_stream(seed, robots)
     places = [order.index(f'low_{number}') + 1 for number in range(3)]
@@ -95,7 +94,6 @@ def test_low_priorities_get_their_turns_under_a_stream_of_urgent_work(seed, robo
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_low_priorities_would_starve_without_turns(monkeypatch):
     monkeypatch.setattr(priorities, '_turn_before', lambda *_: 0)
     assert not [name for name in under_a_stream(0, 1) if name.startswith('low')]
@@ -137,8 +135,6 @@ def test_priority_0_is_not_encoded():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('aging_s', 'order'), [(0, ['urgent', 'new', 'old']), (20, ['urgent', 'old', 'new'])]
 )

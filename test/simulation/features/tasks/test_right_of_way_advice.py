@@ -45,6 +45,7 @@ def test_second_run_needs_robots_that_hinder_each_other():
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_small_room_is_run_both_ways_and_not_told_to_switch(tmp_path, monkeypatch, capsys):
     monkeypatch.setenv('XDG_CACHE_HOME', str(tmp_path))
     file = ROOMS['two tables'].write(tmp_path, right_of_way=False)

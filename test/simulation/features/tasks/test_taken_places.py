@@ -4,6 +4,7 @@ import math
 
 import pytest
 from swarm_testing.depot import Depot
+from swarm_testing.seeds import rest_in_soak
 
 from swarm_consensus.features.routes.messages import RouteRequest
 from swarm_consensus.features.routes.protocol.operations import SetManual
@@ -44,15 +45,20 @@ def reasons(depot, task):
     return {f'{page.tasks[0].code}: {page.tasks[0].text}' for page in pages}
 
 
-@pytest.mark.rotate(2)
 @pytest.mark.parametrize(
     ('take_place', 'code', 'root'),
-    [
-        (await_confirmation, 'closed_off', "is busy (it waits for a confirmation of 'tray')"),
-        (follow_order, 'closed_off', 'is paused (it is out of service)'),
-        (work_for_long, 'busy', "has the task 'long'"),
-        (stay_by_hand, 'closed_off', 'is paused (it has no right of way: it is driven by hand)'),
-    ],
+    rest_in_soak(
+        [
+            (await_confirmation, 'closed_off', "is busy (it waits for a confirmation of 'tray')"),
+            (follow_order, 'closed_off', 'is paused (it is out of service)'),
+            (work_for_long, 'busy', "has the task 'long'"),
+            (
+                stay_by_hand,
+                'closed_off',
+                'is paused (it has no right of way: it is driven by hand)',
+            ),
+        ]
+    ),
 )
 def test_empty_robot_leaves_a_taken_place_for_other_work_and_returns(take_place, code, root):
     depot = Depot(2, starts=STARTS)

@@ -6,6 +6,7 @@ from dataclasses import replace
 
 import pytest
 from swarm_testing.carriers import Carriers, run_with_faults
+from swarm_testing.seeds import rest_in_soak
 
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
 from swarm_consensus.features.fleet_state.state import FleetState
@@ -22,9 +23,7 @@ from swarm_consensus.features.tasks.runtime.feature import TaskFeature
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('seed', range(3))
+@pytest.mark.parametrize('seed', rest_in_soak(range(3)))
 def test_no_load_is_picked_up_twice_or_forgotten(seed):
     run_with_faults(seed)
 
@@ -38,7 +37,6 @@ def test_two_hundred_seeds(first):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_checker_finds_a_pickup_that_is_not_recorded_before_it_begins(monkeypatch):
     monkeypatch.setattr(Itinerary, 'carried', property(lambda x: x.load is LoadState.ON_ROBOT))
     with pytest.raises(AssertionError, match='is forgotten|picked up twice|while it carries'):
@@ -76,7 +74,6 @@ def findings(site):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_lost_carrier_is_reported_and_continues_before_other_tasks_when_it_returns():
     site = held_at('dropoff', deadline_ms=30_000)
     site.workers['r1'].x = 7.0
@@ -115,7 +112,6 @@ def test_pickup_that_the_log_has_missed_is_settled_by_the_worker():
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(2)
 @pytest.mark.parametrize(
     ('said', 'status', 'x'),
     [

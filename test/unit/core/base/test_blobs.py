@@ -61,7 +61,6 @@ def test_identical_chunks_are_deduplicated():
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('size', [5, 3 * CHUNK_BYTES, FANOUT * CHUNK_BYTES + 9])
 def test_join_detects_missing_or_corrupt_chunk(size):
     blob, chunks = cut(pattern(size))

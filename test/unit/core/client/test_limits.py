@@ -77,7 +77,6 @@ LIMITS: list[tuple[str, int, Callable[[SwarmClient, str], Future]]] = [
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(13)
 @pytest.mark.parametrize(('what', 'limit', 'call'), LIMITS)
 def test_input_is_rejected_only_above_its_size_limit(
     client: SwarmClient, what: str, limit: int, call: Callable[[SwarmClient, str], Future]

@@ -78,7 +78,6 @@ async def ask(client: SwarmClient, twin: AsyncioSwarmClient) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_type_checker_flags_wrong_arguments_of_both_clients(tmp_path: Path) -> None:
     program = tmp_path / 'program.py'
     program.write_text(PROGRAM)

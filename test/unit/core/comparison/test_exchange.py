@@ -12,7 +12,7 @@ import numpy as np
 import onnx
 import pytest
 from swarm_testing.onnx_models import linear_model
-from swarm_testing.seeds import seeds
+from swarm_testing.seeds import rest_in_soak, seeds
 from swarm_testing.virtual_swarm import VirtualSwarm, policy
 
 from swarm_consensus.core.comparison.installed import INSTALLED, installed
@@ -226,9 +226,7 @@ def test_a_large_profile_arrives_despite_loss(seed: int) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('size', [8, 16])
+@pytest.mark.parametrize('size', rest_in_soak([8, 16]))
 def test_large_swarm_detects_learner_mismatch_with_neighbor_only_traffic(size, sent) -> None:
     own = {f'r{size}': {'profile': Profile(settings={'voters_max': 3})}}
     swarm = VirtualSwarm(size, crowd=True, profile=Profile(settings={'voters_max': 5}), own=own)

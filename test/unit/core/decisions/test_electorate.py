@@ -98,7 +98,6 @@ def test_low_confidence_under_majority_policy_is_not_published_as_decided(level:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(4)
 @LEVELS
 @pytest.mark.parametrize(
     ('usual', 'odd', 'believers', 'belief'),
@@ -227,7 +226,6 @@ def test_policy_comparison_does_not_delay_first_decision(level: Level, monkeypat
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @seeds(12, costly=True)
 def test_a_minority_with_a_loose_policy_never_prevails(seed: int) -> None:
     """Loss, reboots, elections and partitions, with weak evidence on new subjects all the time."""
@@ -260,7 +258,6 @@ def test_a_minority_with_a_loose_policy_never_prevails(seed: int) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @seeds(12, costly=True)
 def test_decisions_continue_during_rolling_policy_change(seed: int) -> None:
     random = Random(seed)

@@ -7,7 +7,7 @@ from random import Random
 
 import numpy as np
 import pytest
-from swarm_testing.seeds import seeds
+from swarm_testing.seeds import rest_in_soak, seeds
 from swarm_testing.simulations.fusion.averages import TICK_US, TOPIC, Averages
 from swarm_testing.simulations.fusion.graphs import (
     Graph,
@@ -138,10 +138,8 @@ def test_averaging_conserves_mass_and_converges_under_random_faults(seed: int) -
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(3)
 @pytest.mark.parametrize('graph', [ring, grid, geometric, full])
-@pytest.mark.parametrize('loss', [0.0, 0.1, 0.3])
+@pytest.mark.parametrize('loss', rest_in_soak([0.3, 0.0, 0.1]))
 def test_averaging_converges_on_every_topology(graph: object, loss: float) -> None:
     """Twenty robots converge to the correct sums on every graph."""
     everybody = set(range(20))
@@ -157,7 +155,6 @@ def test_averaging_converges_on_every_topology(graph: object, loss: float) -> No
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_averaging_message_size_does_not_grow_with_swarm() -> None:
     """The message size does not grow with the number of partners."""
     sizes = {}
@@ -193,7 +190,6 @@ def test_mass_of_departed_robot_is_removed() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_distant_root_is_not_timed_out_despite_sparse_heartbeats() -> None:
     """Over long paths, the root's delayed heartbeats merge and arrive further apart."""
     swarm = Averages(ring(120, Random(1)), 1, 1, RadioFaults(loss=0.5), near_ticks=60)

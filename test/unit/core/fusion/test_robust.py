@@ -124,7 +124,6 @@ def test_faulty_robots_cannot_move_estimates_out_of_honest_range(seed: int) -> N
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(3)
 @pytest.mark.parametrize('lie', sorted(LIES))
 @pytest.mark.parametrize('loss', [0.0, 0.3])
 def test_honest_robots_converge_on_robust_graph(lie: str, loss: float) -> None:

@@ -40,7 +40,6 @@ def decide(swarm: VirtualSwarm, subject: str, robots: Sequence[str], slow: str =
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(4)
 @pytest.mark.parametrize('seed', SEEDS)
 @pytest.mark.parametrize('level', [Level.COMMITTED, Level.FUSED])
 @pytest.mark.parametrize('victim', ['leader', 'follower'])

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 import numpy as np
 import pytest
-from swarm_testing.seeds import seeds
+from swarm_testing.seeds import rest_in_soak, seeds
 from swarm_testing.virtual_swarm import LABELS, VirtualSwarm, policy
 
 from swarm_consensus.core.base.units import SECOND
@@ -64,10 +64,8 @@ def check(
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('rule', ['log_linear', 'linear'])
-@pytest.mark.parametrize('loss', [0.0, 0.3])
+@pytest.mark.parametrize('rule', rest_in_soak(['log_linear', 'linear']))
+@pytest.mark.parametrize('loss', rest_in_soak([0.3, 0.0]))
 def test_averaging_over_chain_includes_all_beliefs(rule: str, loss: float) -> None:
     """Robots that reach only their neighbors average all beliefs, without a list of voters."""
     swarm = VirtualSwarm(5, 1, Faults(loss=loss), [averaged(5, fusion=rule)])
@@ -80,7 +78,6 @@ def test_averaging_over_chain_includes_all_beliefs(rule: str, loss: float) -> No
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_partitions_average_separately_and_merge_after_healing() -> None:
     """A robot's contribution leaves the average during a partition and returns afterwards."""
     swarm = VirtualSwarm(4, policies=[averaged(4)])
@@ -104,7 +101,6 @@ def test_partitions_average_separately_and_merge_after_healing() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_a_robot_that_restarts_is_counted_once() -> None:
     """A restarted robot counts once, and its new evidence replaces the old."""
     swarm = VirtualSwarm(3, policies=[averaged(3)])
@@ -122,7 +118,6 @@ def test_a_robot_that_restarts_is_counted_once() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_robot_without_evidence_averages_and_old_evidence_expires() -> None:
     """Once all evidence has expired, the subject closes and causes no more traffic."""
     swarm = VirtualSwarm(3, policies=[averaged(3, evidence_age_max_ns=20 * SECOND)])
@@ -141,7 +136,6 @@ def test_robot_without_evidence_averages_and_old_evidence_expires() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_averaging_without_quorum_ends_undecided() -> None:
     """The quorum counts contributing robots; without it, the subject ends undecided."""
     swarm = VirtualSwarm(3, policies=[averaged(3, quorum=2, deadline_ns=20 * SECOND)])

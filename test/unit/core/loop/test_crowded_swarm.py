@@ -4,6 +4,7 @@ from collections import Counter
 from functools import partial
 
 import pytest
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.virtual_swarm import VirtualSwarm, policy
 from swarm_testing.wifi.run import Run, measure
 from swarm_testing.wifi.witness import STOP
@@ -119,7 +120,7 @@ def test_robots_that_fail_together_are_missed_within_seconds():
     }
 
 
-@pytest.mark.parametrize('robots', [20, ROBOTS])
+@pytest.mark.parametrize('robots', rest_in_soak([ROBOTS, 20]))
 def test_stop_that_is_requested_at_every_robot_does_not_fill_the_channel(robots):
     run = Run(Workload(robots=robots, hz=0, decisions=0, warm=1, seconds=0.6, drain=0))
     world = run.world

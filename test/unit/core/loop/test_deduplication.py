@@ -101,7 +101,6 @@ def test_cached_outcomes_are_bounded_in_bytes(monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('form', 'promised'), [('s{}', 200_000), ('{:030x}00', 50_000), ('~{:030x}00', 25_000)]
 )

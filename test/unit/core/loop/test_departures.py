@@ -42,7 +42,6 @@ def shut_down(swarm, *robots):
     return swarm.run_until(have_left, 5)
 
 
-@pytest.mark.every_third_run
 def test_all_voters_hand_over_at_once_and_get_their_votes_back_on_two_days():
     swarm = started()
     for _ in range(2):
@@ -82,7 +81,6 @@ def test_voters_that_leave_unannounced_are_replaced_once_two_have_left():
     assert voters(swarm) == {'r3', 'r4', 'r5', 'r6', 'r7'}
 
 
-@pytest.mark.every_third_run
 def test_votes_return_to_the_robots_that_a_person_chose():
     swarm = started(5)
     swarm.change_members('r4', ['r3', 'r4', 'r5'], ['r1', 'r2'])

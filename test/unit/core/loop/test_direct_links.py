@@ -124,7 +124,6 @@ def test_a_robot_that_sends_but_receives_nothing_is_not_alive():
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 def test_radio_budget_covers_all_unicast_copies():
     rate = 60_000
     swarm, leader, _ = led(5, radio_bytes_per_second=rate)

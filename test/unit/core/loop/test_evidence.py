@@ -8,6 +8,7 @@ from random import Random
 
 import numpy as np
 import pytest
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.virtual_swarm import LABELS, VirtualSwarm, names, policy
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
@@ -76,11 +77,9 @@ def check(swarm: VirtualSwarm, robots: Sequence[str], rule: str = 'log_linear') 
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(3)
 @pytest.mark.parametrize('rule', ['log_linear', 'linear', 'median'])
-@pytest.mark.parametrize('loss', [0.0, 0.3])
-@pytest.mark.parametrize('signed', [False, True], ids=['no keys', 'keys'])
+@pytest.mark.parametrize('loss', rest_in_soak([0.3, 0.0]))
+@pytest.mark.parametrize('signed', rest_in_soak([True, False]), ids=['keys', 'no keys'])
 def test_a_chain_of_robots_fuses_all_evidence(rule: str, loss: float, signed: bool) -> None:
     """Evidence is relayed along a chain; with keys, each robot verifies its origin."""
     keys: dict[str, Keys] | None = None

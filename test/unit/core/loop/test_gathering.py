@@ -95,7 +95,7 @@ def test_robots_without_any_quorum_gather_on_a_volunteer():
 
 
 @pytest.mark.slow
-@seeds(3)
+@seeds(3, costly=True)
 def test_all_tables_converge_despite_loss(seed):
     swarm = formed(seed=seed, faults=Faults(loss=0.2))
     swarm.run(3)

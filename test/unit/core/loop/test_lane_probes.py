@@ -6,6 +6,7 @@ from dataclasses import replace
 from random import Random
 
 import pytest
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import MILLISECOND
@@ -46,6 +47,7 @@ def without_and_with_probes(monkeypatch, **settings):
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_probes_raise_write_throughput_at_50_percent_loss(monkeypatch):
     # In about one of ten runs, most writes fail with probes too.
     (before, _), (after, _) = without_and_with_probes(monkeypatch, runs=12, loss=0.5)
@@ -53,17 +55,19 @@ def test_probes_raise_write_throughput_at_50_percent_loss(monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     'settings',
-    [
-        {'loss': 0.0, 'size': 2_000, 'bits_per_second': 250_000},
-        {'loss': 0.2, 'size': 2_000, 'bits_per_second': 400_000},
-        {'loss': 0.2, 'size': 2_000, 'delay_ms': 100},
-        {'loss': 0.3, 'size': 1_000, 'bytes_per_second': 10_000},
-        {'loss': 0.3, 'size': 1_000, 'radio_bytes_per_second': 20_000},
-    ],
-    ids=['slow', 'slow and lossy', 'far', 'budget', 'radio budget'],
+    rest_in_soak(
+        [
+            {'loss': 0.0, 'size': 2_000, 'bits_per_second': 250_000},
+            {'loss': 0.3, 'size': 1_000, 'bytes_per_second': 10_000},
+            {'loss': 0.2, 'size': 2_000, 'bits_per_second': 400_000},
+            {'loss': 0.2, 'size': 2_000, 'delay_ms': 100},
+            {'loss': 0.3, 'size': 1_000, 'radio_bytes_per_second': 20_000},
+        ],
+        kept=2,
+    ),
+    ids=['slow', 'budget', 'slow and lossy', 'far', 'radio budget'],
 )
 def test_probes_do_not_degrade_slow_or_budgeted_links(monkeypatch, settings):
     (done_before, bytes_before), (done, sent) = without_and_with_probes(monkeypatch, **settings)

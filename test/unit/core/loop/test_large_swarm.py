@@ -5,7 +5,7 @@ from __future__ import annotations
 from statistics import mean
 
 import pytest
-from swarm_testing.seeds import seeds
+from swarm_testing.seeds import rest_in_soak, seeds
 from swarm_testing.virtual_gates import run_gates
 from swarm_testing.virtual_swarm import VirtualSwarm, names, policy
 
@@ -66,7 +66,6 @@ def test_neighbours_are_mutual_and_at_most_four(count):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_the_idle_traffic_of_a_robot_does_not_grow_with_the_swarm():
     few, many = (packets(settled(robots, crowd=True), 4) / 4 / robots for robots in (10, 30))
     assert many < 1.2 * few < 25
@@ -88,7 +87,7 @@ def test_write_costs_one_packet_per_learner_and_arrives_immediately():
 
 
 @pytest.mark.slow
-@seeds(4)
+@seeds(4, costly=True)
 def test_learners_fill_their_gaps_and_serve_their_own_writes_despite_loss(seed):
     swarm = settled(seed=seed, faults=Faults(loss=0.2), crowd=True)
     keys = []
@@ -101,7 +100,6 @@ def test_learners_fill_their_gaps_and_serve_their_own_writes_despite_loss(seed):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_failure_is_detected_within_two_seconds():
     def seconds(dead):
         swarm = settled(status_period_ns=50 * MILLISECOND, crowd=True)
@@ -116,8 +114,7 @@ def test_failure_is_detected_within_two_seconds():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@seeds(4)
+@seeds(4, costly=True)
 def test_packet_loss_does_not_mark_robots_dead(seed):
     swarm = settled(seed=seed, faults=Faults(loss=0.1), crowd=True)
     for _ in range(20):
@@ -126,7 +123,6 @@ def test_packet_loss_does_not_mark_robots_dead(seed):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_alive_sets_follow_partition_and_healing():
     swarm = settled(crowd=True)
     halves = swarm.robots[:7], swarm.robots[7:]
@@ -154,7 +150,7 @@ def test_stop_reaches_all_robots_in_one_hop_and_all_report_at_rest():
 
 @pytest.mark.slow
 @pytest.mark.parametrize('origin', ['r1', LEARNER])
-@pytest.mark.parametrize('gap_ms', [30, 110])
+@pytest.mark.parametrize('gap_ms', rest_in_soak([110, 30]))
 def test_origin_repeats_stop_for_robot_that_missed_it_and_hears_no_relay(origin, gap_ms):
     swarm = settled()
     run_gates(swarm, 4)
@@ -224,7 +220,6 @@ def test_motion_gates_stay_open_during_election_and_close_without_majority():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_evidence_on_a_committed_subject_goes_to_the_voters_only():
     def cost():
         swarm = settled(20, policies=[policy(20, revise=True)], crowd=True)
@@ -251,7 +246,7 @@ def test_evidence_on_a_fused_subject_reaches_all_robots_despite_loss():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_simultaneous_start_or_radio_outage_does_not_congest_channel():
     swarm = VirtualSwarm(60, faults=Faults(loss=0.1), crowd=True, name_probe_ns=SECOND)
     network = swarm.world.network

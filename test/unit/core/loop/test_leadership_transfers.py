@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decisions.types import Status
@@ -30,9 +31,7 @@ def test_any_robot_can_request_leadership_transfer(loss: float) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('named', [True, False])
+@pytest.mark.parametrize('named', rest_in_soak([True, False]))
 def test_transfer_response_names_actual_new_leader(named: bool) -> None:
     decided = 0
     for seed in range(40):

@@ -185,8 +185,6 @@ def test_proposed_value_neither_expires_nor_yields_to_earlier_evidence():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('gossip', ['averaging', 'robust'])
 def test_other_gossip_holds_a_supported_answer_and_lets_it_expire(gossip):
     site = Site(f'level: fused, gossip: {gossip}, expires_after: 4', robots=5).cameras()
@@ -216,7 +214,6 @@ def many_labels(count):
     return ', '.join(f'label_{number}' for number in range(count))
 
 
-@pytest.mark.every_third_run
 @pytest.mark.parametrize('robots', [3, pytest.param(9, marks=pytest.mark.slow)])
 def test_steady_scene_with_1000_labels_is_cheap_and_a_change_is_sent_at_once(robots):
     site = Site(EXPIRES, robots, many_labels(1000)).cameras(*[(0.05, 0.03)] * robots)

@@ -124,7 +124,6 @@ def test_returning_robot_follows_previously_unknown_leader() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('older', [False, True], ids=['new disk', 'older copy'])
 def test_data_loss_of_admitted_guest_voter_is_detected(older: bool) -> None:
     """An admitted guest that lost disk state must not vote against its earlier promises."""

@@ -9,6 +9,7 @@ from random import Random
 
 import pytest
 from swarm_testing.finding_codes import produces
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.virtual_swarm import VirtualSwarm, policy
 
 from swarm_consensus.core.base.units import MILLISECOND
@@ -64,7 +65,6 @@ def findings(swarm):
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('level', LEVELS)
 def test_repair_at_least_halves_the_time_to_a_decision_at_30_percent_loss(level):
     swarms = [started(level, loss=0.3, loss_repair=repair) for repair in (False, True)]
@@ -73,7 +73,7 @@ def test_repair_at_least_halves_the_time_to_a_decision_at_30_percent_loss(level)
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_far_fewer_writes_of_a_follower_wait_for_a_heartbeat_at_one_percent_loss(monkeypatch):
     def late_writes(seed):
         swarm = started(robots=3, seed=seed)
@@ -98,7 +98,6 @@ def test_far_fewer_writes_of_a_follower_wait_for_a_heartbeat_at_one_percent_loss
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_lossless_links_carry_no_more_bytes_before_and_after_a_lossy_period():
     plain = bytes_of_decisions(started(robots=3, loss_repair=False))
     swarm = started(robots=3)
@@ -113,9 +112,7 @@ def test_lossless_links_carry_no_more_bytes_before_and_after_a_lossy_period():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('queue_packets', [10, 1000])
+@pytest.mark.parametrize('queue_packets', rest_in_soak([1000, 10]))
 def test_a_full_channel_is_offered_about_as_many_packets_as_without_repair(queue_packets):
     offered = {False: 0, True: 0}
     # The ratio of a single seed varies by a tenth.
@@ -183,9 +180,8 @@ def test_a_learners_proposal_is_repaired_in_a_large_swarm():
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(2)
 @pytest.mark.parametrize('level', LEVELS)
-@pytest.mark.parametrize('leads', [False, True])
+@pytest.mark.parametrize('leads', rest_in_soak([True, False]))
 def test_a_roaming_robot_catches_up_within_100_ms_without_an_election(level, leads):
     random = Random(f'{level.name}{leads}')
     # With adaptive timers, the first roam of a leader may replace it.
@@ -204,7 +200,6 @@ def test_a_roaming_robot_catches_up_within_100_ms_without_an_election(level, lea
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @pytest.mark.parametrize(('failover', 'elections'), [('fixed', 0), ('adaptive', 1)])
 def test_a_leader_keeps_its_term_through_500_ms_at_every_phase_of_its_heartbeat(
     failover, elections
@@ -220,8 +215,7 @@ def test_a_leader_keeps_its_term_through_500_ms_at_every_phase_of_its_heartbeat(
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('level', [Level.FUSED, Level.COMMITTED])
+@pytest.mark.parametrize('level', rest_in_soak([Level.COMMITTED, Level.FUSED]))
 def test_a_roaming_learner_catches_up_within_100_ms(level):
     swarm = started(level, robots=12, voters_max=3)
     # The learners announce their format every 5 s.

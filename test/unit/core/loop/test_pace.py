@@ -4,6 +4,7 @@ from random import Random
 
 import pytest
 from swarm_testing.finding_codes import produces
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.virtual_swarm import VirtualSwarm, policy
 from swarm_testing.wifi.run import measure
 from swarm_testing.wifi.workload import Workload
@@ -76,6 +77,7 @@ def test_slow_channel_lowers_the_pace_and_the_cameras_and_is_reported():
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_random_loss_and_a_path_that_is_always_slow_are_no_queue():
     slow = Faults(loss=0.2, delay_min_ns=60 * MILLISECOND, delay_max_ns=62 * MILLISECOND)
     swarm = flickering(5, 100, faults=slow)
@@ -100,6 +102,7 @@ def test_belief_that_waited_arrives_with_its_true_age(monkeypatch):
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_rounds_of_averaging_do_not_flood_an_access_point():
     swarm = flickering(20, 2, gossip=Gossip.AVERAGING, evidence_age_max_ns=20 * SECOND)
     swarm.world.network.access_point = AccessPoint(Random(1))
@@ -112,11 +115,13 @@ def test_rounds_of_averaging_do_not_flood_an_access_point():
 @pytest.mark.slow
 @pytest.mark.parametrize(
     'load',
-    [
-        {'robots': 10, 'scene_level': 'fused', 'hz': 100},
-        {'robots': 20, 'scene_level': 'fused', 'scenes': 2, 'hz': 30},
-        {'robots': 32, 'scenes': 5},
-    ],
+    rest_in_soak(
+        [
+            {'robots': 10, 'scene_level': 'fused', 'hz': 100},
+            {'robots': 20, 'scene_level': 'fused', 'scenes': 2, 'hz': 30},
+            {'robots': 32, 'scenes': 5},
+        ]
+    ),
     ids=['direct', 'gathered', 'committed'],
 )
 def test_overload_of_an_access_point_costs_neither_quorum_nor_stop(load):
@@ -128,6 +133,7 @@ def test_overload_of_an_access_point_costs_neither_quorum_nor_stop(load):
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_agreement_of_50_robots_costs_neither_quorum_nor_stop():
     figures = measure(Workload(robots=50, level='agreed', hz=0, decisions=10, seconds=3, stop=True))
     assert (figures.quorum_losses, figures.not_alive, figures.dead) == (0, 0, 0)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 from swarm_testing.finding_codes import produces
-from swarm_testing.seeds import seeds
+from swarm_testing.seeds import rest_in_soak, seeds
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import MILLISECOND
@@ -49,8 +49,8 @@ class Dozing:
         return [x for status in statuses for x in status.findings if x.code == 'slow-leader']
 
 
-@seeds(2)
-@pytest.mark.parametrize('robots', [3, 8])
+@seeds(2, costly=True)
+@pytest.mark.parametrize('robots', rest_in_soak([3, 8]))
 def test_slow_leader_hands_over_once(robots, seed):
     run = Dozing(robots, seed)
     slow = run.slow_down_leader()

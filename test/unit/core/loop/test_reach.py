@@ -71,7 +71,6 @@ def test_robot_cut_off_from_leader_can_write_despite_packet_loss(ways: str) -> N
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_packet_loss_alone_does_not_move_leadership() -> None:
     swarm = VirtualSwarm(5, faults=Faults(loss=0.3))
     swarm.elect()

@@ -36,7 +36,6 @@ def test_beliefs_become_one_committed_decision_on_all_robots(robots: int) -> Non
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_swarm_of_100_robots_decides() -> None:
     """The largest supported swarm decides without exceeding any wire limit."""
     swarm = VirtualSwarm(100, crowd=True)
@@ -263,7 +262,6 @@ def test_revise_policy_controls_whether_new_evidence_changes_decision() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(3)
 @pytest.mark.parametrize('level', [Level.COMMITTED, Level.FUSED])
 @pytest.mark.parametrize('revise', [False, True])
 @pytest.mark.parametrize('sure', ['cat', 'dog'])
@@ -405,7 +403,6 @@ def test_isolated_robot_probes_its_name_longer_before_serving() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_fast_reboot_causes_no_name_conflict() -> None:
     """In-flight frames of the previous boot are not mistaken for a duplicate name."""
     faults = Faults(delay_max_ns=200 * MILLISECOND)
@@ -419,7 +416,6 @@ def test_fast_reboot_causes_no_name_conflict() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('lots_ms', [(700,), (400, 600, 800)])
 def test_delayed_frames_of_previous_boot_cause_no_name_conflict(lots_ms: tuple[int, ...]) -> None:
     """Frames of the last boot that a congested link delivers during name probing are ignored."""
@@ -463,7 +459,6 @@ def test_overlong_subject_is_dropped_and_counted() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_same_seed_produces_same_outputs() -> None:
     """Two runs with the same seed produce the same outputs at the same times."""
 
@@ -483,7 +478,6 @@ def test_same_seed_produces_same_outputs() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @seeds(25, costly=True)
 def test_random_faults_neither_lose_nor_duplicate_proposals(seed: int) -> None:
     """

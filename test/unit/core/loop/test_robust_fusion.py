@@ -6,6 +6,7 @@ from random import Random
 
 import numpy as np
 import pytest
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.virtual_swarm import VirtualSwarm, names, policy
 
 from swarm_consensus.core.base.units import SECOND
@@ -49,10 +50,8 @@ def bounds() -> tuple[float, float]:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('loss', [0.0, 0.3])
-@pytest.mark.parametrize('signed', [False, True], ids=['no keys', 'keys'])
+@pytest.mark.parametrize('loss', rest_in_soak([0.3, 0.0]))
+@pytest.mark.parametrize('signed', rest_in_soak([False, True]), ids=['no keys', 'keys'])
 def test_faulty_robot_is_outvoted_in_full_mesh(loss: float, signed: bool) -> None:
     """Five honest robots outvote one that is certain of a different label."""
     keys: dict[str, Keys] | None = None
@@ -74,7 +73,6 @@ def test_faulty_robot_is_outvoted_in_full_mesh(loss: float, signed: bool) -> Non
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_sparse_topology_reports_not_robust() -> None:
     """A chain topology yields NOT_ROBUST; the decision is republished once all are connected."""
     swarm = VirtualSwarm(6, policies=[robust(6)])
@@ -98,7 +96,6 @@ def test_sparse_topology_reports_not_robust() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_robust_estimate_follows_evidence_of_live_robots() -> None:
     """The estimate follows the current evidence of the live robots."""
     swarm = VirtualSwarm(6, policies=[robust(6)])

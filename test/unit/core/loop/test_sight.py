@@ -40,7 +40,6 @@ def revised(robots: int = 3, **changes: object) -> Policy:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('level', list(Level))
 def test_stale_stamps_warning_gives_age_and_limit(level: Level) -> None:
     swarm = VirtualSwarm(policies=[revised(level=level)])
@@ -166,7 +165,6 @@ def test_undecided_reason_names_robots_without_evidence() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('level', list(Level))
 def test_peers_report_why_robot_has_no_evidence_until_it_recovers(level: Level) -> None:
     """Peers learn why a robot has no evidence, once all robots support that message type."""

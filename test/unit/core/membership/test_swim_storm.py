@@ -5,7 +5,7 @@ The membership guarantees hold for every seed while robots join, leave, stall an
 from __future__ import annotations
 
 import pytest
-from swarm_testing.seeds import seeds
+from swarm_testing.seeds import rest_in_soak, seeds
 from swarm_testing.simulations.membership.checks import Violation
 from swarm_testing.simulations.membership.storm import run_seed
 
@@ -25,7 +25,6 @@ def test_forgotten_member_rejoins_as_newcomer():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_same_seed_gives_same_run():
     assert run_seed(5) == run_seed(5)
 
@@ -64,15 +63,17 @@ def _old_boots_are_believed(monkeypatch):
 
 # Each mutation has a seed that catches it; the following seeds are tried as a fallback.
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('mistake', 'first'),
-    [
-        (_no_refutation, 1),
-        (_the_dead_are_never_asked, 1),
-        (_a_death_counts_for_more_than_a_leave, 9),
-        (_old_boots_are_believed, 26),
-    ],
+    rest_in_soak(
+        [
+            (_no_refutation, 1),
+            (_the_dead_are_never_asked, 1),
+            (_old_boots_are_believed, 26),
+            (_a_death_counts_for_more_than_a_leave, 9),
+        ],
+        kept=3,
+    ),
 )
 def test_simulation_detects_injected_bug(mistake, first, monkeypatch):
     mistake(monkeypatch)

@@ -95,7 +95,6 @@ def robot(role: Role) -> Raft:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('role', Role)
 @settings(max_examples=150, derandomize=True)
 @given(steps=steps)

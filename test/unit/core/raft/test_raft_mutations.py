@@ -11,6 +11,7 @@ from collections.abc import Callable
 from dataclasses import replace
 
 import pytest
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing import raft_bugs
 from swarm_testing.raft_bugs import Mutation
 import test_elections
@@ -198,12 +199,10 @@ def a_rebooted_robot_votes_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
 
 # Mutations that random faults catch within SEEDS_MAX seeds.
 BY_STORM: list[Mutation] = [
-    a_suspicion_breaks_the_promise_of_a_lease,
     raft_bugs.two_votes_in_a_term,
     raft_bugs.truncation_without_conflict,
     raft_bugs.no_log_check_on_vote,
     raft_bugs.no_match_check_on_append,
-    raft_bugs.read_without_a_round,
     raft_bugs.read_before_a_commit_of_the_term,
     raft_bugs.acknowledgement_before_sync,
     leader_counts_itself_before_sync,
@@ -212,13 +211,18 @@ BY_STORM: list[Mutation] = [
     learners_count_for_commits,
     an_install_is_not_handed_out,
     an_install_is_not_stored,
-    a_compaction_takes_more_than_the_snapshot_has,
     raft_bugs.an_empty_log_over_a_snapshot_seems_new,
     pieces_are_never_sent_again,
-    each_follower_is_sent_a_snapshot_of_its_own,
     raft_bugs.what_a_lost_robot_acknowledges_counts,
-    a_cut_off_membership_stays_in_force,
     a_membership_counts_once_it_is_committed,
+]
+# These take many of those seeds, so only the soaks look for them.
+BY_LONG_STORM: list[Mutation] = [
+    a_suspicion_breaks_the_promise_of_a_lease,
+    raft_bugs.read_without_a_round,
+    a_compaction_takes_more_than_the_snapshot_has,
+    each_follower_is_sent_a_snapshot_of_its_own,
+    a_cut_off_membership_stays_in_force,
 ]
 # These mutations need thousands of seeds or do not affect safety, so each has its own scenario.
 BY_SCENARIO: list[tuple[Mutation, Callable[[], None]]] = [
@@ -258,9 +262,7 @@ BY_SCENARIO: list[tuple[Mutation, Callable[[], None]]] = [
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(5)
-@pytest.mark.parametrize('mutation', BY_STORM, ids=lambda mutation: mutation.__name__)
+@pytest.mark.parametrize('mutation', rest_in_soak(BY_STORM + BY_LONG_STORM, kept=len(BY_STORM)), ids=lambda mutation: mutation.__name__)
 def test_fault_simulation_catches_injected_bug(
     mutation: Mutation, monkeypatch: pytest.MonkeyPatch
 ) -> None:

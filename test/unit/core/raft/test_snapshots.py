@@ -332,7 +332,6 @@ def test_invalid_chunks_are_counted_and_ignored(message: SnapshotChunk, reason: 
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_out_of_order_chunks_use_bounded_memory() -> None:
     raft = follower('11', 1, snapshot_bytes_max=10**6)
     state = bytes(10**6)

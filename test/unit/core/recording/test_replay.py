@@ -265,7 +265,6 @@ def test_schedules_are_replayed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch)
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_searches_and_questions_are_replayed(tmp_path, monkeypatch):
     (site := tmp_path / 'site').mkdir()
     detector = scripted((3, 3, lambda _: {'crate': 0.4}))
@@ -298,7 +297,6 @@ def test_station_calls_are_replayed(tmp_path: Path, monkeypatch: pytest.MonkeyPa
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_every_boot_of_every_robot_replays_identically(studio: Studio) -> None:
     """Every boot replays frame for frame, including a killed boot and the next one."""
     assert len(studio.configs) == 4
@@ -424,7 +422,6 @@ def test_replay_rejects_mission_code_that_differs_from_recording() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_replay_is_independent_of_hash_seed(studio: Studio) -> None:
     """A replay matches the recording in another process with a different hash seed."""
     path = next(iter(studio.configs))
@@ -490,7 +487,6 @@ def test_replay_reports_diverging_decision(studio: Studio) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_truncated_recording_replays_up_to_truncation(studio: Studio) -> None:
     path = next(iter(studio.configs))
     data = path.read_bytes()
@@ -614,7 +610,6 @@ def messages(path: Path) -> tuple[list[Any], str]:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_corrupt_recording_yields_intact_prefix_and_reports_damage(studio: Studio) -> None:
     """Messages before a corrupt byte are intact, and the damage is reported."""
     path = next(iter(studio.configs))

@@ -146,9 +146,8 @@ def fenced(swarm, *robots):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @pytest.mark.parametrize(('robots', 'surviving'), [(3, 1), (5, 2)])
-@seeds(4, groups=2, soak=4)
+@seeds(4, groups=2, soak=4, costly=True)
 def test_old_majority_cannot_commit_after_recovery(seed, robots, surviving):
     random = Random(seed)
     faults = Faults(random.choice((0, 0.05, 0.2)), 0.05, delay_max_ns=20 * MILLISECOND)

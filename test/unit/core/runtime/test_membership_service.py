@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 import pytest
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.virtual_swarm import LABELS, VirtualSwarm, policy
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
@@ -104,7 +105,6 @@ class SwarmObserver(Observer):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_an_idle_swarm_sends_no_probes() -> None:
     """No probes are needed while all robots receive the presence messages."""
     ears = SwarmObserver()
@@ -166,9 +166,7 @@ def test_indirectly_reachable_robot_stays_alive() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('loss', [0.1, 0.3])
+@pytest.mark.parametrize('loss', rest_in_soak([0.3, 0.1]))
 def test_lossy_radio_marks_no_robot_dead(loss: float) -> None:
     swarm = VirtualSwarm(5, faults=Faults(loss=loss))
     swarm.elect()
@@ -320,8 +318,6 @@ def test_guest_evidence_is_relayed_to_distant_robots() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('gossip', [Gossip.AVERAGING, Gossip.ROBUST])
 def test_guest_is_excluded_from_averaged_and_robust_subjects(gossip: Gossip) -> None:
     subject = policy(5, name='weather', level=Level.FUSED, quorum=1, gossip=gossip, liars=1)

@@ -55,7 +55,6 @@ def test_acked_covers_all_ids_below_lowest_open_request() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_proposals_committed_out_of_order_are_each_applied_once() -> None:
     """Retried proposals may commit out of order, and none is mistaken for a duplicate."""
     reordered = 0

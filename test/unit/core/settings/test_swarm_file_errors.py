@@ -767,7 +767,6 @@ def test_unknown_robot_error_suggests_closest_name(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     'content',
     [
@@ -837,7 +836,6 @@ subjects:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_mutated_files_never_crash_parser(tmp_path: Path) -> None:
     """The parser survives 2000 mutations of a complex file; a failure reports its seed."""
     (tmp_path / 'm.onnx').touch()

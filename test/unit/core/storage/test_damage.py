@@ -495,7 +495,6 @@ def test_corrupt_application_id_is_reported_as_damage(
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('which', ['database', 'wal'])
 def test_random_corruption_never_yields_wrong_state(
     which: str, closed: Path, crashed: Path, tmp_path: Path

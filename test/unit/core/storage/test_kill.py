@@ -62,7 +62,6 @@ def kill(
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_acknowledged_writes_survive_kills(tmp_path: Path, repository: Path) -> None:
     seed = 7
     rng = random.Random(seed)
@@ -118,7 +117,6 @@ def test_acknowledged_writes_survive_kills(tmp_path: Path, repository: Path) -> 
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_snapshots_and_compaction_survive_kills(tmp_path: Path, repository: Path) -> None:
     """The state holds all acknowledged writes and at most one more, each complete."""
     seed = 11
@@ -160,7 +158,6 @@ def test_snapshots_and_compaction_survive_kills(tmp_path: Path, repository: Path
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_records_and_log_survive_kills_atomically(tmp_path: Path, repository: Path) -> None:
     """The state holds all acknowledged writes and at most one more, each complete."""
     seed = 13

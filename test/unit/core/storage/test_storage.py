@@ -404,7 +404,6 @@ def batch_from(twin: ListTwin, step: object) -> Persist:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @given(steps)
 @settings(
     max_examples=80,

@@ -95,7 +95,6 @@ def test_demo_images_are_deterministic_per_seed(robot: int) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_trained_model_classifies_unseen_signs(tmp_path: Path) -> None:
     """The trained ONNX model scores well above chance, and the generated swarm.yaml fits it."""
     import onnxruntime
@@ -120,7 +119,6 @@ def test_trained_model_classifies_unseen_signs(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_display_and_report_show_the_same_score(tmp_path: Path) -> None:
     """The status line, live display, final table and plot all reflect the same score."""
     result = outcome(tmp_path)

@@ -32,7 +32,6 @@ def test_model_card_and_metadata_match_the_detector_file() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @needs_mujoco
 def test_rendered_views_are_reproducible_and_have_valid_boxes() -> None:
     """Rendered views are reproducible, and their boxes are valid and inside the image."""
@@ -46,7 +45,6 @@ def test_rendered_views_are_reproducible_and_have_valid_boxes() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @needs_mujoco
 def test_detector_recall_on_new_views_matches_the_model_card() -> None:
     """Recall matches the card on 60 views of arenas outside the training and test sets."""

@@ -29,6 +29,7 @@ from swarm_consensus.simulation.embedded.physics import LIDAR_RANGE_M, RAYS, Phy
 from swarm_consensus.simulation.node.pilot import AHEAD_M, HALF_WIDTH_M, STOP_M, Map, steer
 from swarm_consensus.simulation.node.search_site import with_search
 
+TWO_ROBOTS = {'robots': 2, 'objects': 3, 'seed': 3, 'loss': 0.1, 'limit_s': 50.0}
 needs_mujoco = pytest.mark.skipif(
     bool(physics_module.missing()), reason=physics_module.missing() or 'MuJoCo is there'
 )
@@ -128,23 +129,28 @@ def run(**options) -> SearchOutcome:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @needs_mujoco
-def test_search_finds_objects_and_is_deterministic() -> None:
-    options = {'robots': 2, 'objects': 3, 'seed': 3, 'loss': 0.1, 'limit_s': 50.0}
-    first, second = run(**options), run(**options)
-    assert first.things == second.things and first.trails == second.trails
+def test_search_finds_objects() -> None:
+    first = run(**TWO_ROBOTS)
     assert first.swarm.found >= 1 and first.swarm.right >= 1
     assert not first.contradictions
     assert all(each.truth for each in first.things), 'something stands where nothing does'
     assert sum(first.done.values()) >= 3 and first.share > 0.2
-    other = run(**(options | {'seed': 4, 'limit_s': 5.0}))
+
+
+@needs_mujoco
+@pytest.mark.slow
+@pytest.mark.soak
+def test_search_is_deterministic() -> None:
+    first, second = run(**TWO_ROBOTS), run(**TWO_ROBOTS)
+    assert first.things == second.things and first.trails == second.trails
+    other = run(**(TWO_ROBOTS | {'seed': 4, 'limit_s': 5.0}))
     assert other.trails != first.trails
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @needs_mujoco
+@pytest.mark.soak
 def test_search_robots_avoid_walls_and_each_other() -> None:
     outcome = run(robots=4, objects=4, seed=5, limit_s=20.0)
     for trail in outcome.trails.values():
@@ -155,7 +161,6 @@ def test_search_robots_avoid_walls_and_each_other() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @needs_mujoco
 def test_search_sim_prints_a_report_and_writes_an_image(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]

@@ -19,6 +19,7 @@ from swarm_testing.key_changes import (
     submit_change,
 )
 from swarm_testing.keyed_swarm import OBSERVER, OPERATOR, holder, stranger_keys
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.virtual_swarm import VirtualSwarm, policy
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
@@ -58,9 +59,7 @@ def follower(swarm: VirtualSwarm, *besides: str) -> str:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(2)
-@pytest.mark.parametrize('seed', range(6))
+@pytest.mark.parametrize('seed', rest_in_soak(range(6), kept=2))
 def test_voters_and_guests_ignore_revoked_robot_within_2_s(seed):
     swarm = start_with_keys(4, seed, LOSSY, dealt=seed % 3 == 0)
     admit(swarm, 'r1', 'scout')

@@ -26,7 +26,6 @@ from swarm_consensus.features.access.messages import KeyChangeAnnounced
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_station_receives_past_and_new_key_changes():
     swarm = start_with_keys(4, stations=True)
     stations = StationDriver(swarm)

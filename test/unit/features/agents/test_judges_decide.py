@@ -61,7 +61,6 @@ def central_vote(evidence, error_rates, truth) -> float:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_five_fused_models_match_optimal_central_vote() -> None:
     error_rates = (0.05, 0.15, 0.2, 0.3, 0.4)
     truth = np.random.default_rng(29).integers(len(LABELS), size=CASES)
@@ -74,7 +73,6 @@ def test_five_fused_models_match_optimal_central_vote() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_robust_rule_loses_under_one_percent_accuracy_to_one_liar() -> None:
     truth = np.random.default_rng(30).integers(len(LABELS), size=CASES)
     honest = beliefs((0.05, 0.08, 0.1, 0.12, 0.15), truth)

@@ -115,7 +115,6 @@ def test_all_robots_report_a_failed_mission():
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('mission', 'text', 'seconds'),
     [
@@ -140,7 +139,6 @@ def check_all_robots_report(finding, text, seconds, cause):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @produces('tasks-stalled')
 def test_tasks_stall_while_all_robots_charge():
     fleet = Fleet()
@@ -155,7 +153,6 @@ def test_tasks_stall_while_all_robots_charge():
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('finding', 'text', 'states'),
     [
@@ -221,7 +218,6 @@ def test_a_robot_without_a_quorum_does_not_report_its_stale_state():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_a_long_queue_a_late_task_a_patient_mission_and_a_stop_give_no_finding():
     fleet = Fleet()
     for number in range(100):
@@ -238,8 +234,6 @@ def test_a_long_queue_a_late_task_a_patient_mission_and_a_stop_give_no_finding()
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('finding', ['mission-failed', 'tasks-failed'])
 def test_acknowledgement_holds_over_restarts_until_the_next_failure(finding):
     fleet = Fleet()

@@ -98,7 +98,6 @@ class Fleet:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @produces('robot-lost')
 def test_lost_robot_names_its_passage_and_queue_until_it_is_cleared(settings):
     fleet = Fleet(settings, {'r1': (3.0, 2.0), 'r2': (0.6, 0.6)})
@@ -139,7 +138,6 @@ def test_overlapping_claims_are_a_finding_and_cannot_be_cleared(settings):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @produces('goal-closed-off')
 def test_goal_behind_a_closed_area_is_a_finding_until_it_is_reopened(settings):
     fleet = Fleet(settings, {'r1': (0.6, 0.6)})
@@ -232,7 +230,6 @@ def test_uncertain_pose_is_a_finding(settings):
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('point', 'text'),
     [((4.0, 0.5), 'in a wall of site.map, at (4.0, 0.5)'), ((-3.0, 2.0), 'outside site.map')],

@@ -164,7 +164,6 @@ def test_holding_is_safe_and_live_at_a_junction():
     assert Search('tee', ('lose', 'yield'), 2000).run().completed
 
 
-@pytest.mark.every_third_run
 @pytest.mark.parametrize(
     'graph',
     [pytest.param(x, marks=pytest.mark.slow if x == 'cross' else pytest.mark.soak) for x in GRAPHS],

@@ -6,6 +6,7 @@ import random
 
 import numpy as np
 import pytest
+from swarm_testing.seeds import rest_in_soak
 
 from swarm_consensus.features.routes.driving.legs import leg_end
 from swarm_consensus.features.routes.protocol import operations as ops
@@ -215,7 +216,6 @@ def test_search_gives_up_at_its_limit(monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_corridors_hold_as_many_robots_as_the_capacity_says():
     roadmap = roadmap_of(['.' * 12] * 2 + ['#' * 10 + '..'] + ['.' * 12] * 2)
     goals = [(0, 0), (0, 4)]
@@ -231,9 +231,7 @@ def test_corridors_hold_as_many_robots_as_the_capacity_says():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('seed', range(3))
+@pytest.mark.parametrize('seed', rest_in_soak(range(3)))
 def test_table_accepts_every_plan_in_dense_traffic(seed):
     rng = random.Random(seed)
     floor = Floor(**{f'r{i}': (i % 4 * 3 + 2, i // 4 * 4 + 1) for i in range(8)})
@@ -282,7 +280,7 @@ def test_urgent_robot_waits_for_held_floor():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_urgent_routes_arrive_earlier_and_delay_only_the_robots_that_give_way():
     roadmap, gains = roadmap_of(ROOMS), []
     cells = [(x, y) for x in (0, 2, 4, 10, 12) for y in (0, 2, 4, 6)]

@@ -6,6 +6,7 @@ import sys
 import pytest
 from swarm_testing.finding_codes import produces
 from swarm_testing.schedule_driver import ROBOTS, ROUND, ScheduleDriver, ids, robots_with
+from swarm_testing.seeds import rest_in_soak
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Status
@@ -37,7 +38,6 @@ def started(schedules=ROUND, **more):
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('policy', 'begun', 'live', 'skipped'),
     [
@@ -79,7 +79,6 @@ def test_a_robot_with_the_code_runs_each_mission():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_pause_trigger_and_resume():
     driver = started()
     driver.change('PAUSE')
@@ -129,10 +128,10 @@ def test_downtime_is_caught_up_within_the_window():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(3)
-@pytest.mark.parametrize('error_s', [-2 * START_S, -DAY_S, -45, 45, DAY_S, 1e15])
-@pytest.mark.parametrize('leads', [True, False])
+@pytest.mark.parametrize(
+    'error_s', rest_in_soak([-45, 45, -2 * START_S, -DAY_S, DAY_S, 1e15], kept=2)
+)
+@pytest.mark.parametrize('leads', rest_in_soak([True, False]))
 def test_one_wrong_clock_changes_nothing(error_s, leads):
     driver = started()
     wrong = next(x for x in ROBOTS if (x == driver.simulation.leader) == leads)
@@ -145,7 +144,6 @@ def test_one_wrong_clock_changes_nothing(error_s, leads):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_without_a_majority_of_clocks_the_agreed_time_runs_on_until_a_restart():
     driver = started()
     first, second = (x for x in ROBOTS if x != driver.simulation.leader)
@@ -162,7 +160,6 @@ def test_without_a_majority_of_clocks_the_agreed_time_runs_on_until_a_restart():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @produces('schedule-clock')
 def test_clocks_that_all_go_back_repeat_nothing():
     driver = started()
@@ -188,7 +185,6 @@ def test_clocks_that_all_jump_ahead_begin_only_the_window_and_resume_turns_back(
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_a_restore_does_not_repeat_what_began_after_the_backup():
     driver = started()
     backup = encode_state(driver.state())
@@ -206,7 +202,6 @@ def test_a_restore_does_not_repeat_what_began_after_the_backup():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_a_changed_file_counts_once_most_voters_have_it():
     driver = started()
     driver.change('PAUSE')

@@ -107,7 +107,6 @@ def test_swarm_without_site_imports_nothing_heavy(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(11)
 @pytest.mark.parametrize(
     ('site', 'door', 'message'),
     [
@@ -223,7 +222,6 @@ def differences(swarm: InProcessSwarm) -> list[str]:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(2)
 @pytest.mark.parametrize(
     ('site', 'named'),
     [
@@ -245,7 +243,7 @@ def test_difference_names_the_part(tmp_path, site, named):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_two_maps_in_a_row_are_rolled_out_while_tasks_get_done(tmp_path):
     swarm, keys = started(tmp_path), count(1)
     world = site_settings(load_swarm(written(tmp_path, door=1.5))).load().roadmap

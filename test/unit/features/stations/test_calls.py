@@ -82,8 +82,7 @@ def test_call_works_without_quorum(keyed: bool) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@seeds(6, groups=3, soak=4)
+@seeds(6, groups=3, soak=4, costly=True)
 def test_under_faults_a_call_runs_at_most_once_and_streams_have_no_gap(seed: int) -> None:
     random = Random(seed)
     faults = Faults(random.choice((0.0, 0.1, 0.3)), 0.2, MILLISECOND, 40 * MILLISECOND)
@@ -165,7 +164,6 @@ def test_large_call_over_lossy_link_does_not_block_small_calls() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('budget', ['bytes_per_second', 'radio_bytes_per_second'])
 def test_images_use_spare_bandwidth_and_delay_no_stop_or_commit(budget: str) -> None:
     stations = started(3, **{budget: 60_000})

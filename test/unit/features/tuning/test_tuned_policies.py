@@ -6,6 +6,7 @@ from random import Random
 import pytest
 from swarm_testing.depot import MAP, TIMEOUT_NS, Depot
 from swarm_testing.finding_codes import produces
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
@@ -311,7 +312,7 @@ def test_differences_name_the_keys_and_those_that_need_a_restart():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize('seed', range(3))
+@pytest.mark.parametrize('seed', rest_in_soak(range(3)))
 def test_agreed_outcomes_are_equal_while_policies_change_and_the_leader_dies(seed):
     random = Random(seed)
     team = Team('level: agreed, confidence: 0.6, revise: never', robots=3 + seed % 3, seed=seed)

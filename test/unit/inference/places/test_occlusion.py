@@ -21,8 +21,6 @@ SCENES = 60
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
 @seeds(1, groups=1)
 @pytest.mark.parametrize(('way', 'kind', 'covered_min', 'deviation_max'), LIMITS)
 def test_covariance_covers_occluded_objects_without_inflating_others(

@@ -88,8 +88,6 @@ def holds(shares: dict[float, float]) -> bool:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
 @seeds(1, groups=1)
 @pytest.mark.parametrize('way', ['depth', 'scan', 'ground', 'size'])
 def test_confidence_ellipsoid_has_its_stated_coverage(seed, way):

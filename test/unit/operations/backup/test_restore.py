@@ -109,7 +109,6 @@ def test_every_record_kind_has_a_restore_merge_rule():
     }
 
 
-@pytest.mark.every_third_run
 @seeds(8)
 def test_every_acknowledged_write_is_restored_on_any_number_of_robots(tmp_path, seed):
     random, directory = Random(seed), tmp_path / str(seed)

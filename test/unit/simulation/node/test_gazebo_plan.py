@@ -56,8 +56,6 @@ def test_gazebo_world_matches_the_sim_node_world_for_the_same_settings(plan, tmp
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('world', ['', WORLD], ids=['arena', 'own'])
 def test_gazebo_accepts_the_files_without_a_warning(plan, tmp_path, world):
     plan(world=world, overview=True)

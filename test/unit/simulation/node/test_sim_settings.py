@@ -29,7 +29,6 @@ def test_robots_start_at_configured_poses_and_objects_keep_clear() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('range_m', [2.0, 4.0, 8.0])
 def test_random_start_positions_form_a_connected_network(range_m: float) -> None:
     """For every seed, the random start positions form a connected radio network."""

@@ -62,7 +62,6 @@ def test_example_is_current_and_has_room_for_its_robots(name, chargers, tmp_path
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('yaw', [0.0, -0.6])
 def test_walls_follow_the_origin_of_the_map(tmp_path, yaw):
     file = variant(tmp_path, f'-40.02, 25.0, {yaw}')

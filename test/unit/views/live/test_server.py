@@ -250,7 +250,6 @@ def test_foreign_origin_and_host_headers_are_rejected() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(5)
 @pytest.mark.parametrize('path', ['/api/propose', '/api/transfer', '/api/questions', '/api/answer'])
 @pytest.mark.parametrize(
     ('token', 'headers', 'status'),

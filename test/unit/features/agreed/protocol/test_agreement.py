@@ -12,7 +12,6 @@ SWARMS = ((4, 1, True), (5, 2, False), (7, 2, True), (1, 0, False), (2, 0, False
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @pytest.mark.parametrize(('count', 'faults', 'lies'), SWARMS)
 @seeds(2)
 def test_concurrent_instances_agree_and_leave_one_disk_row_per_subject(

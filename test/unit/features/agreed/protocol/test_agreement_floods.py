@@ -6,6 +6,7 @@ from random import Random
 
 from agreement_swarm import Robot, Swarm
 import pytest
+from swarm_testing.seeds import rest_in_soak
 
 from swarm_consensus.features.agreed.protocol.broadcast import digest, root_of
 from swarm_consensus.features.agreed.protocol.catch_up import CLAIMS_MAX, TOLD_BYTES_MAX
@@ -137,9 +138,7 @@ def hold_bounds(robot: Robot) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize(('common', 'seed'), [(True, 0), (True, 1), (False, 2)])
+@pytest.mark.parametrize(('common', 'seed'), rest_in_soak([(True, 0), (True, 1), (False, 2)]))
 def test_message_flood_does_not_block_agreement(common: bool, seed: int) -> None:
     swarm = Swarm(
         seed, honest=range(3), loss=0.1, common=common, instances_max=48, kept_max=64,

@@ -127,7 +127,6 @@ def last_in_first_out(waiting: int) -> int:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('name', ['first in first out', 'last in first out', 'shuffled'])
 def test_lying_proposer_cannot_cause_inconsistent_delivery(name: str) -> None:
     delivered = set()

@@ -90,7 +90,6 @@ def settled_before(
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(3)
 @pytest.mark.parametrize('behind', [1, 4, 5, 30])
 @pytest.mark.parametrize(('count', 'faults', 'lies'), [(4, 1, True), (5, 2, False)])
 def test_partitioned_robot_catches_up(count: int, faults: int, lies: bool, behind: int) -> None:

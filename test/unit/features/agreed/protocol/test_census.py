@@ -132,7 +132,6 @@ def storm(seed: int) -> None:
         assert [key for key in robot.disk if CENSUS not in key] == []
 
 
-@pytest.mark.rotate(2)
 @pytest.mark.parametrize(
     'seed', [0, 1, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(2, 12))]
 )
@@ -141,7 +140,6 @@ def test_names_are_forgotten_and_reused_under_faults(seed: int) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_storm_detects_epochs_that_overtake_a_census(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(RunningInstances, 'awaits_census', lambda self, subject: False)
     with pytest.raises(AssertionError, match='forgotten early'):

@@ -66,8 +66,6 @@ messages = st.one_of(statements, statements, true_pieces, false_pieces)
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('variant', ['common', 'graded', 'crash'])
 @settings(max_examples=150)
 @given(heard=st.lists(st.tuples(st.integers(1, 3), messages), max_size=25), proposes=st.booleans())

@@ -605,7 +605,6 @@ BY_TEST: list[tuple[Callable[[Patch], None], Callable[[], None]]] = [
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(4)
 @pytest.mark.parametrize('mutation', BY_STORM, ids=lambda mutation: mutation.__name__)
 def test_injected_mutation_is_detected_under_random_faults(
     mutation: Callable[[Patch], None], monkeypatch: Patch

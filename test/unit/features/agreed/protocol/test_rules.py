@@ -58,7 +58,6 @@ def bits(outcome: EpochOutcome) -> bytes:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @settings(max_examples=500)
 @given(
     policies,
@@ -215,7 +214,6 @@ def test_pooling_matches_fusion_rules_of_other_levels(rule: str, seed: int) -> N
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(2)
 @pytest.mark.parametrize('rule', AGREED_RULES)
 @given(st.data())
 def test_pooling_is_bit_identical_for_any_robot_order(rule: str, data: st.DataObject) -> None:

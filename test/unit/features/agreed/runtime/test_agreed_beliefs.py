@@ -47,7 +47,6 @@ def test_beliefs_of_all_robots_become_one_decision(robots: int, lies: bool, bear
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('keyed', [False, True])
 @pytest.mark.parametrize('loss', [0.2, 0.4])
 def test_beliefs_are_decided_despite_frame_loss(loss: float, keyed: bool) -> None:
@@ -116,7 +115,6 @@ def test_leading_label_is_decided_with_low_confidence_at_deadline() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('revise', [False, True])
 @pytest.mark.parametrize('sure', [SURE_OF_CAT, SURE_OF_DOG])
 def test_confident_evidence_replaces_low_confidence_decision(

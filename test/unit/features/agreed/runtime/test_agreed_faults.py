@@ -6,6 +6,7 @@ from random import Random
 
 import pytest
 from swarm_testing.agreed_subjects import agreement_frames, in_force, settled_epoch, start_agreed
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decisions.types import Status
@@ -27,10 +28,8 @@ def converged(swarm: VirtualSwarm, subject: str = 'goal') -> bool:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(3)
 @pytest.mark.parametrize('point', list(CrashPoint))
-@pytest.mark.parametrize('keyed', [False, True])
+@pytest.mark.parametrize('keyed', rest_in_soak([True, False]))
 def test_power_failure_at_any_point_causes_no_equivocation(point: CrashPoint, keyed: bool) -> None:
     """The harness checks each vote against earlier ones; with keys, peers would prove a lie."""
     swarm = start_agreed(4, 7, Faults(loss=0.1), keyed=keyed)
@@ -79,9 +78,7 @@ def test_swarm_resumes_after_simultaneous_power_failure() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('loss', [0.0, 0.3])
+@pytest.mark.parametrize('loss', rest_in_soak([0.3, 0.0]))
 def test_a_robot_that_was_away_for_a_hundred_epochs_catches_up(loss: float) -> None:
     swarm = start_agreed(4, 2)
     swarm.world.crash('r4')
@@ -222,27 +219,26 @@ def test_swarm_converges_after_all_disks_were_full() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-def test_history_stays_consistent_with_more_than_f_random_crashes() -> None:
-    for seed in range(1, 5):
-        swarm = start_agreed(5, seed, Faults(loss=0.2, duplication=0.2), lies=False, bears=2)
-        random = Random(seed)
-        for count in range(60):
-            robot = random.choice(swarm.robots)
-            if not swarm.world.up(robot):
-                swarm.world.start(robot)
-            elif random.random() < 0.3:
-                swarm.world.arm(robot, Fuse(random.choice(list(CrashPoint)), random.randint(1, 9)))
-            else:
-                swarm.propose(robot, f'place {count}', 'goal', in_force(swarm, robot)[0])
-                swarm.believe(robot, *SURE_OF_CAT)
-            swarm.run(random.random() * 0.1)
-        for robot in swarm.robots:
-            swarm.world.arm(robot, None)
-            if not swarm.world.up(robot):
-                swarm.world.start(robot)
-        swarm.run(8)
-        assert converged(swarm), f'seed {seed}'
-        assert converged(swarm, 'animal'), f'seed {seed}'
-        assert in_force(swarm, 'r1')[0] > 3
-        assert in_force(swarm, 'r1', 'animal') == (1, 'cat')
+@pytest.mark.parametrize('seed', rest_in_soak(range(1, 5)))
+def test_history_stays_consistent_with_more_than_f_random_crashes(seed: int) -> None:
+    swarm = start_agreed(5, seed, Faults(loss=0.2, duplication=0.2), lies=False, bears=2)
+    random = Random(seed)
+    for count in range(60):
+        robot = random.choice(swarm.robots)
+        if not swarm.world.up(robot):
+            swarm.world.start(robot)
+        elif random.random() < 0.3:
+            swarm.world.arm(robot, Fuse(random.choice(list(CrashPoint)), random.randint(1, 9)))
+        else:
+            swarm.propose(robot, f'place {count}', 'goal', in_force(swarm, robot)[0])
+            swarm.believe(robot, *SURE_OF_CAT)
+        swarm.run(random.random() * 0.1)
+    for robot in swarm.robots:
+        swarm.world.arm(robot, None)
+        if not swarm.world.up(robot):
+            swarm.world.start(robot)
+    swarm.run(8)
+    assert converged(swarm)
+    assert converged(swarm, 'animal')
+    assert in_force(swarm, 'r1')[0] > 3
+    assert in_force(swarm, 'r1', 'animal') == (1, 'cat')

@@ -9,6 +9,7 @@ from random import Random
 import pytest
 from swarm_testing.agreed_subjects import in_force, start_agreed
 from swarm_testing.finding_codes import produces
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import SECOND
@@ -172,9 +173,7 @@ def test_finding_comes_early_and_new_subjects_are_refused_at_the_limit(
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('seed', [1, 2])
+@pytest.mark.parametrize('seed', rest_in_soak([1, 2]))
 def test_all_instances_are_forgotten_after_seeded_faults(seed: int) -> None:
     lies = seed % 2 == 0
     swarm = start(

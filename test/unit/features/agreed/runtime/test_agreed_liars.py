@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.agreed_subjects import in_force, settled_epoch, start_agreed
 from swarm_testing.liar import Liar, accusation
 from swarm_testing.virtual_swarm import VirtualSwarm
@@ -106,16 +107,15 @@ def test_offline_robot_receives_proof_after_restart() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-def test_proof_reaches_all_robots_despite_heavy_frame_loss() -> None:
-    for seed in range(1, 6):
-        swarm = start_agreed(4, seed, Faults(loss=0.6), keyed=True)
-        liar = Liar(swarm, 'r4')
-        liar.say(vote(0), to=('r1',))
-        liar.say(vote(1), to=('r1',))
-        # Comparisons back off while robots differ, and 60 % of the replies are lost.
-        swarm.run(90)
-        assert all(len(proved(swarm, robot)) == 1 for robot in HONEST), f'seed {seed}'
+@pytest.mark.parametrize('seed', rest_in_soak(range(1, 6)))
+def test_proof_reaches_all_robots_despite_heavy_frame_loss(seed: int) -> None:
+    swarm = start_agreed(4, seed, Faults(loss=0.6), keyed=True)
+    liar = Liar(swarm, 'r4')
+    liar.say(vote(0), to=('r1',))
+    liar.say(vote(1), to=('r1',))
+    # Comparisons back off while robots differ, and 60 % of the replies are lost.
+    swarm.run(90)
+    assert all(len(proved(swarm, robot)) == 1 for robot in HONEST)
 
 
 @pytest.mark.slow
@@ -147,7 +147,6 @@ def test_exclude_policy_mutes_liar_and_removes_it_from_voters() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_a_liar_with_two_inputs_cannot_make_honest_robots_differ() -> None:
     for seed in range(1, 5):
         swarm = start_agreed(4, seed, keyed=True)

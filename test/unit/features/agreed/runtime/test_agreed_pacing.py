@@ -69,7 +69,7 @@ def test_one_decision_among_twenty_robots_takes_few_rounds() -> None:
 @pytest.mark.parametrize(
     ('robots', 'per_second'),
     [
-        pytest.param(5, 330, marks=pytest.mark.slow),
+        pytest.param(5, 330, marks=pytest.mark.soak),
         (10, 20),
         pytest.param(20, 10, marks=pytest.mark.slow),
     ],

@@ -14,6 +14,7 @@ from swarm_testing.agreed_subjects import (
     settled_epoch,
     start_agreed,
 )
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.reasons import EXPIRED
@@ -275,9 +276,7 @@ def test_robot_catches_up_after_short_partition() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('keyed', [False, True])
+@pytest.mark.parametrize('keyed', rest_in_soak([False, True]))
 def test_concurrent_proposals_converge_despite_loss(keyed: bool) -> None:
     swarm = start_agreed(4, 11, Faults(loss=0.3, duplication=0.1), keyed=keyed)
     random = Random(5)

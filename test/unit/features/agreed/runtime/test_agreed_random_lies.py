@@ -7,6 +7,7 @@ from random import Random
 import pytest
 from swarm_testing.agreed_subjects import agreement_frames, in_force, start_agreed
 from swarm_testing.liar import Liar, accusation
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decisions.types import Status
@@ -88,8 +89,7 @@ class Lies:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize(('robots', 'seed'), [(4, 1), (4, 2), (4, 3), (7, 4)])
+@pytest.mark.parametrize(('robots', 'seed'), rest_in_soak([(4, 1), (4, 2), (4, 3), (7, 4)]))
 def test_honest_robots_agree_without_false_accusations_under_random_lies(
     robots: int, seed: int
 ) -> None:

@@ -6,7 +6,7 @@ from random import Random
 
 import pytest
 from swarm_testing.agreed_subjects import in_force, published, settled_epoch, start_agreed
-from swarm_testing.seeds import half_in_soak
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import MILLISECOND
@@ -32,9 +32,7 @@ def acknowledged(swarm: VirtualSwarm) -> int:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(2)
-@pytest.mark.parametrize('seed', half_in_soak(range(1, 6)))
+@pytest.mark.parametrize('seed', rest_in_soak(range(1, 6)))
 @pytest.mark.parametrize(('robots', 'lies', 'bears'), [(4, True, 1), (5, False, 2)])
 def test_linearizable_read_is_never_stale_under_faults(
     seed: int, robots: int, lies: bool, bears: int

@@ -78,8 +78,6 @@ def check(stream: Stream, acknowledged: list[int], where: str) -> int:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('compacted', [False, True])
 def test_crash_at_any_step_neither_loses_nor_duplicates_records(compacted: bool) -> None:
     whole = FragileFolder({})
@@ -222,7 +220,6 @@ def told(tmp_path: Path) -> Iterator[Path]:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_acknowledged_records_survive_sigkill(tmp_path: Path, told: Path) -> None:
     folder = tmp_path / 'stream'
     folder.mkdir()

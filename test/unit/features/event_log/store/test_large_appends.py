@@ -35,7 +35,6 @@ def peak_bytes(work):
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(('count', 'size'), [(10_000, 100), (4, 250_000)])
 def test_large_append_memory_use_is_proportional_to_data_size(tmp_path, count, size):
     (tmp_path / 'copy').mkdir()

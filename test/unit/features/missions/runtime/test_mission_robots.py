@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 from swarm_testing.mission_driver import MissionDriver
-from swarm_testing.seeds import seeds
+from swarm_testing.seeds import rest_in_soak, seeds
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import SECOND
@@ -189,15 +189,16 @@ def paused_in_a_mission(patience: float) -> Crew:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('pause_s', 'off_duty', 'result'),
-    [
-        (8, set(), ['r3']),
-        (8, {'r3'}, ['r3', 'it is off duty', 'r2']),
-        (20, set(), ['r3', 'it has been away for 10 s', 'r2']),
-    ],
+    rest_in_soak(
+        [
+            (8, {'r3'}, ['r3', 'it is off duty', 'r2']),
+            (20, set(), ['r3', 'it has been away for 10 s', 'r2']),
+            (8, set(), ['r3']),
+        ],
+        kept=2,
+    ),
 )
 def test_mission_waits_for_paused_robot_until_patience_expires(
     pause_s: float, off_duty: set[str], result: list[str]
@@ -210,9 +211,7 @@ def test_mission_waits_for_paused_robot_until_patience_expires(
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize(('patience', 'before_s'), [(0.1, 0.1), (10, 6)])
+@pytest.mark.parametrize(('patience', 'before_s'), rest_in_soak([(0.1, 0.1), (10, 6)]))
 def test_fleet_stop_does_not_count_against_patience_timeout(
     patience: float, before_s: float
 ) -> None:
@@ -283,7 +282,6 @@ def test_cleanup_does_not_wait_for_lost_robot() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @seeds(3, costly=True)
 def test_robot_blocks_use_only_assigned_robots_despite_crashes(seed: int) -> None:
     """Despite crashes, every mission completes and steps run only on its assigned robots."""

@@ -78,7 +78,6 @@ class Site:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_search_runs_once_through_a_failover_and_a_snapshot(tmp_path):
     site = Site(tmp_path, 'find', {'label': 'crate'})
     site.searchers.until(lambda: site.searchers.table().looks)
@@ -104,7 +103,6 @@ def test_search_runs_once_through_a_failover_and_a_snapshot(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('status', ['CANCELLED', 'FAILED'])
 def test_search_and_its_looks_end_with_the_mission(tmp_path, monkeypatch, status):
     site = Site(tmp_path, 'find', {})
@@ -120,7 +118,6 @@ def test_search_and_its_looks_end_with_the_mission(tmp_path, monkeypatch, status
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_each_search_returns_its_phase_or_raises_its_refusal(tmp_path):
     orders = [{}, *[{'limit': 2}] * SEARCHES_MAX, {'area': [20, 20, 30, 30]}]
     site = Site(tmp_path, 'several', orders)

@@ -114,7 +114,6 @@ def test_mission_runs_to_completion(robots: int) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(5)
 @pytest.mark.parametrize('step', range(10))
 @pytest.mark.parametrize('moment', ['begun', 'done'])
 def test_mission_fails_over_after_worker_crash_at_any_step(step: int, moment: str) -> None:
@@ -203,7 +202,6 @@ def test_partitioned_worker_is_replaced_and_fenced() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('delivery', [Delivery.AT_MOST_ONCE, Delivery.AT_LEAST_ONCE])
 def test_activity_interrupted_by_partition_is_retried_as_possible_repeat(
     delivery: Delivery,

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from swarm_testing.mission_driver import MissionDriver
 from swarm_testing.mission_storm import storm
-from swarm_testing.seeds import seeds
+from swarm_testing.seeds import rest_in_soak, seeds
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.features.missions.protocol.events import (
@@ -36,8 +36,7 @@ def finished_storm(seed: int) -> MissionDriver:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@seeds(6)
+@seeds(6, costly=True)
 def test_missions_complete_under_faults_and_repeats_are_reported(seed: int) -> None:
     driver = finished_storm(seed)
     assert len(set(driver.swarm.digests().values())) == 1, f'seed {seed}'
@@ -68,7 +67,6 @@ def test_missions_complete_under_faults_and_repeats_are_reported(seed: int) -> N
         assert runs <= allowed, f'seed {seed}: {token} ran {runs} times'
 
 
-@pytest.mark.every_third_run
 @seeds(6)
 def test_each_activity_completes_once_under_faults(seed: int) -> None:
     missions = finished_storm(seed)
@@ -87,7 +85,6 @@ def test_each_activity_completes_once_under_faults(seed: int) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_injected_faults_affect_missions() -> None:
     """The injected faults really affect missions, so the other tests are meaningful."""
     lost, workers, twice = 0, 0, 0
@@ -102,9 +99,7 @@ def test_injected_faults_affect_missions() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('parallel', [16, 64])
+@pytest.mark.parametrize('parallel', rest_in_soak([64, 16]))
 def test_two_hundred_concurrent_missions_run_each_activity_once(parallel: int) -> None:
     """All missions finish and run each activity once, with the default or a higher limit."""
 

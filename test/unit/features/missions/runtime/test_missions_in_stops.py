@@ -56,7 +56,6 @@ class Fleet:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('limit', ['start_to_close', 'schedule_to_close', 'heartbeat', 'within'])
 def test_stop_interrupts_step_without_consuming_timeout_or_retries(limit):
     fleet = Fleet(snapshot_entries=10, trailing_entries=2)

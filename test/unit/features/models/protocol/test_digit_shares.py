@@ -19,6 +19,7 @@ from swarm_testing.digit_shares import (
     central,
     exchange,
 )
+from swarm_testing.seeds import rest_in_soak
 from threadpoolctl import threadpool_limits
 
 from swarm_consensus.features.models.protocol.quantise import Encoding
@@ -53,8 +54,7 @@ def test_data_shares_have_two_classes_each_and_cover_dataset(digits: Digits) -> 
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('encoding', [Encoding.FLOAT16, Encoding.INT8])
+@pytest.mark.parametrize('encoding', rest_in_soak([Encoding.INT8, Encoding.FLOAT16]))
 def test_five_robots_with_two_classes_each_learn_all_ten(
     digits: Digits, encoding: Encoding, figure
 ) -> None:
@@ -71,7 +71,7 @@ def test_five_robots_with_two_classes_each_learn_all_ten(
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_robust_merge_limits_accuracy_loss_from_poisoned_robot(digits: Digits, figure) -> None:
     honest = exchange(digits, SHARED, 100, rule=TRIMMED).accuracy
     poisoned = exchange(digits, SHARED, 100, rule=TRIMMED, poisoned=3).accuracy

@@ -42,7 +42,6 @@ def learnt(net: ModelSwarm, seed: int) -> dict[str, np.ndarray]:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @settings(max_examples=15)
 @given(
     seed=st.integers(0, 2**32),

@@ -59,7 +59,6 @@ def team_maps(origin, along_m):
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(2)
 @pytest.mark.parametrize('along_m', [0.05, 1.5])
 @pytest.mark.parametrize('origin', ORIGINS.values(), ids=ORIGINS)
 def test_a_far_map_equals_the_map_at_the_origin(origin, along_m, tmp_path):

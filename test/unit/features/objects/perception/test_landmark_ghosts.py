@@ -250,7 +250,6 @@ def test_map_distortion_does_not_duplicate_objects() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_objects_that_one_robot_maps_again_are_uncertain_until_another_robot_sees_them() -> None:
     def certainty() -> list[list[float]]:
         maps = [robot.map.objects() for robot in pair.robots]

@@ -30,7 +30,6 @@ def errors_of(team: OdometryTeam, way: Alignment) -> Floats:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_common_frame_survives_loss_of_founding_robot() -> None:
     team = OdometryTeam(3, seed=1)
     team.go(6.0)
@@ -61,7 +60,7 @@ def test_common_frame_survives_loss_of_founding_robot() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_both_parts_of_a_split_team_keep_the_frame() -> None:
     team = OdometryTeam(4, seed=2)
     team.go(40.0)
@@ -76,7 +75,6 @@ def test_both_parts_of_a_split_team_keep_the_frame() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_lone_robot_relocalizes_in_saved_frame_after_restart() -> None:
     team = OdometryTeam(2, seed=4)
     team.go(50.0)

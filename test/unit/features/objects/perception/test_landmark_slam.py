@@ -96,7 +96,6 @@ def _after(pose: Floats, way: float, turn: float) -> Floats:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('seed', [0, 1, 2])
 def test_slam_is_more_accurate_than_odometry(seed: int) -> None:
     drive = Drive(seed)

@@ -384,7 +384,6 @@ def test_teammates_are_filtered_without_removing_nearby_objects() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_stationary_objects_use_little_bandwidth() -> None:
     things = [thing('cup', x, y, 0.5) for x in range(-5, 5) for y in range(-2, 3)]
     team = Team(2)

@@ -9,7 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 import pytest
 from scipy.stats import chi2
-from swarm_testing.seeds import seeds
+from swarm_testing.seeds import rest_in_soak, seeds
 from swarm_testing.things import LABELS, SECOND, NearestNeighbour, Scene, Sensing, best_pairs, gospa
 
 from swarm_consensus.features.objects.perception.detections import Detections, FieldOfView
@@ -42,10 +42,8 @@ def places(*points: tuple[float, float, float]) -> NDArray[np.float64]:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
-    ('moving', 'lasting'), [(False, 0.0), (False, 0.8), (True, 0.0), (True, 0.5)]
+    ('moving', 'lasting'), rest_in_soak([(True, 0.5), (False, 0.0), (False, 0.8), (True, 0.0)])
 )
 def test_position_covariance_is_consistent_with_errors(moving: bool, lasting: float) -> None:
     """The normalised estimation error squared is within its 99.9 % chi-square bounds."""
@@ -107,7 +105,6 @@ def swaps_in_a_crossing(seed: int) -> bool:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @seeds(1)
 def test_crossing_objects_keep_their_track_numbers(seed: int) -> None:
     # Occasionally both objects are detected where they would be if they had turned back.
@@ -238,7 +235,6 @@ def tracking_error(seed: int, *, slow_sensor: bool) -> float:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @seeds(1)
 def test_late_detections_from_slow_sensor_improve_accuracy(seed: int) -> None:
     # In one scene a false track can cost more than the second sensor gains.

@@ -8,6 +8,7 @@ import sys
 
 import numpy as np
 import pytest
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.virtual_swarm import LABELS, VirtualSwarm, policy
 
 from swarm_consensus.core.base.problems import Problems
@@ -139,9 +140,7 @@ def scenario(seed: int, odometry_only: bool) -> Team:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('odometry_only', [False, True], ids=['map', 'odometry'])
+@pytest.mark.parametrize('odometry_only', rest_in_soak([False, True]), ids=['map', 'odometry'])
 def test_robots_converge_on_one_map_deterministically_per_seed(odometry_only: bool) -> None:
     team, again = scenario(1, odometry_only), scenario(1, odometry_only)
     first, *others = (robot.objects() for robot in team.robots.values())
@@ -168,8 +167,6 @@ def test_robots_converge_on_one_map_deterministically_per_seed(odometry_only: bo
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('limit_s', [2, 30])
 def test_beliefs_come_from_tracks_only_if_landmarks_are_too_old(limit_s: int) -> None:
     limit_ns = limit_s * SECOND
@@ -187,9 +184,7 @@ def test_beliefs_come_from_tracks_only_if_landmarks_are_too_old(limit_s: int) ->
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('level', Level)
+@pytest.mark.parametrize('level', rest_in_soak(Level))
 def test_keep_forgets_only_the_labels_of_objects_off_the_map(level: Level) -> None:
     team = Team(1, False, policy(3, level=level, keep_ns=4 * SECOND))
     swarm = team.swarm

@@ -93,7 +93,6 @@ def test_robot_ruled_out_by_sketch_is_skipped(team: RecallDriver) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_new_memory_is_found_despite_stale_sketch_and_frame_loss() -> None:
     with closing(RecallDriver(loss=0.3)) as team:
         for word in 'apple brick cable drill easel flask'.split():
@@ -174,8 +173,6 @@ def about_memories(team: RecallDriver, robot: str) -> list[Any]:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     'rules',
     [
@@ -200,7 +197,6 @@ def test_same_queries_reveal_memory_that_is_not_private() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_queries_by_owner_or_trusted_peer_do_not_leak_private_memory() -> None:
     rules = KindRules(shared_with=('r2',))
     without, with_ = (asked_everything(rules, each, ('r1', 'r2')) for each in (False, True))

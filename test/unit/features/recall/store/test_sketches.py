@@ -41,7 +41,6 @@ def knows(sketch: Sketch, query: Query) -> bool:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_sketch_has_no_false_negatives_and_few_false_positives() -> None:
     random = Random(1)
 

@@ -92,7 +92,6 @@ def test_a_long_question_costs_a_limited_number_of_lookups() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_index_sketch_and_score_check_agree_on_any_text() -> None:
     random = Random(1)
     common = ''.join(ASKED) + '"_*\0\'' * 5

@@ -36,7 +36,6 @@ def history(random: Random, steps: int) -> tuple[list[Replica], list[Delta]]:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @settings(max_examples=1500)
 @given(st.integers(min_value=0, max_value=2**63), st.integers(min_value=1, max_value=25))
 def test_joins_are_commutative_associative_and_idempotent(seed: int, steps: int) -> None:
@@ -71,7 +70,6 @@ def test_bytes_and_hashes_are_equal_exactly_for_equal_states(seed: int, steps: i
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @settings(max_examples=700)
 @given(
     st.integers(min_value=0, max_value=2**63),

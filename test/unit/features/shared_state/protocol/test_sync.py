@@ -115,7 +115,6 @@ def test_partitions_converge_quickly_after_healing() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_large_state_syncs_in_bounded_messages_with_few_retransmissions() -> None:
     """A new robot receives 2 MB in pieces at 33 % loss, with few retransmissions."""
     net = Net(4, 2, listen_ticks=1, message_bytes_max=20_000, value_bytes_max=10_000)
@@ -132,7 +131,6 @@ def test_large_state_syncs_in_bounded_messages_with_few_retransmissions() -> Non
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_dots_are_not_reused_after_restart() -> None:
     """A robot that is killed at any point never reuses a dot that it has published."""
     for seed in range(200):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import pytest
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.reasons import EXPIRED
@@ -233,7 +234,6 @@ def test_long_offline_robot_is_settled_and_returns_with_all_its_writes() -> None
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_settlement_requires_quorum(swarm: VirtualSwarm) -> None:
     user = SharedUser(swarm)
     swarm.reconfigure('r1', shared_retire_ns=5 * SECOND)
@@ -364,31 +364,30 @@ def test_slow_watch_still_receives_latest_value_of_each_key(swarm: VirtualSwarm)
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-def test_states_are_byte_identical_after_network_faults_heal() -> None:
-    for seed in range(5):
-        swarm = VirtualSwarm(5, seed, Faults(loss=0.3, duplication=0.1))
-        user = SharedUser(swarm)
-        swarm.run(3.0)
-        for number in range(60):
-            robot = swarm.robots[number % 5]
-            user.put(robot, f'{robot}/{number}', b'x')
-            user.do(robot, Action.INCREMENT, 'count', amount=1)
-            if number % 7 == 0:
-                user.do(robot, Action.REMOVE, f'{swarm.robots[(number + 1) % 5]}/')
-            if number == 20:
-                swarm.world.network.split([{'r1', 'r2'}, {'r3', 'r4', 'r5'}])
-            if number in (30, 45):
-                swarm.world.crash('r4')
-                swarm.world.start('r4')
-            if number == 40:
-                swarm.world.network.heal()
-            swarm.run(0.2)
-        swarm.world.network.heal()
-        user.until_equal(20.0)
-        done = [o for _, _, o in swarm.told if isinstance(o, SharedResponse)]
-        assert user.read('r1')['count'][0].count == 60, f'seed {seed}'
-        assert all(answer.status is Status.DECIDED for answer in done)
+@pytest.mark.parametrize('seed', rest_in_soak(range(5)))
+def test_states_are_byte_identical_after_network_faults_heal(seed: int) -> None:
+    swarm = VirtualSwarm(5, seed, Faults(loss=0.3, duplication=0.1))
+    user = SharedUser(swarm)
+    swarm.run(3.0)
+    for number in range(60):
+        robot = swarm.robots[number % 5]
+        user.put(robot, f'{robot}/{number}', b'x')
+        user.do(robot, Action.INCREMENT, 'count', amount=1)
+        if number % 7 == 0:
+            user.do(robot, Action.REMOVE, f'{swarm.robots[(number + 1) % 5]}/')
+        if number == 20:
+            swarm.world.network.split([{'r1', 'r2'}, {'r3', 'r4', 'r5'}])
+        if number in (30, 45):
+            swarm.world.crash('r4')
+            swarm.world.start('r4')
+        if number == 40:
+            swarm.world.network.heal()
+        swarm.run(0.2)
+    swarm.world.network.heal()
+    user.until_equal(20.0)
+    done = [o for _, _, o in swarm.told if isinstance(o, SharedResponse)]
+    assert user.read('r1')['count'][0].count == 60
+    assert all(answer.status is Status.DECIDED for answer in done)
 
 
 @pytest.mark.slow

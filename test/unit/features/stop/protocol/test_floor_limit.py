@@ -85,7 +85,6 @@ def runaway(seed, **changes):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_navigator_that_ignores_its_path_is_stopped_on_the_held_floor():
     runs = {seed: runaway(seed) for seed in range(100)}
     assert not {seed: beyond for seed, (beyond, _) in runs.items() if beyond > 0}

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 from swarm_testing.scripted_workers import ScriptedWorkers
+from swarm_testing.seeds import rest_in_soak
 
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
 from swarm_consensus.features.fleet_state.state import FleetState
@@ -23,8 +24,7 @@ def failing(count, kind=FAILED):
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('method', list(Method))
+@pytest.mark.parametrize('method', rest_in_soak(list(Method)))
 def test_three_broken_robots_do_not_fail_a_task(method):
     site = ScriptedWorkers(5, failing(3), tasks=TaskSettings(method=method))
     assert site.add('t', 8) == 'DONE'
@@ -32,10 +32,9 @@ def test_three_broken_robots_do_not_fail_a_task(method):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
-    ('robots', 'attempts', 'tries'), [(1, 3, 3), (2, 3, 3), (5, 3, 5), (5, 2, 4), (3, 1, 1)]
+    ('robots', 'attempts', 'tries'),
+    rest_in_soak([(2, 3, 3), (5, 2, 4), (1, 3, 3), (5, 3, 5), (3, 1, 1)], kept=2),
 )
 def test_impossible_tasks_fail_and_make_no_robot_suspect(robots, attempts, tries):
     site = ScriptedWorkers(robots, failing(robots))
@@ -63,9 +62,7 @@ def test_task_waits_a_limited_time_for_a_paused_robot(monkeypatch, returns):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('kind', [FAILED, STOPPED])
+@pytest.mark.parametrize('kind', rest_in_soak([FAILED, STOPPED]))
 def test_suspect_survives_restarts_backs_off_and_returns_when_repaired(monkeypatch, kind):
     monkeypatch.setattr(roster, 'SUSPENSION_MS', 12_000)
     site = ScriptedWorkers(3, {'r2': kind})

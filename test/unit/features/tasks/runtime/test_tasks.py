@@ -135,7 +135,6 @@ def test_duplicate_add_request_adds_task_once() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('how', ['killed', 'cut off'])
 def test_task_of_lost_robot_is_reassigned_after_it_has_stopped(how: str) -> None:
     swarm = VirtualSwarm(5, tasks=PATIENT)
@@ -213,7 +212,6 @@ def test_shutdown_hands_task_back_after_worker_has_stopped() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_task_completed_during_shutdown_is_not_repeated() -> None:
     for seed in range(8):
         swarm = VirtualSwarm(3, seed, tasks=PATIENT)
@@ -408,7 +406,6 @@ def test_missing_capability_is_reported_immediately_and_once() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('method', Method)
 def test_every_method_respects_deadlines_and_expires_infeasible_tasks(method: Method) -> None:
     swarm = VirtualSwarm(3, tasks=replace(PATIENT, method=method))
@@ -429,7 +426,6 @@ def test_every_method_respects_deadlines_and_expires_infeasible_tasks(method: Me
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('answers', [True, False], ids=['answers', 'silent'])
 def test_tasks_resume_after_full_swarm_restart(answers: bool) -> None:
     swarm = VirtualSwarm(3, tasks=PATIENT)
@@ -578,7 +574,6 @@ def test_longer_settle_time_delays_award() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_paging_lists_thousands_of_tasks_despite_cancellations() -> None:
     swarm = VirtualSwarm(3, tasks=PATIENT)
     leader = swarm.elect()

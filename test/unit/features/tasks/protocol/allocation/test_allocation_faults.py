@@ -16,6 +16,7 @@ from allocation_net import (
     random_workers,
 )
 import pytest
+from swarm_testing.seeds import rest_in_soak
 
 from swarm_consensus.features.tasks.protocol.allocation.bidder import Bidder
 from swarm_consensus.features.tasks.protocol.allocation.config import BidderConfig
@@ -46,9 +47,7 @@ def assert_greedy(net: Net, tasks, workers, seed: int, without: str = '') -> Non
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('loss', [0.0, 0.2, 0.4])
+@pytest.mark.parametrize('loss', rest_in_soak([0.4, 0.0, 0.2]))
 def test_allocation_is_independent_of_network_faults(loss: float) -> None:
     for seed in range(25):
         net, tasks, workers, _ = swarm(seed, loss=loss, doubled=0.3, delay_max=6)
@@ -78,7 +77,6 @@ def test_only_hash_comparisons_are_sent_after_convergence() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_allocation_converges_with_changing_topology() -> None:
     for seed in range(15):
         net, tasks, workers, random = swarm(seed, loss=0.1)
@@ -96,7 +94,6 @@ def test_allocation_converges_with_changing_topology() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_allocation_converges_after_partition_heals() -> None:
     for seed in range(15):
         net, tasks, workers, _ = swarm(seed)
@@ -113,7 +110,6 @@ def test_allocation_converges_after_partition_heals() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_allocation_converges_while_tasks_are_added_and_removed() -> None:
     for seed in range(15):
         net, tasks, workers, random = swarm(seed, loss=0.2, delay_max=3)

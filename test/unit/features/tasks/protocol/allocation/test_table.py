@@ -83,7 +83,6 @@ def know(random: Random, robot: str, histories: dict) -> dict[str, BidStatement]
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_board_matches_every_row_of_cbba_decision_table() -> None:
     seen: Counter = Counter()
     exact: Counter = Counter()

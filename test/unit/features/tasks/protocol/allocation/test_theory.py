@@ -50,7 +50,6 @@ def instance(seed: int):
     return tasks, workers, graph, (DISCOUNTED, LENGTH)[seed % 2], bundle_max
 
 
-@pytest.mark.every_third_run
 @seeds(300, costly=True)
 def test_cbba_converges_to_greedy_allocation_within_round_bound(seed: int) -> None:
     tasks, workers, graph, scoring, bundle_max = instance(seed)
@@ -147,7 +146,6 @@ def best_by_milp(scores: np.ndarray) -> float:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_cbba_scores_at_least_half_of_integer_programming_optimum() -> None:
     shares = []
     for seed in range(150):
