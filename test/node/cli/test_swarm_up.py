@@ -63,7 +63,6 @@ def children(parent: int) -> set[int]:
     return found
 
 
-@pytest.mark.every_third_run
 def test_up_gets_ready_restarts_killed_nodes_and_exits_on_ctrl_c(
     processes: ProcessGroup, swarm_file: Path
 ) -> None:
@@ -98,8 +97,7 @@ def test_up_gets_ready_restarts_killed_nodes_and_exits_on_ctrl_c(
     assert not any(alive(pid) for pid in pids(swarm))
 
 
-@pytest.mark.every_third_run
-def test_by_default_robots_use_no_shared_memory_and_stay_on_their_host(
+def test_by_default_up_loads_no_ros_and_robots_stay_on_their_host_without_shared_memory(
     processes: ProcessGroup, swarm_file: Path
 ) -> None:
     """Shared memory is off by default, since a killed process can make senders spin forever."""
@@ -110,8 +108,14 @@ def test_by_default_robots_use_no_shared_memory_and_stay_on_their_host(
         for name, text in processes.environment.items()
         if name not in (*FASTDDS_PROFILES, 'ROS_AUTOMATIC_DISCOVERY_RANGE')
     }
-    swarm = up(processes, swarm_file)
+    # With `-m`, the test would fork it from a process that has imported ROS.
+    program = 'import sys; from swarm_consensus.cli.main import main; sys.exit(main())'
+    words = ['up', str(swarm_file), '--stop-timeout', str(WAIT_S)]
+    swarm = processes.start([sys.executable, '-c', program, *words], name='swarm up')
     assert '3 of 3 robots' in swarm.wait_for_output('ready after')
+    # Only short-lived child processes load ROS and the settings.
+    assert not re.findall('librcl|numpy|yaml', Path(f'/proc/{swarm.pid}/maps').read_text())
+    wait_until(lambda: children(swarm.pid) == set(pids(swarm)))
     for pid in pids(swarm):
         assert '/dev/shm/fast' not in Path(f'/proc/{pid}/maps').read_text()
         sockets = {os.readlink(each) for each in Path(f'/proc/{pid}/fd').glob('*') if each.exists()}
@@ -122,19 +126,6 @@ def test_by_default_robots_use_no_shared_memory_and_stay_on_their_host(
     assert swarm.interrupt() == 0
 
 
-@pytest.mark.every_third_run
-def test_up_loads_ros_and_settings_only_in_short_lived_child_processes(
-    processes: ProcessGroup, swarm_file: Path
-) -> None:
-    # With `-m`, the test would fork it from a process that has imported them.
-    program = 'import sys; from swarm_consensus.cli.main import main; sys.exit(main())'
-    swarm = processes.start([sys.executable, '-c', program, 'up', str(swarm_file)], name='swarm up')
-    swarm.wait_for_output('ready after')
-    assert not re.findall('librcl|numpy|yaml', Path(f'/proc/{swarm.pid}/maps').read_text())
-    wait_until(lambda: children(swarm.pid) == set(pids(swarm)))
-
-
-@pytest.mark.every_third_run
 def test_up_exits_cleanly_on_sigterm(processes: ProcessGroup, swarm_file: Path) -> None:
     swarm = up(processes, swarm_file, '--ready-timeout', '0')
     wait_until(lambda: len(pids(swarm)) == 3)
@@ -151,7 +142,7 @@ def test_no_node_outlives_a_killed_swarm_up(processes: ProcessGroup, swarm_file:
     wait_until(lambda: not any(alive(pid) for pid in pids(swarm)))
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_up_runs_one_selected_robot_and_reports_no_leader_yet(
     processes: ProcessGroup, swarm_file: Path
 ) -> None:
@@ -173,7 +164,6 @@ def test_up_without_respawn_exits_with_an_error_when_all_nodes_are_dead(
     assert 'nothing is left to run' in swarm.output
 
 
-@pytest.mark.every_third_run
 def test_up_abandons_a_misconfigured_node_and_keeps_the_others_running(
     processes: ProcessGroup, swarm_file: Path, tmp_path: Path
 ) -> None:
@@ -202,7 +192,6 @@ def test_up_rejects_an_invalid_swarm_file_before_starting_nodes(
     )
 
 
-@pytest.mark.every_third_run
 def test_domain_id_in_the_swarm_file_overrides_the_environment(
     processes: ProcessGroup, swarm_file: Path, domain_id: int
 ) -> None:

@@ -17,7 +17,7 @@ import signal
 
 import pytest
 from swarm_testing.patience import WAIT_S
-from swarm_testing.seeds import BASE, TIMES
+from swarm_testing.seeds import BASE, TIMES, rest_in_soak
 from swarm_testing.unicode_robot import ROBOT, STREAM, unicode_robot
 from swarm_testing.unicode_texts import blank_texts, invalid_texts, mixed_text
 from swarm_testing.unicode_verbs import COMMANDS, NEW, arguments_by_command, valid_arguments
@@ -174,8 +174,7 @@ def test_verbs_store_or_reject_sample_unicode_texts(robot, arguments, directory,
 
 
 @pytest.mark.seeds
-@pytest.mark.rotate(25)
-@pytest.mark.parametrize('command', COMMANDS)
+@pytest.mark.parametrize('command', rest_in_soak({**STORED, **COMMANDS}, kept=len(STORED)))
 @pytest.mark.parametrize('seed', range(BASE, BASE + TIMES))
 def test_verbs_store_or_reject_every_unicode_text(robot, arguments, directory, seed, command):
     for action in arguments[command]:

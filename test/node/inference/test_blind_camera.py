@@ -8,13 +8,13 @@ from std_msgs.msg import Header
 from swarm_testing.finding_codes import produces
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.robot_processes import RobotProcesses
+from swarm_testing.seeds import rest_in_soak
 from vision_msgs.msg import Detection2DArray
 
 from swarm_consensus.core.health.finding import findings_from_text
 
 
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('mode', ['report', 'default'])
+@pytest.mark.parametrize('mode', rest_in_soak(['default', 'report']))
 @produces('camera-blind')
 def test_dark_camera_is_a_finding_and_gives_evidence_only_on_request(
     processes, repository, tmp_path, mode

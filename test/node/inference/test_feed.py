@@ -66,7 +66,6 @@ def detector_row(robot: str, wanted: str) -> str:
     return rows(wait_until(lambda: run_swarm('top')[1], rows))[0]
 
 
-@pytest.mark.every_third_run
 @pytest.mark.skipif(bool(missing()), reason=missing() or 'MuJoCo is there')
 def test_documented_feed_commands_detect_objects_in_a_video(
     repository: Path, processes: ProcessGroup, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -99,7 +98,7 @@ def test_documented_feed_commands_detect_objects_in_a_video(
     assert 'and found ball in ' in feeding.output
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_slow_detectors_get_every_frame_and_appear_in_top(processes, tmp_path, monkeypatch):
     """Raw and compressed detectors at a tenth of the video's rate still get every frame."""
     slow = 'rate_max: 10.0, input_timeout: 1 s, blind_camera: ignore'
@@ -168,7 +167,6 @@ def drive() -> Iterator[tuple[str, int, Any]]:
             yield topic, logged_ns + time_ns, message
 
 
-@pytest.mark.every_third_run
 def test_a_recording_gives_tracks_by_depth_scan_and_cloud(processes, tmp_path):
     ways = ('depth', 'scan', 'cloud')
     # The recorded images are black.
@@ -198,7 +196,6 @@ def _has(message: Detection3DArray) -> bool:
     return bool(message.detections)
 
 
-@pytest.mark.every_third_run
 def test_feed_reports_a_missing_robot_or_an_invalid_model(ros_environment, tmp_path):
     video = str(write_video(tmp_path / 'in.mp4', [np.zeros((SIZE, SIZE, 3), np.uint8)]))
     code, _, error = run_swarm('feed', video, '--wait', '0.2')

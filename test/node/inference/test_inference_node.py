@@ -27,6 +27,7 @@ from swarm_testing.node_probe import NodeProbe
 from swarm_testing.onnx_models import linear_model, mean_colour_model, passing_model
 from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import Process, ProcessGroup
+from swarm_testing.seeds import rest_in_soak
 
 from swarm_consensus.core.health.finding import findings_from_text
 from swarm_consensus.core.ros.inference_status import update_from_message
@@ -311,7 +312,6 @@ def test_frame_burst_keeps_only_the_newest_frame(processes, probe, model):
     probe.wait_for(settled)
 
 
-@pytest.mark.every_third_run
 def test_inference_rate_is_limited_by_the_byte_budget(processes, probe, model):
     start(processes, model=str(model), rate_max=20.0).wait_for_output(READY)
     sensor = Sensor(probe, Image)
@@ -601,7 +601,7 @@ def test_lifecycle_transitions_work_through_services(processes, probe, model, tm
     assert 'Traceback' not in node.output
 
 
-@pytest.mark.parametrize('number', [signal.SIGINT, signal.SIGTERM])
+@pytest.mark.parametrize('number', rest_in_soak([signal.SIGTERM, signal.SIGINT]))
 def test_inference_node_exits_cleanly_on_a_signal_under_load(processes, probe, model, number):
     node = start(processes, model=str(model), rate_max=0.0)
     node.wait_for_output(READY)
@@ -669,7 +669,6 @@ def test_invalid_settings_are_configuration_errors(case, probe, model):
         node.destroy_node()
 
 
-@pytest.mark.rotate(2)
 @pytest.mark.parametrize(
     ('changes', 'said'),
     [

@@ -93,7 +93,6 @@ def probe(ros_environment, monkeypatch):
         yield it
 
 
-@pytest.mark.every_third_run
 def test_node_moves_to_udp_for_a_driver_with_default_settings(processes, probe, tmp_path):
     if granted_buffer_bytes() < RECEIVE_BUFFER_BYTES:
         pytest.skip('net.core.rmem_max is too small for a frame')

@@ -103,7 +103,6 @@ async def ask_and_watch_through_a_restart(
     assert (await anext(late)).choice == '2'
 
 
-@pytest.mark.every_third_run
 def test_requests_and_watches_outlive_a_stall_and_a_restart(swarm: RobotProcesses) -> None:
     with_client(lambda client: retry_at_a_stalled_robot(client, swarm))
     with_client(lambda client: ask_and_watch_through_a_restart(client, swarm))

@@ -69,7 +69,6 @@ async def run(text: str, client: AsyncioSwarmClient) -> list[tuple[object, ...]]
     return printed
 
 
-@pytest.mark.rotate(1)
 @pytest.mark.usefixtures('swarm')
 @pytest.mark.parametrize('name', ['python', 'key-value', 'shared-state'])
 def test_documented_client_examples_run_against_real_robots(repository: Path, name: str) -> None:

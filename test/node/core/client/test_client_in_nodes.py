@@ -76,7 +76,10 @@ def home(request: pytest.FixtureRequest, swarm: RobotProcesses) -> Iterator[Home
     home.end()
 
 
-@pytest.mark.rotate(1)
+# For tests of code that is the same with each executor.
+any_executor = pytest.mark.parametrize('home', ['single'], indirect=True)
+
+
 def test_client_futures_complete_while_the_node_spins(home: Home) -> None:
     client = SwarmClient(home.node)
     proposed = client.propose('spun', 'yes', timeout=WAIT_S)
@@ -90,6 +93,7 @@ def test_client_futures_complete_while_the_node_spins(home: Home) -> None:
         client.read('spun')
 
 
+@any_executor
 def test_object_query_with_the_map_disabled_names_the_setting(home: Home) -> None:
     client = SwarmClient(home.node)
     found = client.objects(timeout=0.3)
@@ -210,6 +214,7 @@ def test_a_cancelled_future_stays_cancelled(home: Home) -> None:
     client.close()
 
 
+@any_executor
 def test_invalid_client_arguments_raise_immediately(home: Home) -> None:
     with pytest.raises(ValueError, match='give one of them'):
         SwarmClient(home.node, robot='robot_1', namespace='/robot_1')

@@ -105,7 +105,6 @@ def test_requests_without_a_quorum_have_the_same_status_on_both_paths(processes,
             assert asyncio.run(statuses()) == [Status.NO_QUORUM] * 6, path
 
 
-@pytest.mark.every_third_run
 def test_requests_on_the_services_are_applied_once_through_a_restart(processes):
     robots = RobotProcesses(processes, 1, {'streams': ['orders']})
     robots.start_all()

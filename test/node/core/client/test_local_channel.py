@@ -147,7 +147,6 @@ def check_bad_clients(offer, pid):
     assert peak_mb() - before < 150
 
 
-@pytest.mark.every_third_run
 def test_channel_matches_ros_services_and_ignores_invalid_clients(processes, monkeypatch):
     robot = RobotProcesses(processes, 1, QUICK).start('robot_1')
 
@@ -218,7 +217,6 @@ def test_channel_works_with_every_executor(processes, monkeypatch):
             assert 'swarm_channel' not in [*threads, *remaining]
 
 
-@pytest.mark.every_third_run
 def test_requests_keep_their_order_when_the_channel_opens(processes):
     RobotProcesses(processes, 1, QUICK).start('robot_1')
 
@@ -242,7 +240,6 @@ def test_requests_keep_their_order_when_the_channel_opens(processes):
     asyncio.run(main())
 
 
-@pytest.mark.every_third_run
 def test_pending_requests_apply_once_after_a_kill_and_restart(processes):
     robots = RobotProcesses(processes, 1, QUICK)
     robots.start('robot_1')
@@ -263,7 +260,6 @@ def test_pending_requests_apply_once_after_a_kill_and_restart(processes):
     asyncio.run(main())
 
 
-@pytest.mark.every_third_run
 def test_pending_requests_fail_over_to_the_next_robot(swarm, probe):
     async def main():
         async with SwarmClient.connect(swarm.names) as client:
@@ -279,7 +275,6 @@ def test_pending_requests_fail_over_to_the_next_robot(swarm, probe):
     asyncio.run(main())
 
 
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('local_channel', [True, False])
 def test_write_interrupted_by_deactivation_returns_unknown(processes, local_channel):
     """The robot has no quorum, so the change waits. It must not be reported as refused."""
@@ -310,7 +305,6 @@ def test_write_interrupted_by_deactivation_returns_unknown(processes, local_chan
         asyncio.run(main(probe))
 
 
-@pytest.mark.every_third_run
 def test_a_stop_does_not_wait_behind_other_calls(processes, monkeypatch):
     """The robot has no quorum, so it keeps even cancelled puts open and stops reading."""
     # Allow for busy cores, but end the stop before the puts time out.
@@ -337,7 +331,6 @@ def test_a_stop_does_not_wait_behind_other_calls(processes, monkeypatch):
     asyncio.run(main())
 
 
-@pytest.mark.every_third_run
 def test_client_falls_back_to_services_for_a_remapped_service(processes):
     RobotProcesses(processes, 1, QUICK).start('robot_1')
     RobotProcesses(processes, 1, {**QUICK, 'swarm': 'other', 'robots': ['other']}).start('other')

@@ -91,7 +91,6 @@ async def change_all(robot, steps, sent):
         assert sum('signal' in each.kind.lower() for each in history) == 1
 
 
-@pytest.mark.every_third_run
 def test_retried_writes_are_applied_once_by_a_paused_robot(processes, tmp_path, monkeypatch):
     model = str(linear_model(tmp_path / 'model.onnx', [1, 4], np.ones((4, 2), np.float32)))
     parameters = {
@@ -139,7 +138,6 @@ async def propose_past_a_paused_robot(robots):
         assert (await agreed).status is Status.DECIDED
 
 
-@pytest.mark.every_third_run
 def test_proposal_fails_over_only_if_its_subject_is_committed(processes):
     parameters = {'subjects': ['animal', 'goal'], 'subject.goal.level': 'agreed'}
     robots = RobotProcesses(processes, 3, {**parameters, 'subject.goal.support': 1}, steady=False)

@@ -96,7 +96,7 @@ def test_beliefs_fuse_across_a_multi_hop_line_topology(processes, figure):
     figure(f'four robots in a line, 10 % loss: all evidence everywhere {took:.2f} s after the last')
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_belief_fusion_continues_in_a_partition_and_converges_after_it_heals(processes, figure):
     wet = {f'robot_{n}': p for n, p in enumerate([0.9, 0.8, 0.6, 0.2, 0.3, 0.4], start=1)}
     with ExitStack() as stack:

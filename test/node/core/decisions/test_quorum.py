@@ -10,6 +10,7 @@ from swarm_testing.fleet import Fleet, on_hosts
 from swarm_testing.namespaces import Namespaces
 from swarm_testing.quorum_checks import check_no_quorum
 from swarm_testing.robot_processes import RobotProcesses
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.swarm_probe import DECIDED, SwarmProbe
 
 # 'animal' needs evidence from only one robot, so only the log keeps a minority from deciding it.
@@ -24,8 +25,7 @@ PARAMETERS = {
 }
 
 
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('way', ['suspended', 'killed'])
+@pytest.mark.parametrize('way', rest_in_soak(['suspended', 'killed']))
 def test_isolated_robot_reports_no_quorum_and_recovers(processes, way):
     robots = RobotProcesses(processes, 3, PARAMETERS)
     robots.start_all()
@@ -60,22 +60,22 @@ def test_isolated_robot_reports_no_quorum_and_recovers(processes, way):
 # -- networks --------------------------------------------------------------------------------------
 
 
-@pytest.fixture
-def fleet(processes) -> Iterator[Fleet]:
-    """Five robots on five hosts."""
-    with on_hosts(processes, Namespaces(5)) as hosts:
-        robots = RobotProcesses(processes, 5, PARAMETERS)
+@pytest.fixture(params=rest_in_soak([3, 5]))
+def fleet(processes, request) -> Iterator[Fleet]:
+    """Robots on one host each."""
+    with on_hosts(processes, Namespaces(request.param)) as hosts:
+        robots = RobotProcesses(processes, request.param, PARAMETERS)
         with Fleet(hosts, robots, processes) as fleet:
             yield fleet
 
 
-@pytest.mark.every_third_run
 def test_majority_partition_keeps_deciding_and_minority_catches_up(fleet):
     everybody = fleet.names
     leader = fleet.wait_until_ready(everybody)
     fleet.at('robot_1', quorum_checks.propose, 'map', 'm1')
-    # Cut off the leader and one other robot.
-    minority = sorted([leader, next(robot for robot in everybody if robot != leader)])
+    # Cut off the largest minority, with the leader in it.
+    followers = [robot for robot in everybody if robot != leader]
+    minority = sorted([leader, *followers][: len(everybody) // 2])
     majority = [robot for robot in everybody if robot not in minority]
     fleet.hosts.cut_off(everybody.index(robot) for robot in minority)
     assert fleet.wait_until_ready(majority) in majority

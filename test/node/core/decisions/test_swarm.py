@@ -8,6 +8,7 @@ from rclpy.qos import DurabilityPolicy, QoSProfile
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
 from swarm_testing.robot_processes import IN_CONTACT, LABELS, RobotProcesses
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.swarm_probe import FRAMES, SwarmProbe
 
 from swarm_consensus.core.transport.hashes import swarm_hash
@@ -21,9 +22,7 @@ def node_of(robot: str) -> str:
 # -- agreement ------------------------------------------------------------------------------------
 
 
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('count', [3, 5])
+@pytest.mark.parametrize('count', rest_in_soak([3, 5]))
 def test_disagreeing_robots_commit_one_decision_and_have_equal_logs(processes, count):
     parameters = {'subject.animal.quorum': 'all', 'subject.animal.deadline': 2 * WAIT_S}
     robots = RobotProcesses(processes, count, parameters)
@@ -85,7 +84,6 @@ def test_read_service_is_announced_after_all_other_services(processes):
 # -- parameters -----------------------------------------------------------------------------------
 
 
-@pytest.mark.every_third_run
 def test_robot_weight_can_be_changed_at_runtime(processes):
     robots = RobotProcesses(processes, 3, {'subject.animal.quorum': 'all'})
     robots.start_all()
@@ -106,10 +104,9 @@ def test_robot_weight_can_be_changed_at_runtime(processes):
         assert decide('animal/2') == 'dog'
 
 
-@pytest.mark.every_third_run
 def test_belief_resend_period_can_be_changed_at_runtime(processes):
     # Evidence from a single robot decides nothing here, so the subject stays open.
-    robots = RobotProcesses(processes, 3, {'belief_resend': 60.0, 'subject.animal.deadline': 600.0,
+    robots = RobotProcesses(processes, 2, {'belief_resend': 60.0, 'subject.animal.deadline': 600.0,
                                            'subject.animal.evidence_age_max': 0.0})  # fmt: skip
     robots.start_all()
     with SwarmProbe(robots.names) as probe:

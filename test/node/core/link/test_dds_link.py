@@ -55,7 +55,6 @@ def deliver(sender: FrameLink, sent: Frame, receiver: FrameLink) -> list[bytes]:
     return batches
 
 
-@pytest.mark.every_third_run
 def test_a_direct_frame_reaches_its_receiver_and_a_listener_and_no_other_robot(join):
     members = ('a',), ('b',), ('guest',), ('laptop', 'station'), ('', 'listener')
     with ThreadPoolExecutor() as pool:
@@ -104,7 +103,6 @@ def test_a_second_station_gets_an_inbox_publisher_until_it_leaves(ros_environmen
         context.try_shutdown()
 
 
-@pytest.mark.every_third_run
 def test_a_relay_that_dies_or_hangs_is_reported_and_replaced(join, monkeypatch):
     monkeypatch.setattr(dds_link, 'STUCK_S', 0.2)
     a, b = join('a'), join('b')

@@ -18,6 +18,7 @@ from swarm_testing.onnx_models import mean_colour_model
 from swarm_testing.patience import WAIT_S
 from swarm_testing.probe_process import ProbeProcess
 from swarm_testing.robot_processes import RobotProcesses
+from swarm_testing.seeds import rest_in_soak
 
 from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.core.processes.middleware import FASTDDS_PROFILES, without_shared_memory
@@ -65,9 +66,7 @@ def started(hosts: Namespaces, processes) -> RobotProcesses:
     return robots
 
 
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('wired', [False, True])
+@pytest.mark.parametrize('wired', rest_in_soak([True, False]))
 def test_robot_joins_when_its_network_interface_comes_up_late(hosts, processes, wired):
     """A robot joins once its radio is up, even if also wired, and its nodes still reach it."""
     hosts.take_address(LATE)
@@ -90,9 +89,7 @@ def test_robot_joins_when_its_network_interface_comes_up_late(hosts, processes, 
         probe.close()
 
 
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('fixed_address', [False, True])
+@pytest.mark.parametrize('fixed_address', rest_in_soak([False, True]))
 def test_robot_rejoins_after_ip_change_and_stays_stopped(processes, tmp_path, fixed_address):
     def launcher(file, robot):
         return [*SWARM, 'up', str(file), '--robots', robot, '--no-respawn']
@@ -100,8 +97,7 @@ def test_robot_rejoins_after_ip_change_and_stays_stopped(processes, tmp_path, fi
     check_new_address(processes, tmp_path, launcher, fixed_address)
 
 
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('heard', [False, True])
+@pytest.mark.parametrize('heard', rest_in_soak([False, True]))
 def test_standalone_inference_node_restarts_when_the_network_comes_up(processes, tmp_path, heard):
     model = mean_colour_model(tmp_path / 'mean.onnx', ['n', 3, 8, 8])
     command = [sys.executable, '-m', 'swarm_consensus.inference.node.inference_node', '--ros-args']
@@ -130,7 +126,6 @@ def test_standalone_inference_node_restarts_when_the_network_comes_up(processes,
         assert node.interrupt() == 0
 
 
-@pytest.mark.every_third_run
 def test_cyclone_node_discovers_peers_started_before_the_network_came_up(processes):
     """With Cyclone DDS, a node discovers both earlier local processes and other hosts."""
     pytest.importorskip('cyclonedds')

@@ -13,6 +13,7 @@ from swarm_testing.link_robots import start_robot
 from swarm_testing.namespaces import Namespaces, ip
 from swarm_testing.new_address import SWARM
 from swarm_testing.patience import WAIT_S
+from swarm_testing.seeds import rest_in_soak
 
 from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
@@ -58,16 +59,16 @@ def block_multicast(hosts):
         ip('link', 'set', f'{hosts.tag}v{host}', 'type', 'bridge_slave', 'mcast_flood', 'off')
 
 
-@pytest.mark.every_third_run
-@pytest.mark.rotate(2)
 @pytest.mark.parametrize(
     'network',
-    [
-        {'link': 'shared', 'discovery': 'localhost'},
-        {'link': 'shared', 'interface': Namespaces.INTERFACE},
-        {'link': 'private'},
-        {'link': 'zenoh'},
-    ],
+    rest_in_soak(
+        [
+            {'link': 'shared', 'discovery': 'localhost'},
+            {'link': 'shared', 'interface': Namespaces.INTERFACE},
+            {'link': 'private'},
+            {'link': 'zenoh'},
+        ]
+    ),
     ids=['localhost', 'interface', 'private', 'zenoh'],
 )
 def test_late_or_changed_peer_hostname_needs_no_restart(processes, tmp_path, network):
@@ -94,7 +95,7 @@ def test_late_or_changed_peer_hostname_needs_no_restart(processes, tmp_path, net
         assert first.interrupt() == 0
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_a_connected_zenoh_robot_connects_to_a_name_that_resolves_late(processes, tmp_path):
     names = HostsFile(tmp_path, 'first')
     with on_hosts(processes, Namespaces(3)) as hosts:
@@ -135,9 +136,7 @@ def test_cyclone_starts_without_its_interface_and_resolves_a_peer_name_late(proc
         second.wait_for_output('participants 2')
 
 
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('link', ['shared', 'private'])
+@pytest.mark.parametrize('link', rest_in_soak(['private', 'shared']))
 def test_cloned_host_is_ready_before_its_interface_is_up_and_then_joins(processes, tmp_path, link):
     """Both hosts have the /etc/machine-id of this machine."""
     file = tmp_path / 'swarm.yaml'

@@ -16,6 +16,7 @@ from swarm_testing.namespaces import Namespaces, another_machine
 from swarm_testing.new_address import DRIVER, FILE, SWARM
 from swarm_testing.onnx_models import mean_colour_model
 from swarm_testing.patience import WAIT_S
+from swarm_testing.seeds import rest_in_soak
 
 QUORUM = 'in contact with a quorum'
 # An ordinary ROS program, which prints the name of each node that it finds.
@@ -41,7 +42,6 @@ def look_around(processes, hosts, host, name, *prefix):
         )
 
 
-@pytest.mark.every_third_run
 def test_second_computer_reaches_the_ros_graph_on_an_internal_interface(processes, tmp_path):
     with on_hosts(processes, Namespaces(2)) as hosts:
         # Host 1 is the second computer of robot_1. The interface `wire` stands in for the radio.
@@ -52,15 +52,15 @@ def test_second_computer_reaches_the_ros_graph_on_an_internal_interface(processe
         second.wait_for_output('found /robot_1 consensus_node')
 
 
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('network', 'named'),
-    [
-        ({'link': 'shared'}, '`link: shared` in domain 7'),
-        ({'link': 'private'}, '`link: private` in domain 57'),
-        ({'link': 'zenoh', 'link_domain_id': 9}, '`link: zenoh` in domain 9'),
-    ],
+    rest_in_soak(
+        [
+            ({'link': 'shared'}, '`link: shared` in domain 7'),
+            ({'link': 'private'}, '`link: private` in domain 57'),
+            ({'link': 'zenoh', 'link_domain_id': 9}, '`link: zenoh` in domain 9'),
+        ]
+    ),
     ids=['shared', 'domain', 'zenoh'],
 )
 def test_robot_with_another_link_type_is_reported(processes, tmp_path, network, named):
@@ -76,7 +76,7 @@ def test_robot_with_another_link_type_is_reported(processes, tmp_path, network, 
         robot.wait_for_output('the problems of the link are resolved')
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_only_the_link_restarts_for_a_late_network_and_a_new_address(processes, tmp_path):
     mean_colour_model(tmp_path / 'mean.onnx', ['n', 3, 8, 8])
     file = tmp_path / 'swarm.yaml'

@@ -9,16 +9,17 @@ import pytest
 from swarm_testing.fleet import on_hosts
 from swarm_testing.namespaces import Namespaces
 from swarm_testing.polling import wait_until
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.zenoh_network import COMMAND, make_certificates
 
 NAMES = ('robot_1', 'robot_2', 'robot_3')
 ROUTER = '10.77.0.4'
 CUT_S = 12
 NETWORKS = {
+    'router': {'routers': [ROUTER], 'certificates': True},
     'multicast': {'discovery': 'subnet'},
     'interface': {'discovery': 'subnet', 'interface': 'radio', 'certificates': True},
     'static_peers': {'static_peers': ['10.77.0.1', '10.77.0.2', '10.77.0.3']},
-    'router': {'routers': [ROUTER], 'certificates': True},
     'quic_router': {'routers': [f'quic/{ROUTER}?mixed_rel=1'], 'certificates': True},
 }
 
@@ -33,9 +34,7 @@ def seconds_until(condition):
     return time.monotonic() - began_s
 
 
-@pytest.mark.every_third_run
-@pytest.mark.rotate(2)
-@pytest.mark.parametrize('kind', NETWORKS)
+@pytest.mark.parametrize('kind', rest_in_soak(NETWORKS))
 def test_zenoh_link_reconnects_after_each_network_fault(kind, processes, tmp_path, figure):
     network = dict(NETWORKS[kind])
     if 'certificates' in network:
@@ -92,6 +91,7 @@ def test_zenoh_link_reconnects_after_each_network_fault(kind, processes, tmp_pat
             recover('a restart of the router')
 
 
+@pytest.mark.soak
 def test_zenoh_groups_reconnect_after_a_partition(processes, figure):
     """Each member still hears another, so none opens a new session."""
     with on_hosts(processes, Namespaces(4)) as hosts:

@@ -10,6 +10,7 @@ import sys
 import pytest
 from swarm_testing.fleet import on_hosts
 from swarm_testing.namespaces import Namespaces, bring_up, ip
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.zenoh_network import COMMAND, make_certificates
 
 SWARM = (sys.executable, '-m', 'swarm_consensus.cli.main')
@@ -44,7 +45,6 @@ class TwoSubnets(Namespaces):
                 ip('-n', name, 'route', 'add', ROUTER, 'via', '10.78.0.1')
 
 
-@pytest.mark.every_third_run
 def test_zenoh_traffic_crosses_a_router_encrypted_and_rejects_unknown_peers(processes, tmp_path):
     make_certificates(tmp_path, ROUTER)
     file = tmp_path / 'swarm.yaml'
@@ -82,8 +82,9 @@ def test_zenoh_traffic_crosses_a_router_encrypted_and_rejects_unknown_peers(proc
         assert plain not in capture.output
 
 
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('network', [{}, {'discovery': 'subnet', 'interface': 'wire'}])
+@pytest.mark.parametrize(
+    'network', rest_in_soak([{}, {'discovery': 'subnet', 'interface': 'wire'}])
+)
 def test_zenoh_link_bound_to_another_interface_sends_nothing_on_the_radio(network, processes):
     with on_hosts(processes, Namespaces(2)) as hosts:
         hosts.wire(0, '10.79.0.1')

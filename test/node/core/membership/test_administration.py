@@ -9,6 +9,7 @@ from swarm_testing.client_paths import PATHS, only_path
 from swarm_testing.commands import swarm as run_swarm
 from swarm_testing.patience import WAIT_S
 from swarm_testing.robot_processes import RobotProcesses
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.swarm_probe import SwarmProbe
 
 from swarm_consensus.client import Status, SwarmClient
@@ -41,7 +42,6 @@ def voters(probe: SwarmProbe, robot: str) -> list[str]:
     return sorted(probe.statuses[robot].voters)
 
 
-@pytest.mark.every_third_run
 def test_cli_transfers_leadership_and_changes_membership(swarm, probe):
     leader = probe.leader()
     target = next(r for r in voters(probe, 'robot_1') if r != leader)
@@ -69,7 +69,7 @@ def test_cli_transfers_leadership_and_changes_membership(swarm, probe):
     assert (code, error) == (1, "--promote robot_9: 'robot_9' is not a learner\n")
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 @pytest.mark.parametrize('swarm', [10.0], indirect=True)
 def test_permanently_dead_voter_is_replaced_by_a_learner(swarm, probe):
     victim = next(r for r in voters(probe, 'robot_4') if r != probe.leader())
@@ -86,9 +86,7 @@ def test_permanently_dead_voter_is_replaced_by_a_learner(swarm, probe):
 
 
 # The contract test of the two paths has only one robot, which cannot change its voters.
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('path', PATHS)
+@pytest.mark.parametrize('path', rest_in_soak(PATHS))
 def test_client_changes_membership_and_transfers_leadership(swarm, probe, path):
     async def ask():
         async with SwarmClient.connect('robot_1') as client:

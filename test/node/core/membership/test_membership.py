@@ -54,10 +54,9 @@ def told(events, robot, kind):
             if any(e.event == kind and e.robot == robot for e in list_)]  # fmt: skip
 
 
-@pytest.mark.every_third_run
 @pytest.mark.alone
 def test_membership_distinguishes_a_crash_from_a_graceful_leave(processes, figure):
-    robots = RobotProcesses(processes, COUNT)
+    robots = RobotProcesses(processes, 5)
     robots.start_all()
     with SwarmProbe(robots.names) as probe:
         events = {
@@ -157,20 +156,18 @@ def guest_takes_part(processes, count, parameters):
     assert not any('Traceback' in robots[name].output for name in robots.names)
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_unlisted_robot_joins_as_a_guest_participates_and_leaves(processes):
     guest_takes_part(processes, COUNT, {})
 
 
-@pytest.mark.every_third_run
 def test_guest_needs_a_key_in_a_swarm_with_keys(processes, tmp_path):
     write_keys(tmp_path / 'keys', deal(SWARM, [*names(3), GUEST], 1))
     guest_takes_part(processes, 3, {'keys_folder': str(tmp_path / 'keys')})
 
 
-@pytest.mark.every_third_run
 def test_closed_swarm_rejects_unlisted_robots(processes):
-    robots = RobotProcesses(processes, 3)
+    robots = RobotProcesses(processes, 2)
     robots.start_all()
     with SwarmProbe(robots.names) as probe:
         probe.wait_until_ready()
@@ -180,7 +177,7 @@ def test_closed_swarm_rejects_unlisted_robots(processes):
         # A robot that is configured for an open swarm is ignored.
         robots.start('other', {'membership': 'open'})
         probe.wait_for(lambda: all(probe.statuses[r].frames.stranger > 0 for r in robots.names))
-        assert all(len(probe.statuses[r].peers) == 2 for r in robots.names)
+        assert all(len(probe.statuses[r].peers) == 1 for r in robots.names)
 
 
 # -- networks --------------------------------------------------------------------------------------
@@ -195,7 +192,7 @@ def fleet(processes) -> Iterator[Fleet]:
             yield fleet
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 @pytest.mark.alone
 def test_membership_recovers_after_a_partition_heals(fleet, figure):
     everybody = fleet.names

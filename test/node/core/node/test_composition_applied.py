@@ -62,7 +62,6 @@ def supervisor(ros_environment: dict[str, str], tmp_path: Path) -> Iterator[Supe
         yield supervisor
 
 
-@pytest.mark.every_third_run
 def test_topic_names_and_qos_from_the_swarm_file_appear_in_the_ros_graph(
     supervisor: Supervisor, listener: Node
 ) -> None:
@@ -100,7 +99,6 @@ def test_topic_names_and_qos_from_the_swarm_file_appear_in_the_ros_graph(
     assert frames.qos_profile.reliability == ReliabilityPolicy.RELIABLE
 
 
-@pytest.mark.every_third_run
 def test_parameters_of_the_file_reach_the_node_with_their_types(
     supervisor: Supervisor, listener: Node
 ) -> None:

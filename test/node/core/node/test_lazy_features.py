@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import json
 
-import pytest
 from swarm_testing import listing_node
 from swarm_testing.imports import fleet_runtimes
 from swarm_testing.node_probe import NodeProbe
@@ -101,7 +100,6 @@ def test_new_swarm_with_its_event_streams_loads_no_runtime_of_the_fleet(processe
     } & set(loaded)
 
 
-@pytest.mark.every_third_run
 def test_feature_is_loaded_on_first_request_only_where_needed(processes):
     swarm = started(processes)
 

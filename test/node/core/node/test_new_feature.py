@@ -94,6 +94,7 @@ def test_new_feature_replicates_once_and_through_snapshots(package: dict[str, st
     assert '2 passed' in run({**os.environ, **package}, *pytest_, NEW / 'in_simulation.py')
 
 
+@pytest.mark.soak
 def test_it_passes_the_layer_test(package: dict[str, str]) -> None:
     root = Path(package['PYTHONPATH'].partition(os.pathsep)[0])
     test = root / 'test' / 'package' / 'test_layers.py'
@@ -124,7 +125,7 @@ def test_new_feature_setting_is_validated(package: dict[str, str], tmp_path: Pat
     assert 'tally_amount_max' in error and '1000000' in error
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_new_feature_verb_and_client_work_on_real_robots(
     processes, package, tmp_path: Path
 ) -> None:

@@ -33,7 +33,6 @@ def swarm_replay(*words: object) -> tuple[int, str, str]:
     return run_swarm('replay', *map(str, words))
 
 
-@pytest.mark.every_third_run
 def test_replay_of_a_run_with_a_leader_kill_reproduces_its_decisions(processes, tmp_path):
     folder = tmp_path / 'recordings'
     swarm = RobotProcesses(processes, 3, {'record': str(folder), 'voters_max': 3})
@@ -87,7 +86,7 @@ def test_replay_of_a_run_with_a_leader_kill_reproduces_its_decisions(processes, 
     assert code == 2 and 'none.mcap' in error and 'the replay is identical' in out
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_replay_of_a_mission_with_a_worker_kill_does_not_rerun_activities(
     processes, tmp_path, monkeypatch
 ):
@@ -141,7 +140,6 @@ def test_replay_of_a_mission_with_a_worker_kill_does_not_rerun_activities(
     assert len(list(target.glob('effect *'))) == 10 and len(runs.splitlines()) >= 10
 
 
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('parameters', 'why'),
     [

@@ -83,7 +83,7 @@ def test_a_hang_with_the_gil_prints_stacks_and_a_process_without_reports_stays()
     assert any(line.endswith(' in freeze') for line in lines)
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_a_deadlocked_thread_restarts_the_process_and_a_loading_model_does_not(
     ros_environment: dict[str, str], tmp_path: Path
 ) -> None:
@@ -115,7 +115,6 @@ def test_a_deadlocked_thread_restarts_the_process_and_a_loading_model_does_not(
         supervisor.kill()
 
 
-@pytest.mark.every_third_run
 def test_a_stopped_relay_is_replaced_alone_and_a_stopped_node_is_replaced(
     processes: ProcessGroup, tmp_path: Path
 ) -> None:

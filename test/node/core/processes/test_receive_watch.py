@@ -9,6 +9,7 @@ import subprocess
 
 import pytest
 from swarm_testing.robot_processes import RobotProcesses
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.swarm_probe import DECIDED, SwarmProbe
 
 from swarm_consensus.core.processes.receive_watch import CHECKS, ReceiveWatch
@@ -36,9 +37,9 @@ sys.exit(main())
 """
 
 
-@pytest.mark.every_third_run
+@pytest.mark.parametrize('blocks', rest_in_soak([1, 2]))
 def test_robot_restarts_and_commits_each_time_a_receive_thread_blocks(
-    processes, tmp_path, monkeypatch
+    processes, tmp_path, monkeypatch, blocks
 ):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv('ROS_LOG_DIR', str(tmp_path / 'log'))
@@ -58,15 +59,16 @@ def test_robot_restarts_and_commits_each_time_a_receive_thread_blocks(
             runs = robots[victim].output.split('DDS no longer reads UDP port')
             return len(runs) > times and 'in contact with a quorum' in runs[-1]
 
-        for times in (1, 2):
+        for times in range(1, blocks + 1):
             (tmp_path / 'block').touch()
             probe.wait_for(partial(has_restarted, times))
             asked = partial(probe.propose, victim, 'round', str(times))
             assert probe.insist(asked).decision.status == DECIDED
     assert robots[victim].interrupt() == 0
-    _, second = stack_files()
-    python, native = second.read_text().split('Native stacks:')
-    assert str(second) in robots[victim].output and ' in spin' in python
+    files = stack_files()
+    assert len(files) == blocks
+    python, native = files[-1].read_text().split('Native stacks:')
+    assert str(files[-1]) in robots[victim].output and ' in spin' in python
     has_tool = shutil.which('eu-stack') or shutil.which('gdb')
     assert ('eprosima' if has_tool else 'install elfutils') in native
 

@@ -92,7 +92,6 @@ def up(processes: ProcessGroup, file: Path, *arguments: str) -> Process:
     return processes.start([*command, '--stop-timeout', str(WAIT_S)], name='swarm up')
 
 
-@pytest.mark.every_third_run
 def test_nodes_in_one_process_keep_their_names_parameters_logs_and_restarts(
     processes: ProcessGroup, file: Path, camera: Camera
 ) -> None:
@@ -113,7 +112,7 @@ def test_nodes_in_one_process_keep_their_names_parameters_logs_and_restarts(
     assert swarm.output.count('_node ended (exit code 0)') == 2
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_invalid_model_is_reported_and_consensus_node_keeps_running(
     processes: ProcessGroup, file: Path
 ) -> None:
@@ -127,7 +126,6 @@ def test_invalid_model_is_reported_and_consensus_node_keeps_running(
     assert not re.search(r'ready after|\[(INFO|ERROR)\]', swarm.output)
 
 
-@pytest.mark.every_third_run
 def test_a_failing_or_hanging_model_is_reported_and_does_not_stop_consensus_node(
     file: Path, camera: Camera
 ) -> None:

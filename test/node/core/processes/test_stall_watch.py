@@ -62,7 +62,6 @@ def program(tmp_path, monkeypatch):
     return write
 
 
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('kind', ['restartable', 'with state', 'managed', 'deactivated'])
 def test_node_restarts_after_a_stall_unless_it_would_lose_state(processes, program, kind):
     node = processes.start([sys.executable, '-m', program(SAMPLE), kind], 'sample')
@@ -88,9 +87,8 @@ def has_begun_anew(robot: Process, since: int) -> bool:
     return 'in contact with a quorum' in robot.output[since:].partition('node restarts')[2]
 
 
-@pytest.mark.every_third_run
-@pytest.mark.parametrize('rounds', [2, pytest.param(10, marks=pytest.mark.soak)])
-def test_robots_commit_again_after_each_stall_that_outlasts_the_lease(processes, program, rounds):
+@pytest.mark.soak
+def test_robots_commit_again_after_each_stall_that_outlasts_the_lease(processes, program):
     """Robots recover from stalls, after which Fast DDS alone can lose them on a busy machine."""
     lease = '<leaseDuration><sec>1</sec><nanosec>0</nanosec></leaseDuration><leaseAnnouncement>'
     robots, random = RobotProcesses(processes, 3, {'status_period': 0.2}), Random(1)
@@ -101,7 +99,7 @@ def test_robots_commit_again_after_each_stall_that_outlasts_the_lease(processes,
         for robot in robots.names:
             robots.start(robot, module=module)
         probe.wait_until_ready()
-        for number in range(rounds):
+        for number in range(10):
             stalled = random.sample(robots.names, 3 if number % 2 else 1)
             before = {robot: len(robots[robot].output) for robot in stalled}
             for robot in stalled:

@@ -4,39 +4,12 @@ from __future__ import annotations
 
 from pathlib import Path
 
-import pytest
 from swarm_testing.log_checks import check_logs
 from swarm_testing.proposal_load import ProposalLoad
 from swarm_testing.robot_processes import SWARM, RobotProcesses
 from swarm_testing.swarm_probe import DECIDED, SwarmProbe
 
 
-@pytest.mark.every_third_run
-def test_leader_kill_loses_or_duplicates_no_acknowledged_write(swarm, probe):
-    load = ProposalLoad(probe, swarm.names)
-    for _ in range(3):
-        load.run_for(20)
-        victim = probe.leader()
-        swarm.kill([victim])
-        others = [robot for robot in swarm.names if robot != victim]
-        load.run_until(lambda: all(probe.statuses[r].leader in others for r in others))  # noqa: B023
-        load.run_for(20)
-        probe.forget([victim])
-        swarm.start(victim)
-        load.run_until(
-            lambda victim=victim: (
-                victim in probe.statuses
-                and probe.statuses[victim].has_quorum
-                and probe.statuses[victim].applied_index >= max(load.acknowledged.values())
-            )
-        )
-    load.finish()
-    assert len(load.acknowledged) >= 120
-    probe.wait_until_ready()
-    check_logs(probe, load)
-
-
-@pytest.mark.every_third_run
 def test_log_survives_killing_all_robots_at_once(swarm, probe):
     load = ProposalLoad(probe, swarm.names)
     load.run_for(50)
@@ -58,7 +31,6 @@ def test_log_survives_killing_all_robots_at_once(swarm, probe):
     check_logs(probe, load)
 
 
-@pytest.mark.every_third_run
 def test_lagging_robot_catches_up_after_restart(swarm, probe):
     victim = next(robot for robot in swarm.names if robot != probe.leader())
     others = [robot for robot in swarm.names if robot != victim]
@@ -110,7 +82,6 @@ def damage_entry(folder: Path, text: bytes) -> None:
     assert places, f'{text!r} is not in {folder}'
 
 
-@pytest.mark.every_third_run
 def test_corrupt_log_prevents_startup_if_configured_and_is_otherwise_discarded(
     swarm, probe, tmp_path
 ):

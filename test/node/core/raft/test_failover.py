@@ -31,7 +31,6 @@ def describe(load: ProposalLoad) -> str:
     )
 
 
-@pytest.mark.every_third_run
 @pytest.mark.alone
 @pytest.mark.parametrize('kills', [2, pytest.param(6, marks=pytest.mark.soak)])
 def test_repeated_leader_kills_lose_or_duplicate_no_write(swarm, probe, figure, kills):
@@ -47,9 +46,10 @@ def test_repeated_leader_kills_lose_or_duplicate_no_write(swarm, probe, figure, 
     figure(f'  from a restart to being caught up: {p50_p99([f.back for f in failovers])}')
 
 
+@pytest.mark.soak
 @pytest.mark.alone
-@pytest.mark.parametrize('rounds', [1, pytest.param(3, marks=pytest.mark.soak)])
-def test_repeated_kills_of_all_robots_lose_or_duplicate_no_write(swarm, probe, figure, rounds):
+def test_repeated_kills_of_all_robots_lose_or_duplicate_no_write(swarm, probe, figure):
+    rounds = 3
     load = ProposalLoad(probe, swarm.names, PERIOD_S)
     downtimes = []
     for _ in range(rounds):

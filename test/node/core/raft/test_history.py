@@ -48,6 +48,21 @@ def disks(processes, tmp_path):
         yield folders
 
 
+async def fill(disk, client):
+    """Fill the disk of a robot until it refuses writes; return the file that fills it."""
+    filler = disk / 'filler'
+    async with asyncio.timeout(WAIT_S):
+        with filler.open('ab', buffering=0) as file:
+            # The robot first uses up the space that its files already have.
+            while (await client.put('ready', '', timeout=1.0)).status is not Status.REFUSED:
+                with pytest.raises(OSError, match='No space left'):
+                    while True:
+                        file.write(bytes(1 << 20))
+                ballast = [os.urandom(30_000) for _ in range(10)]
+                await asyncio.gather(*(client.put('ballast', x, timeout=1.0) for x in ballast))
+    return filler
+
+
 class Faults:
     """
     Injects one fault at a time, and waits until the swarm has recovered from it.
@@ -87,16 +102,7 @@ class Faults:
 
     async def fill_disk(self, robot):
         """Fill a disk and pause each other robot, so that its clients fail over to this one."""
-        filler, client = self.disks[robot] / 'filler', self.clients[robot]
-        async with asyncio.timeout(WAIT_S):
-            with filler.open('ab', buffering=0) as file:
-                # The robot first uses up the space that its files already have.
-                while (await client.put('ready', '', timeout=1.0)).status is not Status.REFUSED:
-                    with pytest.raises(OSError, match='No space left'):
-                        while True:
-                            file.write(bytes(1 << 20))
-                    ballast = [os.urandom(30_000) for _ in range(10)]
-                    await asyncio.gather(*(client.put('ballast', x, timeout=1.0) for x in ballast))
+        filler = await fill(self.disks[robot], self.clients[robot])
         await asyncio.sleep(PAUSE_S)
         for other in ROBOTS:
             if other != robot:
@@ -112,12 +118,8 @@ class Faults:
                 done += sum(each.status is Status.DECIDED for each in await asyncio.gather(*puts))
 
 
-async def record(swarm, disks, random, victims):
-    """
-    Run the workloads under all faults; return the recorder and the violations.
-
-    :param victims: number of robots that are killed alone, and of those that stall alone.
-    """
+async def record(swarm, disks, random):
+    """Run the workloads under all faults; return the recorder and the violations."""
     recorder = HistoryRecorder(Random(random.random()))
     async with AsyncExitStack() as stack:
 
@@ -130,9 +132,8 @@ async def record(swarm, disks, random, victims):
         groups = [ROBOTS, ROBOTS[::-1], ROBOTS[:2], ROBOTS[1:], ROBOTS[::-2]]
         failing_over = [await connect(robots) for robots in groups]
         schedule = [(faults.kill, ROBOTS), (faults.stall, random.sample(ROBOTS, 2))]
-        for fault in (faults.kill, faults.stall):
-            schedule += [(fault, [robot]) for robot in random.sample(ROBOTS, victims)]
-        schedule += [(faults.fill_disk, [robot]) for robot in ROBOTS]
+        for fault in (faults.kill, faults.stall, faults.fill_disk):
+            schedule += [(fault, [robot]) for robot in ROBOTS]
         random.shuffle(schedule)
         async with asyncio.TaskGroup() as tasks:
             for client in failing_over:
@@ -155,15 +156,34 @@ async def record(swarm, disks, random, victims):
         return recorder, await recorder.check(list(direct.values()))
 
 
+def test_full_disk_refuses_writes_and_loses_none(processes, disks):
+    swarm = RobotProcesses(processes, 1)
+    swarm.start_all()
+    swarm.wait_for_quorum()
+
+    async def main():
+        async with SwarmClient.connect('robot_1') as client:
+            assert (await client.put('before', 'kept')).done
+            filler = await fill(disks['robot_1'], client)
+            assert (await client.put('refused', 'lost')).status is Status.REFUSED
+            filler.unlink()
+            while not (await client.put('after', 'kept')).done:
+                await asyncio.sleep(0.2)
+            swarm.kill(swarm.names)
+            swarm.start_all()
+            swarm.wait_for_quorum()
+            return [(await client.get(key)).value for key in ('before', 'refused', 'after')]
+
+    assert asyncio.run(asyncio.wait_for(main(), WAIT_S)) == [b'kept', None, b'kept']
+
+
+@pytest.mark.soak
 @pytest.mark.alone
-@pytest.mark.parametrize('victims', [1, pytest.param(3, marks=pytest.mark.soak)])
 @seeds(1)
-def test_responses_are_consistent_under_kills_pauses_and_full_disks(
-    seed, victims, processes, disks, figure
-):
+def test_responses_are_consistent_under_kills_pauses_and_full_disks(seed, processes, disks, figure):
     swarm = RobotProcesses(processes, len(ROBOTS), PARAMETERS)
     swarm.start_all()
-    recorder, violations = asyncio.run(record(swarm, disks, Random(seed), victims))
+    recorder, violations = asyncio.run(record(swarm, disks, Random(seed)))
     if violations:
         pytest.fail(summary(violations), pytrace=False)
     for kind, operations in recorder.operations.items():

@@ -3,14 +3,20 @@
 from __future__ import annotations
 
 import asyncio
+from itertools import product
 from typing import Any
 
 import pytest
 from swarm_testing.patience import WAIT_S
 from swarm_testing.robot_processes import RobotProcesses
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.stored import RELEASES, unpack
 
 from swarm_consensus.client import Status, SwarmClient
+
+# The newest release, and the oldest with streams. unit/test_stored_data.py opens every case in CI.
+CASES_IN_CI = [(RELEASES[-1], 'killed'), ('0.2.0', 'stopped')]
+CASES = dict.fromkeys([*CASES_IN_CI, *product(RELEASES, ('stopped', 'killed'))])
 
 
 async def check_streams_and_memories(client: Any, content: dict[str, Any]) -> None:
@@ -27,8 +33,7 @@ async def check_streams_and_memories(client: Any, content: dict[str, Any]) -> No
     assert recalled == {'new oil', *(each['text'] for each in content['memories'])}
 
 
-@pytest.mark.parametrize('state', ['stopped', 'killed'])
-@pytest.mark.parametrize('release', RELEASES)
+@pytest.mark.parametrize(('release', 'state'), rest_in_soak(CASES, kept=len(CASES_IN_CI)))
 def test_nodes_serve_and_extend_the_data_of_a_release(processes, tmp_path, release, state):
     stored = unpack(release, tmp_path)
     content = stored['content']

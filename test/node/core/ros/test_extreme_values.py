@@ -207,7 +207,7 @@ def fuzz(
     return f'{fuzzer.sent.total()} messages on {len(fuzzer.sent)} topics of {len(nodes)} nodes'
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_robots_with_all_features_survive_fuzzed_messages(
     processes, probe, tmp_path, endpoint, figure, seed
 ):
@@ -293,7 +293,7 @@ def simulated_robot(folder: Path, **more: Any) -> list[NodeSpec]:
     return simulated(swarm_of(folder, robots=1, simulation={'camera_rate': 0.0}, **robot, **more))
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_embedded_simulation_and_its_robot_survive_fuzzed_messages(
     processes, probe, tmp_path, figure, seed
 ):
@@ -302,7 +302,6 @@ def test_embedded_simulation_and_its_robot_survive_fuzzed_messages(
     figure(fuzz(processes, probe, tmp_path, seed, nodes, dict, add_task(probe, 1.0, 1.0)))
 
 
-@pytest.mark.every_third_run
 def test_gazebo_node_and_its_robot_survive_fuzzed_messages(
     processes, probe, tmp_path, figure, seed
 ):

@@ -13,6 +13,7 @@ import rclpy
 from swarm_testing.idleness import assert_idle, threads_of
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.processes import Process, ProcessGroup
+from swarm_testing.seeds import rest_in_soak
 
 from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.core.processes.middleware import FASTDDS_PROFILES
@@ -281,9 +282,13 @@ print(code, names)
 """
 
 
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('forked', [False, True])
-@pytest.mark.parametrize(('robots', 'code'), [('[a, b]', 2), ('[nobody]', 0)])
+@pytest.mark.parametrize(
+    ('robots', 'code', 'forked'),
+    rest_in_soak(
+        [('[nobody]', 0, False), ('[a, b]', 2, True), ('[nobody]', 0, True), ('[a, b]', 2, False)],
+        kept=2,
+    ),
+)
 def test_no_dds_thread_outlives_the_node(
     processes, tmp_path, monkeypatch, robots: str, code: int, forked: bool
 ):

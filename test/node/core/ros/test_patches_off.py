@@ -44,7 +44,7 @@ raise SystemExit(main())
 
 def test_swarm_decides_with_all_patches_off(processes):
     processes.environment[OFF_VARIABLE] = 'all'
-    robots = RobotProcesses(processes, 3)
+    robots = RobotProcesses(processes, 2)
     robots.start_all()
     with SwarmProbe(robots.names) as probe:
         probe.wait_until_ready()

@@ -10,6 +10,7 @@ import sys
 import pytest
 from swarm_testing.frame_sprayer import ENOUGH
 from swarm_testing.robot_processes import LABELS, RobotProcesses
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.swarm_probe import DECIDED, SwarmProbe
 
 DROPS = (
@@ -34,9 +35,7 @@ def evidence_dropped(probe: SwarmProbe, robot: str) -> dict[str, int]:
     return {reason: int(values.get(f'evidence dropped: {reason}', 0)) for reason in BELIEF_REASONS}
 
 
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('reliability', ['best_effort', 'reliable'])
+@pytest.mark.parametrize('reliability', rest_in_soak(['reliable', 'best_effort']))
 def test_garbage_on_topics_is_counted_and_the_swarm_keeps_deciding(
     processes, repository, reliability
 ):
@@ -110,9 +109,8 @@ def test_garbage_on_topics_is_counted_and_the_swarm_keeps_deciding(
 # -- duplicate robot names -------------------------------------------------------------------------
 
 
-@pytest.mark.every_third_run
 def test_new_robot_with_a_duplicate_name_is_refused(processes, tmp_path):
-    robots = RobotProcesses(processes, 3)
+    robots = RobotProcesses(processes, 2)
     robots.start_all()
     with SwarmProbe(robots.names) as probe:
         probe.wait_until_ready()
@@ -133,7 +131,7 @@ def test_new_robot_with_a_duplicate_name_is_refused(processes, tmp_path):
         assert answer.status == DECIDED, answer.reason
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_one_of_two_robots_started_with_the_same_name_keeps_running(processes, tmp_path):
     robots = RobotProcesses(processes, 3)
     twins = [

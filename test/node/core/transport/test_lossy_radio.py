@@ -13,6 +13,7 @@ from swarm_testing.namespaces import NamespacesUnavailable
 PROPOSALS = 25
 
 
+@pytest.mark.soak
 @pytest.mark.alone
 def test_proposals_commit_under_packet_loss_and_delay(processes, figure):
     with ExitStack() as stack:

@@ -61,7 +61,6 @@ def decides(probe, robots, number):
     assert answer.status == DECIDED, answer.reason
 
 
-@pytest.mark.every_third_run
 def test_forged_frames_are_counted_and_do_not_disrupt_the_swarm(processes, repository, keys):
     robots = RobotProcesses(
         processes,
@@ -102,7 +101,7 @@ def test_forged_frames_are_counted_and_do_not_disrupt_the_swarm(processes, repos
     assert not any('Traceback' in robots[name].output for name in robots.names)
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_robot_restarts_despite_forged_frames_in_its_name(processes, repository, keys):
     """Forged frames that claim a robot's name without its key do not block its restart."""
     robots = RobotProcesses(processes, 3, {'keys_folder': str(keys)})
@@ -127,7 +126,6 @@ def test_robot_restarts_despite_forged_frames_in_its_name(processes, repository,
         check_sums(probe)
 
 
-@pytest.mark.every_third_run
 def test_robot_without_keys_is_ignored_by_a_signed_swarm(processes, keys):
     robots = RobotProcesses(processes, 3)
     for robot in ROBOTS[:2]:
@@ -148,7 +146,6 @@ def test_robot_without_keys_is_ignored_by_a_signed_swarm(processes, keys):
         assert list(probe.statuses['robot_1'].alive) == ROBOTS[:2]
 
 
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('spoil', 'said'),
     [
