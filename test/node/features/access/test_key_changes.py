@@ -3,7 +3,6 @@
 from functools import partial
 import os
 import re
-import subprocess
 
 import pytest
 from swarm_testing.key_changes import key_change
@@ -11,6 +10,7 @@ from swarm_testing.keyed_swarm import OBSERVER, OPERATOR, holder, write_keys_sec
 from swarm_testing.patience import WAIT_S
 from swarm_testing.patient import PATIENT_SWARM, with_support
 from swarm_testing.robot_processes import RobotProcesses
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.swarm_processes import shared_processes
 
 from swarm_consensus.features.access.stored_changes import CHANGES_FILE, write_changes_file
@@ -20,28 +20,17 @@ SWARM = """
 swarm: access
 robots: 2
 subjects: {mode: {}}
-consensus: {membership: open, event_streams: false, election_ticks: 100}
+consensus: {membership: open, event_streams: false, election_ticks: 100, heartbeat_ticks: 20}
 """
 
 
 def run_keys(processes, directory, *options: str) -> tuple[int, str]:
-    command = [*PATIENT_SWARM, 'keys', 'swarm.yaml']
-    done = subprocess.run(
-        [*command, *options],
-        cwd=directory,
-        env=with_support(processes.environment),
-        stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        text=True,
-        timeout=2 * WAIT_S,
-        check=False,
-    )
-    return done.returncode, done.stdout
+    command = [*PATIENT_SWARM, 'keys', str(directory / 'swarm.yaml'), *options]
+    process = processes.start(command, 'keys', with_support(processes.environment))
+    return process.wait(2 * WAIT_S), f'{process.output}\n'
 
 
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('link', ['shared', 'private'])
+@pytest.mark.parametrize('link', rest_in_soak(['shared', 'private']))
 def test_keys_are_admitted_and_revoked_without_a_restart(link, tmp_path):
     with shared_processes(tmp_path) as processes:
         keys = partial(run_keys, processes, tmp_path)
@@ -75,8 +64,7 @@ def test_keys_are_admitted_and_revoked_without_a_restart(link, tmp_path):
         robots['robot_2'].wait_for_output('the key of this robot was revoked')
 
 
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('link', ['shared', 'private'])
+@pytest.mark.parametrize('link', rest_in_soak(['shared', 'private']))
 def test_an_operator_replaces_and_then_revokes_her_own_key(link, tmp_path):
     with shared_processes(tmp_path) as processes:
         keys = partial(run_keys, processes, tmp_path)
@@ -91,7 +79,8 @@ def test_an_operator_replaces_and_then_revokes_her_own_key(link, tmp_path):
         content += write_keys_section(tmp_path, 'access', [*ROBOTS, 'robot_3'], stations)
         robots = RobotProcesses.from_text(processes, tmp_path, content)
         robots.start_all(ROBOTS)
-        new = re.search('public key: (.*)', keys('--own', OPERATOR, '--out', 'new')[1])[1]
+        _, text = keys('--own', OPERATOR, '--out', str(tmp_path / 'new'))
+        new = re.search('public key: (.*)', text)[1]
         robots.wait_for_quorum()
         succeeds('--replace', OPERATOR, new, expected='change 1 holds on: robot_1, robot_2\n')
 

@@ -24,6 +24,7 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.polling import wait_until
 from swarm_testing.processes import Process, ProcessGroup
 from swarm_testing.readme import readme_command
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.shipped_files import (
     documented_networks,
     network_setups,
@@ -55,7 +56,6 @@ PEERS = SUBNET | {'static_peers': ADDRESSES[:2]}
 ROUTED = {'link': 'zenoh', 'routers': [ADDRESSES[LAPTOP]]}
 PROTECTED: dict[str, dict[str, Any]] = {
     'local': {},
-    'local with shared memory': {'transport': 'shared_memory'},
     'closed': SUBNET,
     'static peers': PEERS,
     'one interface': PEERS | {'interface': Namespaces.INTERFACE},
@@ -65,6 +65,9 @@ PROTECTED: dict[str, dict[str, Any]] = {
     'zenoh router': ROUTED,
     'zenoh router with TLS': ROUTED | {'certificates': 'tls'},
 }
+# Only the soaks run this one, so no file may rely on it.
+FURTHER: dict[str, dict[str, Any]] = {'local with shared memory': {'transport': 'shared_memory'}}
+# The first is the control in CI, because it also shows the graph and has a dashboard.
 OPEN = {link: SUBNET | {'link': link, 'open': True} for link in ('shared', 'private', 'zenoh')}
 WITH_MODEL = ('local', 'closed')
 # The server does not depend on the link.
@@ -171,11 +174,11 @@ def wait_for_a_whole_round(clients: list[Process]) -> None:
         client.wait_for_output(f'round {rounds + 2}.')
 
 
-@pytest.mark.parametrize('name', PROTECTED)
+@pytest.mark.parametrize('name', rest_in_soak(PROTECTED | FURTHER, len(PROTECTED)))
 def test_stranger_reads_and_changes_nothing(
     processes: ProcessGroup, tmp_path: Path, name: str
 ) -> None:
-    with visited(processes, tmp_path, name, PROTECTED[name]) as (swarm, packets):
+    with visited(processes, tmp_path, name, (PROTECTED | FURTHER)[name]) as (swarm, packets):
         if swarm.exposure is Exposure.LOCAL:
             assert swarm.listening_addresses() == {'127.0.0.1'}
         owner = swarm.start_owner()
@@ -218,7 +221,7 @@ def test_stranger_reads_and_changes_nothing(
     assert not shows_the_graph(packets)
 
 
-@pytest.mark.parametrize('link', OPEN)
+@pytest.mark.parametrize('link', rest_in_soak(OPEN))
 def test_same_probes_read_and_change_an_open_swarm(
     processes: ProcessGroup, tmp_path: Path, link: str
 ) -> None:

@@ -89,7 +89,6 @@ def endpoint() -> Iterator[Endpoint]:
     it.server.server_close()
 
 
-@pytest.mark.every_third_run
 def test_three_llm_agents_decide_from_robot_memories_despite_one_wrong_model(
     processes: ProcessGroup, tmp_path: Path, endpoint: Endpoint
 ) -> None:
@@ -264,7 +263,6 @@ def test_invalid_llm_answers_give_no_evidence_and_are_logged_once(
         over.set()
 
 
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('parameters', 'why'),
     [

@@ -103,7 +103,6 @@ async def mode(swarm: AsyncioSwarmClient) -> str:
     return ''.join(decision.choice for decision in (await swarm.read('mode')).decisions)
 
 
-@pytest.mark.every_third_run
 def test_terminal_approver_handles_requests_from_several_assistants(terminal: Terminal) -> None:
     async def everything() -> None:
         async with (
@@ -171,7 +170,6 @@ def test_approval_is_bound_to_exact_arguments_and_expires(probe: SwarmProbe) -> 
     asyncio.run(asyncio.wait_for(everything(), 2 * WAIT_S))
 
 
-@pytest.mark.every_third_run
 def test_dashboard_approval_needs_the_token_and_must_match_the_shown_request(
     probe: SwarmProbe,
 ) -> None:
@@ -215,7 +213,6 @@ def test_dashboard_approval_needs_the_token_and_must_match_the_shown_request(
     asyncio.run(asyncio.wait_for(everything(), 2 * WAIT_S))
 
 
-@pytest.mark.every_third_run
 def test_requests_are_approved_and_denied_in_the_browser(
     probe: SwarmProbe, processes: ProcessGroup, tmp_path: Path
 ) -> None:

@@ -56,7 +56,6 @@ def decide_all(probe: SwarmProbe, robots: list[str], subjects: list[str]) -> Non
         assert decisions[robots[0]].level == Decision.LEVEL_AGREED
 
 
-@pytest.mark.every_third_run
 @pytest.mark.parametrize('count', [2 * BATCH, pytest.param(8 * BATCH, marks=pytest.mark.soak)])
 def test_three_honest_robots_agree_repeatedly_despite_a_byzantine_robot(
     processes, repository, tmp_path, count
@@ -88,7 +87,7 @@ def test_three_honest_robots_agree_repeatedly_despite_a_byzantine_robot(
             assert len(told[0].proof) > 0
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_agreement_completes_when_two_of_seven_robots_are_killed(processes, tmp_path):
     robots = RobotProcesses(processes, 7, agreed(tmp_path, 7, **{'subject.goal.support': 1}))
     robots.start_all()
@@ -119,7 +118,6 @@ def test_agreement_completes_when_two_of_seven_robots_are_killed(processes, tmp_
         assert read.decisions[0].choice == 'home'
 
 
-@pytest.mark.every_third_run
 def test_agreement_is_unknown_without_quorum_and_completes_when_robots_return(processes, tmp_path):
     robots = RobotProcesses(processes, 4, agreed(tmp_path, 4, **{'subject.goal.support': 1}))
     robots.start_all()

@@ -22,6 +22,7 @@ from swarm_testing.onnx_models import linear_model
 from swarm_testing.patience import WAIT_S
 from swarm_testing.polling import until, wait_until
 from swarm_testing.robot_processes import RobotProcesses
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.swarm_processes import shared_processes
 from tf2_msgs.msg import TFMessage
 from vision_msgs.msg import Detection3D, Detection3DArray, ObjectHypothesisWithPose
@@ -175,7 +176,6 @@ async def check_restored(acknowledged: set[tuple[str, str]], model: str) -> None
         assert (run.mission.status, run.mission.result) == (MissionStatus.COMPLETED, 7)
 
 
-@pytest.mark.every_third_run
 def test_a_backup_under_load_has_every_acknowledged_write(tmp_path):
     model = linear_model(tmp_path / 'net.onnx', [1, 6], np.ones((6, 2), np.float32))
     content, archive = EVERYTHING.format(model=model), tmp_path / 'backup.tar'
@@ -209,7 +209,6 @@ def test_a_backup_under_load_has_every_acknowledged_write(tmp_path):
         assert not any('[ERROR]' in new[robot].output for robot in ROBOTS)
 
 
-@pytest.mark.every_third_run
 def test_offline_robot_makes_the_backup_fail_or_incomplete(tmp_path):
     content = f'swarm: depot\nrobots: [r1, r2, r3]\nconsensus: {{record: {tmp_path}/recordings}}'
     archive = tmp_path / 'archives/backup.tar'
@@ -239,7 +238,6 @@ def test_offline_robot_makes_the_backup_fail_or_incomplete(tmp_path):
         assert 'the replay is identical' in swarm('replay', str(recording))[1]
 
 
-@pytest.mark.every_third_run
 def test_robots_of_the_old_swarm_do_not_mix_with_the_restored_ones(tmp_path):
     content, archive = 'swarm: depot\nrobots: [r1, r2, r3]', str(tmp_path / 'backup.tar')
 
@@ -268,15 +266,14 @@ def test_robots_of_the_old_swarm_do_not_mix_with_the_restored_ones(tmp_path):
         assert code == 1 and 'r1: the robot belongs to another generation' in errors
 
 
-@pytest.mark.every_third_run
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('link', ['private', 'zenoh'])
+@pytest.mark.parametrize('link', rest_in_soak(['zenoh', 'private']))
 def test_backup_through_a_station_needs_permission_and_contains_no_keys(tmp_path, link):
     archive, payload = tmp_path / 'backup.tar', os.urandom(900_000)
+    robots = ROBOTS[:2]
     with shared_processes(tmp_path) as group:
         network = f'link: {link}, domain_id: {os.environ["ROS_DOMAIN_ID"]}'
-        content = f'swarm: depot\nrobots: [r1, r2, r3]\nnetwork: {{{network}}}\n'
-        content += 'streams: {scans: {}}\n' + write_keys_section(tmp_path, 'depot', ROBOTS)
+        content = f'swarm: depot\nrobots: [r1, r2]\nnetwork: {{{network}}}\n'
+        content += 'streams: {scans: {}}\n' + write_keys_section(tmp_path, 'depot', robots)
 
         def run(name: str, directory: str, *words: str) -> tuple[int, str]:
             file = str(tmp_path / directory / 'swarm.yaml')
@@ -284,11 +281,11 @@ def test_backup_through_a_station_needs_permission_and_contains_no_keys(tmp_path
             return process.wait(), process.output
 
         async def append() -> None:
-            async with SwarmClient.connect('r3') as client:
+            async with SwarmClient.connect('r2') as client:
                 (await client.log.append('scans', payload)).raise_for_status()
 
         async def read() -> list[bytes]:
-            async with SwarmClient.connect('r3') as client:
+            async with SwarmClient.connect('r2') as client:
                 return [each.data for each in (await client.log.read('scans')).records]
 
         old = RobotProcesses.from_text(group, tmp_path / 'old', content)
@@ -300,11 +297,11 @@ def test_backup_through_a_station_needs_permission_and_contains_no_keys(tmp_path
         assert code == 1 and 'lacks the right `back_up`' in output and not archive.exists()
         code, output = run(OPERATOR, 'old', 'backup', str(archive))
         assert code == 0, output
-        for secret in map(secret_of, (*ROBOTS, OPERATOR)):
+        for secret in map(secret_of, (*robots, OPERATOR)):
             assert not re.search(
                 re.escape(secret) + b'|' + secret.hex().encode(), archive.read_bytes()
             )
-        for robot in ROBOTS:
+        for robot in robots:
             assert old[robot].interrupt() == 0
 
         new = RobotProcesses.from_text(group, tmp_path / 'new', content)

@@ -71,7 +71,6 @@ def append(stream: str, data: list, **options) -> None:
     asyncio.run(write())
 
 
-@pytest.mark.every_third_run
 def test_each_record_reaches_kafka_once(processes, tmp_path, capfd):
     kafka = Kafka()
     swarm = RobotProcesses(processes, 1, {'streams': ['orders', 'poses']})

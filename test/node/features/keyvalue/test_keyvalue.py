@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 
-import pytest
 from swarm_testing.patience import WAIT_S
 from swarm_testing.robot_processes import RobotProcesses
 
@@ -19,7 +18,6 @@ async def taken(events, count):
     return [(event.kind, event.key, event.value) for event in found]
 
 
-@pytest.mark.every_third_run
 def test_put_survives_a_leader_kill(swarm, probe):
     """A put survives the leader's death, and a watch there resumes without duplicates."""
     leader = probe.leader()

@@ -29,7 +29,6 @@ def scrape(port: int) -> dict[str, float]:
     return samples(get(port, '/metrics')[1])
 
 
-@pytest.mark.every_third_run
 def test_robot_runs_with_metrics_port_in_use_and_binds_it_once_free(processes):
     port = free_ports()
     robots = RobotProcesses(processes, 1, {'metrics_port': port})
@@ -63,7 +62,6 @@ def test_robot_runs_with_metrics_port_in_use_and_binds_it_once_free(processes):
         socket.create_server(('127.0.0.1', port)).close()
 
 
-@pytest.mark.every_third_run
 def test_robot_runs_without_prometheus_client_installed(processes, tmp_path):
     (tmp_path / 'prometheus_client.py').write_text('raise ModuleNotFoundError("not installed")')
     path = f'{tmp_path}:{processes.environment.get("PYTHONPATH", "")}'
@@ -73,7 +71,6 @@ def test_robot_runs_without_prometheus_client_installed(processes, tmp_path):
     robot.wait_for_output(IN_CONTACT)
 
 
-@pytest.mark.every_third_run
 def test_liveness_probe_fails_when_the_loop_hangs_in_a_write(processes, tmp_path):
     port, hang = free_ports(), tmp_path / 'hang'
     robots = RobotProcesses(processes, 1, {'metrics_port': port})
@@ -91,8 +88,8 @@ def test_liveness_probe_fails_when_the_loop_hangs_in_a_write(processes, tmp_path
         wait_until(lambda: get(port, '/healthz')[0] == 200)
 
 
-@pytest.mark.every_third_run
 @needs_prometheus
+@pytest.mark.soak
 def test_prometheus_alerts_on_quorum_loss_but_not_on_leader_transfer(processes, tmp_path):
     web = free_ports(4)
     content = f"""

@@ -145,7 +145,7 @@ def fleet(
 
 
 def check_that_a_less_accurate_version_is_not_proposed(fleet: Fleet) -> None:
-    """Revision 1, which is accurate, must be in force."""
+    """Revision 2, which is accurate, must be in force."""
     fleet.probe.wait_for(
         lambda: any(not each.candidate and each.accepted for each in fleet.trials['robot_1'])
     )
@@ -155,12 +155,12 @@ def check_that_a_less_accurate_version_is_not_proposed(fleet: Fleet) -> None:
     assert refused.status is Status.REFUSED
     assert 'refuses it: accuracy' in refused.reason
     reading = fleet.ask(fleet.clients['robot_1'].read('model/signs'))
-    assert reading.decision is not None and reading.decision.revision == 1
+    assert reading.decision is not None and reading.decision.revision == 2
     nothing = fleet.ask(fleet.clients['robot_2'].merge('stones'))
     assert "no model 'stones'" in nothing.decision.reason
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_all_robots_adopt_the_decided_model_without_dropping_frames(fleet: Fleet):
     probe = fleet.probe
     fleet.robots.start_all()
@@ -240,12 +240,9 @@ def test_all_robots_adopt_the_decided_model_without_dropping_frames(fleet: Fleet
     # -- a contribution based on old parameters is refused with advice -----------------------------
     late = fleet.contribute('robot_1', TRUTH, base=before.parameters_hash)
     assert not late.accepted and 'continue training from those' in late.reason
-    check_that_a_less_accurate_version_is_not_proposed(fleet)
-    assert [process.interrupt() for process in fleet.robots.nodes.values()] == [0] * 6
 
 
-@pytest.mark.every_third_run
-def test_started_robot_reports_no_revision_before_it_has_reached_a_quorum(fleet: Fleet):
+def check_that_no_revision_is_reported_before_a_quorum(fleet: Fleet) -> None:
     fleet.robots.start('robot_1')
     fleet.probe.wait_for(lambda: fleet.version('robot_1'))
     client = fleet.clients['robot_1']
@@ -256,10 +253,10 @@ def test_started_robot_reports_no_revision_before_it_has_reached_a_quorum(fleet:
     fleet.probe.wait_for(lambda: fleet.ask(client.read_model('signs')).found)
 
 
-@pytest.mark.every_third_run
 def test_restarted_robot_fetches_the_current_model_version(fleet: Fleet):
     probe = fleet.probe
-    fleet.robots.start_all()
+    check_that_no_revision_is_reported_before_a_quorum(fleet)
+    fleet.robots.start('robot_3')
     for robot in ROBOTS:
         fleet.ready(robot)
     original = fleet.in_use('robot_3')
@@ -305,3 +302,5 @@ def test_restarted_robot_fetches_the_current_model_version(fleet: Fleet):
     probe.wait_for(
         lambda: (fleet.send('robot_3'), probe.turn(0.1), fleet.in_use('robot_3') == wanted)[-1]
     )
+    check_that_a_less_accurate_version_is_not_proposed(fleet)
+    assert [process.interrupt() for process in fleet.robots.nodes.values()] == [0] * 6

@@ -136,7 +136,7 @@ def test_new_labels_reach_a_robot_that_was_off_outlast_a_power_cut_and_roll_back
     assert models('rollback signs --original').count('runs the file of swarm.yaml') == 3
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_split_model_keeps_the_preprocessing_and_disagreement_needs_consent(
     swarm, beliefs, tmp_path
 ):
@@ -181,7 +181,6 @@ def test_split_model_keeps_the_preprocessing_and_disagreement_needs_consent(
     models('rollback signs --original')
 
 
-@pytest.mark.every_third_run
 def test_no_decision_mixes_labels_whose_order_a_push_has_swapped(swarm, beliefs, tmp_path):
     """Both files see `stop`. Read with the new labels, one old belief would outweigh the others."""
     file = classifier(tmp_path / 'swapped.onnx', [[0, 1], [1, 0]])

@@ -41,7 +41,6 @@ def test_classifier_and_truncated_file_cannot_replace_a_detector(detector, tmp_p
     assert 'truncated' in trial(detector, tmp_path / 'cut.onnx').text
 
 
-@pytest.mark.every_third_run
 def test_hang_and_crash_end_only_the_trial(detector, tmp_path, monkeypatch):
     endless = with_ballast(detector, tmp_path / 'new.onnx', loops=2**62)
     assert 'hangs' in trial(detector, endless, trial_timeout=3.0).text

@@ -114,7 +114,7 @@ def fleet(processes) -> Iterator[Fleet]:
             yield fleet
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 @pytest.mark.alone
 def test_shared_state_converges_after_a_partition_heals(fleet, figure):
     """

@@ -86,7 +86,6 @@ async def put_without_a_channel():
         )
 
 
-@pytest.mark.every_third_run
 def test_camera_stop_and_release_of_one_robot_work_and_are_audited(tmp_path):
     with shared_processes(tmp_path) as group, camera(), ExitStack() as stack:
         text = FILE.format(domain=os.environ['ROS_DOMAIN_ID'], folder=tmp_path)
@@ -124,50 +123,50 @@ def test_camera_stop_and_release_of_one_robot_work_and_are_audited(tmp_path):
         assert 'the replay is identical' in swarm('replay', str(recording))[1]
 
 
-@pytest.mark.every_third_run
-def test_role_without_permissions_can_stop_even_if_the_audit_write_fails(tmp_path):
-    with shared_processes(tmp_path) as group:
-        text = FILE.format(domain=os.environ['ROS_DOMAIN_ID'], folder=tmp_path)
-        keys = write_keys_section(
-            tmp_path, 'pair', ['r1', 'r2'], {'vic': 'visitor'}, {'visitor': ()}
-        )
-        robots = RobotProcesses.from_text(group, tmp_path, text + keys)
+@pytest.fixture(scope='module')
+def visited(tmp_path_factory):
+    """Yield the processes, the folder and the robots; vic has no rights, and hana has few."""
+    folder = tmp_path_factory.mktemp('visited')
+    with shared_processes(folder) as group:
+        text = FILE.format(domain=os.environ['ROS_DOMAIN_ID'], folder=folder)
+        stations = {'vic': 'visitor', 'hana': 'historian'}
+        roles = {'visitor': (), 'historian': ('read_status', 'read_events:members')}
+        keys = write_keys_section(folder, 'pair', ['r1', 'r2'], stations, roles)
+        robots = RobotProcesses.from_text(group, folder, text + keys)
         robots.start_all()
         robots.wait_for_quorum()
         # A file where the stream needs its directory. A robot may not have written any stream yet.
-        for log in (tmp_path / 'storage').rglob('log.sqlite'):
+        for log in (folder / 'storage').rglob('log.sqlite'):
             log.with_name('streams').mkdir(exist_ok=True)
             (log.with_name('streams') / 'audit').write_text('')
-        with station_of('vic', group, tmp_path):
-            _, out, errors = swarm('stop', '--timeout', '3')
-            assert 'stops in force: r' in out
-            _, out, errors = swarm('stop', '--robot', 'r1', '--timeout', '3')
-            assert 'stops in force: r' in out
-            code, out, errors = swarm('stop', '--release', '--robot', 'r1')
-            assert code != 0 and 'lacks the right' in errors
-        assert '"station":"vic"' in robots['r1'].wait_for_output('audit record may be lost')
+        yield group, folder, robots
 
 
-@pytest.mark.every_third_run
-def test_history_shows_permitted_streams_and_names_missing_permissions(tmp_path):
-    with shared_processes(tmp_path) as group:
-        text = FILE.format(domain=os.environ['ROS_DOMAIN_ID'], folder=tmp_path)
-        roles = {'visitor': ('read_status', 'read_events:members')}
-        keys = write_keys_section(tmp_path, 'pair', ['r1', 'r2'], {'vic': 'visitor'}, roles)
-        robots = RobotProcesses.from_text(group, tmp_path, text + keys)
-        robots.start_all()
-        robots.wait_for_quorum()
-        with station_of('vic', group, tmp_path), ProcessGroup(dict(os.environ)) as laptop:
-            url = f'{Served(laptop, None).url}/api/history/events?streams=members,tasks&robot=r2'
-            deadline, page = time.monotonic() + WAIT_S, {}
-            while not (page.get('events') and 'read_events:tasks' in str(page['notes'])):
-                assert time.monotonic() < deadline, page
-                time.sleep(0.2)
-                try:
-                    with urlopen(url, timeout=WAIT_S) as response:
-                        page = json.load(response)
-                except HTTPError as error:
-                    # The dashboard has not heard the robot yet.
-                    page = json.load(error)
-            assert page['events'][-1]['summary']['name'] == 'r1'
-            assert [note['about'] for note in page['notes']] == ['tasks']
+def test_role_without_permissions_can_stop_even_if_the_audit_write_fails(visited):
+    group, folder, robots = visited
+    with station_of('vic', group, folder):
+        _, out, errors = swarm('stop', '--timeout', '3')
+        assert 'stops in force: r' in out
+        _, out, errors = swarm('stop', '--robot', 'r1', '--timeout', '3')
+        assert 'stops in force: r' in out
+        code, out, errors = swarm('stop', '--release', '--robot', 'r1')
+        assert code != 0 and 'lacks the right' in errors
+    assert '"station":"vic"' in robots['r1'].wait_for_output('audit record may be lost')
+
+
+def test_history_shows_permitted_streams_and_names_missing_permissions(visited):
+    group, folder, _ = visited
+    with station_of('hana', group, folder), ProcessGroup(dict(os.environ)) as laptop:
+        url = f'{Served(laptop, None).url}/api/history/events?streams=members,tasks&robot=r2'
+        deadline, page = time.monotonic() + WAIT_S, {}
+        while not (page.get('events') and 'read_events:tasks' in str(page['notes'])):
+            assert time.monotonic() < deadline, page
+            time.sleep(0.2)
+            try:
+                with urlopen(url, timeout=WAIT_S) as response:
+                    page = json.load(response)
+            except HTTPError as error:
+                # The dashboard has not heard the robot yet.
+                page = json.load(error)
+        assert page['events'][-1]['summary']['name'] == 'r1'
+        assert [note['about'] for note in page['notes']] == ['tasks']

@@ -15,6 +15,7 @@ from swarm_testing.keyed_swarm import OBSERVER, OPERATOR
 from swarm_testing.namespaces import Namespaces
 from swarm_testing.patience import WAIT_S
 from swarm_testing.polling import wait_until
+from swarm_testing.seeds import rest_in_soak
 
 from swarm_consensus.core.transport.frame import Frame
 from swarm_consensus.msg import Decision
@@ -150,8 +151,7 @@ def as_an_operator(swarm: GuardedSwarm) -> None:
     assert swarm.inspector.protected() == guarded.Protected(('cliff',), (), tuple(ROBOTS[:2]))
 
 
-@pytest.mark.rotate(1)
-@pytest.mark.parametrize('link', ['private', 'zenoh'])
+@pytest.mark.parametrize('link', rest_in_soak(['private', 'zenoh']))
 def test_only_a_valid_key_with_the_right_changes_anything(processes, tmp_path, link: str) -> None:
     with (
         on_hosts(processes, Namespaces(guarded.HOSTS)) as hosts,

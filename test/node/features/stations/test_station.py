@@ -39,7 +39,7 @@ FILE = """
 swarm: yard
 robots: [r1, r2, r3]
 network: {link: private}
-consensus: {election_ticks: 100}
+consensus: {election_ticks: 100, heartbeat_ticks: 20}
 subjects: {mode: {labels: [a, b]}, sign: {labels: [a, b]}}
 """
 
@@ -145,6 +145,7 @@ def test_concurrent_commands_start_their_own_stations_and_leave_no_process(yard)
     wait_until(lambda: not any(map(is_running, started)))
 
 
+@pytest.mark.soak
 def test_mcp_server_and_views_work_through_a_station(yard, tmp_path):
     # These imports take seconds, which only this test should pay.
     import aiohttp

@@ -330,7 +330,7 @@ def check_page(site: Site, *, mode: str, link: str) -> None:
         keep_screenshot(page, f'dashboard_on_a_{link}_station')
 
 
-@pytest.mark.rotate(1)
+@pytest.mark.soak
 @pytest.mark.parametrize('link', ['private', 'zenoh'])
 def test_three_robots_work_through_a_station_and_a_restart_of_the_leader(
     processes: ProcessGroup, tmp_path: Path, model: TrainedModel, link: str
