@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Iterator
 import itertools
+import os
 from pathlib import Path
 import sys
 import time
@@ -17,6 +19,7 @@ from swarm_testing.patient import PATIENT, with_support
 from swarm_testing.processes import ProcessGroup
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.small_network import first_parameters, write_onnx
+from swarm_testing.swarm_processes import shared_swarm
 
 from swarm_consensus.client import AsyncioSwarmClient, SwarmClient
 from swarm_consensus.examples._small_network import accuracy
@@ -29,27 +32,38 @@ subjects:
 """
 
 
-async def propose(choice: str) -> None:
+@pytest.fixture(scope='module')
+def swarm(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RobotProcesses]:
+    with shared_swarm(tmp_path_factory.mktemp('examples'), YAML) as robots:
+        yield robots
+
+
+@pytest.fixture
+def programs(swarm: RobotProcesses) -> Iterator[ProcessGroup]:
+    """A group for the programs of one test, in the domain of the swarm."""
+    with ProcessGroup(dict(os.environ)) as group:
+        yield group
+        print(group.report())
+
+
+async def propose(subject: str, choice: str) -> None:
     async def made(client: AsyncioSwarmClient) -> None:
-        assert (await client.propose('sign/7', choice, timeout=WAIT_S)).answered
+        assert (await client.propose(subject, choice, timeout=WAIT_S)).answered
 
     async with SwarmClient.connect(robot='robot_3') as client:
         await made(client)
 
 
 def test_example_behaviours_react_to_a_decision_and_only_one_claims_it(
-    processes: ProcessGroup, tmp_path: Path
+    swarm: RobotProcesses, programs: ProcessGroup
 ) -> None:
-    swarm = RobotProcesses.from_text(processes, tmp_path / 'swarm', YAML)
-    swarm.start_all()
-    swarm.wait_for_quorum()
     with NodeProbe('/') as probe:
         robots = swarm.names[:2]
         said = {robot: probe.collect(String, f'/{robot}/behaviour') for robot in robots}
         for robot in robots:
             command = [*PATIENT, 'swarm_consensus.examples.behaviour_node']
             command += ['--ros-args', '-r', f'__ns:=/{robot}']
-            processes.start(command, f'{robot}/behaviour', with_support(processes.environment))
+            programs.start(command, f'{robot}/behaviour', with_support(programs.environment))
 
         def both_watch() -> bool:
             return all(
@@ -70,7 +84,7 @@ def test_example_behaviours_react_to_a_decision_and_only_one_claims_it(
         deadline = time.monotonic() + WAIT_S
         for number in itertools.count():
             assert time.monotonic() < deadline, said
-            asyncio.run(propose(f'turn {number}'))
+            asyncio.run(propose('sign/7', f'turn {number}'))
             probe.turn(1.0)
             words = {robot: [message.data for message in said[robot]] for robot in robots}
             # The response to a claim may arrive after the next sign.
@@ -86,23 +100,18 @@ def test_example_behaviours_react_to_a_decision_and_only_one_claims_it(
         assert outcomes == ['mine', f'of /{owner}'], words
 
 
-def test_example_client_proposes_and_prints_decisions(
-    processes: ProcessGroup, tmp_path: Path
-) -> None:
-    swarm = RobotProcesses.from_text(processes, tmp_path / 'swarm', YAML)
-    swarm.start_all()
-    swarm.wait_for_quorum()
+def test_example_client_proposes_and_prints_decisions(programs: ProcessGroup) -> None:
     watcher = [sys.executable, '-m', 'swarm_consensus.examples.asyncio_watcher']
-    patient, environment = [*PATIENT, watcher[-1]], with_support(processes.environment)
-    first = processes.start([*patient, 'robot_1', '--goal', 'charger'], 'first', environment)
+    patient, environment = [*PATIENT, watcher[-1]], with_support(programs.environment)
+    first = programs.start([*patient, 'robot_1', '--goal', 'charger'], 'first', environment)
     first.wait_for_output('goal: charger (DECIDED)')
-    second = processes.start([*patient, 'robot_2', '--goal', 'exit'], 'second', environment)
+    second = programs.start([*patient, 'robot_2', '--goal', 'exit'], 'second', environment)
     second.wait_for_output('goal: charger (REFUSED)')
-    asyncio.run(propose('left'))
+    asyncio.run(propose('lane/7', 'left'))
     for watching in (first, second):
-        watching.wait_for_output('sign/7: left (committed, index ')
+        watching.wait_for_output('lane/7: left (committed, index ')
         assert watching.interrupt() == 0
-    nobody = processes.start([*watcher, 'robot_9'], 'nobody')
+    nobody = programs.start([*watcher, 'robot_9'], 'nobody')
     assert nobody.wait() == 1
     assert 'no consensus_node answers in /robot_9' in nobody.output
 
