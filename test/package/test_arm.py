@@ -10,7 +10,7 @@ import pytest
 from swarm_testing import emulated_arm, processor_results
 
 
-@pytest.mark.slow
+@pytest.mark.soak
 @pytest.mark.network
 def test_arm_computes_the_same_state_and_replays_what_x86_recorded(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch

@@ -3,6 +3,7 @@
 
 The tests locate the result as `ros2 run` and `ros2 launch` do: through the ament index and the
 directories lib/swarm_consensus and share/swarm_consensus of a sourced workspace.
+The interfaces for C++ take most of the build, so only `make soak` compiles them.
 """
 
 from __future__ import annotations
@@ -20,6 +21,7 @@ import pytest
 from swarm_testing.environment import process_environment, without_bootstrap
 from swarm_testing.executables import EXECUTABLES
 from swarm_testing.readme import readme_command
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.source_tree import copy_source
 
 # Compiling is slow while other tests run many robots.
@@ -79,9 +81,18 @@ def base_environment() -> dict[str, str]:
     return environment
 
 
+@pytest.fixture(scope='module', params=rest_in_soak(['python', 'python_and_cpp']))
+def has_cpp(request: pytest.FixtureRequest) -> bool:
+    """Whether the build has the interfaces for C++, as it does by default."""
+    return request.param == 'python_and_cpp'
+
+
 @pytest.fixture(scope='module')
 def workspace(
-    tmp_path_factory: pytest.TempPathFactory, repository: Path, base_environment: dict[str, str]
+    tmp_path_factory: pytest.TempPathFactory,
+    repository: Path,
+    base_environment: dict[str, str],
+    has_cpp: bool,
 ) -> Path:
     """A colcon workspace with the package built in it."""
     folder = tmp_path_factory.mktemp('workspace')
@@ -94,6 +105,7 @@ def workspace(
             *('--cmake-args', f'-DPython3_EXECUTABLE={sys.executable}', '-G', 'Ninja'),
             # The same compiler flags as by default, but more sources in each run of the compiler.
             '-DCMAKE_BUILD_TYPE=None',
+            *(() if has_cpp else ('-DSWARM_CONSENSUS_CPP=OFF',)),
         ],
         env=base_environment,
         cwd=folder,
@@ -145,19 +157,23 @@ def test_the_version_and_the_commit_are_installed(
     assert f'commit: {recorded.read_text().strip()}' in printed.splitlines()
 
 
-def test_colcon_installs_cpp_type_support_and_headers(workspace: Path) -> None:
+def test_colcon_installs_cpp_type_support_and_headers(workspace: Path, has_cpp: bool) -> None:
     """colcon installs the C++ type support and headers, which a wheel omits (setup.py)."""
     home = workspace / 'install' / 'swarm_consensus'
-    assert (home / 'lib' / 'libswarm_consensus__rosidl_typesupport_cpp.so').exists()
-    assert list(home.glob('include/**/swarm_consensus/msg/decision.hpp'))
+    assert (home / 'lib' / 'libswarm_consensus__rosidl_typesupport_cpp.so').exists() == has_cpp
+    assert any(home.glob('include/**/swarm_consensus/msg/decision.hpp')) == has_cpp
 
 
-@pytest.mark.parametrize('name', EXECUTABLES)
+def test_every_executable_is_installed(workspace: Path) -> None:
+    directory = workspace / 'install' / 'swarm_consensus' / 'lib' / 'swarm_consensus'
+    assert [name for name in EXECUTABLES if not os.access(directory / name, os.X_OK)] == []
+
+
+@pytest.mark.parametrize('name', rest_in_soak(EXECUTABLES, kept=2))
 def test_ros2_run_executables_print_usage(
     workspace: Path, environment: dict[str, str], name: str
 ) -> None:
     program = workspace / 'install' / 'swarm_consensus' / 'lib' / 'swarm_consensus' / name
-    assert program.stat().st_mode & 0o111
     assert 'usage' in sourced(workspace, f'{program} --help', environment).lower()
 
 

@@ -11,11 +11,12 @@ import sys
 import lark
 import pytest
 from rosidl_parser import parser
+from swarm_testing.seeds import rest_in_soak
 
 PROGRAM = Path(__file__).resolve().parents[2] / 'cmake' / 'fast_generators.py'
 # The ROS 2 wheels and our interfaces are installed here.
 PREFIX = Path(sys.prefix)
-PACKAGES = ('swarm_consensus', 'nav2_msgs', 'tf2_msgs', 'vision_msgs')
+PACKAGES = ('nav2_msgs', 'tf2_msgs', 'vision_msgs', 'swarm_consensus')
 
 _SPEC = importlib.util.spec_from_file_location('fast_generators', PROGRAM)
 fast_generators = importlib.util.module_from_spec(_SPEC)
@@ -60,8 +61,7 @@ def test_unknown_grammar_keeps_the_standard_parser(monkeypatch: pytest.MonkeyPat
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
-@pytest.mark.parametrize('package', PACKAGES)
+@pytest.mark.parametrize('package', rest_in_soak(PACKAGES, kept=3))
 def test_every_interface_is_parsed_as_by_the_standard_parser(package: str) -> None:
     fast = fast_generators.fast_parser(refuse)
     files = sorted((PREFIX / 'share' / package).glob('*/*.idl'))
@@ -72,7 +72,6 @@ def test_every_interface_is_parsed_as_by_the_standard_parser(package: str) -> No
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_generator_writes_the_same_files(tmp_path: Path) -> None:
     name = 'rosidl_generator_py'
     generator = PREFIX / 'lib' / name / name

@@ -19,7 +19,6 @@ def run(*arguments: str) -> subprocess.CompletedProcess[str]:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_no_input_of_the_corpus_breaks_a_decoder() -> None:
     done = run('-m', 'fuzz.corpus')
     assert done.returncode == 0, done.stderr
@@ -30,7 +29,6 @@ def test_fuzz_corpus_stays_below_its_size_limit() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_fuzz_input_cannot_access_files_or_import_modules(tmp_path: Path) -> None:
     (tmp_path / 'labels.txt').write_text('a\nb\n')
     (tmp_path / 'own_rule.py').write_text('print("imported")')

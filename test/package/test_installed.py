@@ -16,6 +16,7 @@ import sys
 import pytest
 from swarm_testing.environment import process_environment, without_bootstrap
 from swarm_testing.executables import EXECUTABLES
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.source_tree import copy_source
 
 pytestmark = [
@@ -25,6 +26,8 @@ pytestmark = [
     pytest.mark.timeout(3600),
 ]
 
+# Directories of the executables: for a shell, and for `ros2 run`.
+PLACES = ('bin', 'lib/swarm_consensus')
 BUILD_VARIABLES = {
     # Precompiled bytecode would hide whether the wheel contains any. The variable also applies to
     # the pip that installs the build tools.
@@ -146,7 +149,7 @@ def test_build_artifacts_are_not_installed(prefix: Path) -> None:
     assert not [name for name in names if '__pycache__' in name or name.endswith('.c')]
 
 
-@pytest.mark.every_third_run
+@pytest.mark.soak
 def test_build_without_the_cache_installs_the_same_files(
     prefix: Path, repository: Path, tmp_path: Path
 ) -> None:
@@ -196,9 +199,22 @@ def test_share_files_are_installed(prefix: Path, source: Path) -> None:
             assert (share / kind / path.name).exists(), path
 
 
-@pytest.mark.rotate(1, only='place')
-@pytest.mark.parametrize('name', EXECUTABLES)
-@pytest.mark.parametrize('place', ['bin', 'lib/swarm_consensus'])
+def test_every_executable_is_installed_and_finds_its_imports(
+    prefix: Path, environment: dict[str, str]
+) -> None:
+    for place in PLACES:
+        assert [name for name in EXECUTABLES if not os.access(prefix / place / name, os.X_OK)] == []
+    program = (
+        'from importlib.metadata import distribution\n'
+        "for script in distribution('swarm_consensus').entry_points:\n"
+        '    print(script.name, callable(script.load()))'
+    )
+    lines = python(prefix, environment, program).splitlines()
+    assert set(lines) == {f'{name} True' for name in EXECUTABLES}
+
+
+@pytest.mark.parametrize('name', rest_in_soak(EXECUTABLES))
+@pytest.mark.parametrize('place', PLACES)
 def test_installed_executables_print_usage(
     prefix: Path, environment: dict[str, str], place: str, name: str
 ) -> None:

@@ -39,7 +39,6 @@ def test_every_command_of_the_readme_has_a_test_or_a_reason() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_benchmark_prints_a_table_and_writes_its_file(tmp_path: Path) -> None:
     (tmp_path / 'bench').symlink_to(ROOT / 'bench')
     printed = subprocess.check_output(
@@ -57,7 +56,6 @@ def test_benchmark_prints_a_table_and_writes_its_file(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_manual_builds_as_a_site_without_warnings(tmp_path: Path) -> None:
     # An earlier build in the usual directory would hide the warnings of unchanged pages.
     *command, _directory = recipe(readme_command('make docs'))
