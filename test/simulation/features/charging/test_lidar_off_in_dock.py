@@ -3,8 +3,8 @@
 import math
 
 import pytest
-from swarm_testing.seeds import rest_in_soak
 from swarm_testing.dock_trial import DockTrial
+from swarm_testing.seeds import rest_in_soak
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.features.charging.protocol.dock import dock_areas

@@ -11,9 +11,9 @@ from collections.abc import Callable
 from dataclasses import replace
 
 import pytest
-from swarm_testing.seeds import rest_in_soak
 from swarm_testing import raft_bugs
 from swarm_testing.raft_bugs import Mutation
+from swarm_testing.seeds import rest_in_soak
 import test_elections
 from test_faults import storm
 import test_log
@@ -262,7 +262,11 @@ BY_SCENARIO: list[tuple[Mutation, Callable[[], None]]] = [
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize('mutation', rest_in_soak(BY_STORM + BY_LONG_STORM, kept=len(BY_STORM)), ids=lambda mutation: mutation.__name__)
+@pytest.mark.parametrize(
+    'mutation',
+    rest_in_soak(BY_STORM + BY_LONG_STORM, kept=len(BY_STORM)),
+    ids=lambda mutation: mutation.__name__,
+)
 def test_fault_simulation_catches_injected_bug(
     mutation: Mutation, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -5,9 +5,9 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
-from swarm_testing.seeds import rest_in_soak
 from swarm_testing.agreed_subjects import in_force, settled_epoch, start_agreed
 from swarm_testing.liar import Liar, accusation
+from swarm_testing.seeds import rest_in_soak
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decisions.types import Status
