@@ -246,7 +246,6 @@ def test_activity_is_retried_after_action_server_crash_only_if_allowed(own_works
     run(own_works, go)
 
 
-@pytest.mark.every_third_run
 def test_a_goal_is_cancelled_at_a_stop_after_a_crash_and_at_shutdown(own_works):
     """A stop, crash or shutdown cancels the running goal before the next one starts."""
     ran = ('begun', 'cancelled')

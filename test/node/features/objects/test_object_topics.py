@@ -33,7 +33,6 @@ LATCHED = QoSProfile(depth=1, durability=DurabilityPolicy.TRANSIENT_LOCAL)
 PLACES = {'cup': 2.0, 'jug': 4.0}
 
 
-@pytest.mark.every_third_run
 def test_object_seen_by_one_robot_appears_in_all_maps(
     processes: ProcessGroup, ros_environment: dict[str, str], capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -184,7 +183,6 @@ def pose_of(message: TFMessage) -> Transform:
     return Transform(turn, np.array([at.translation.x, at.translation.y, at.translation.z]))
 
 
-@pytest.mark.every_third_run
 def test_robots_with_only_odometry_estimate_and_publish_the_map_transform(
     processes: ProcessGroup, ros_environment: dict[str, str], capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -146,7 +146,6 @@ def probe(ros_environment: dict[str, str]) -> Iterator[NodeProbe]:
         yield it
 
 
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('way', 'topic'), [('depth', ''), ('depth', COMPRESSED), ('scan', ''), ('cloud', '')]
 )

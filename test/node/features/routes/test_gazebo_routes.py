@@ -15,7 +15,7 @@ from swarm_testing.stepped_gazebo import RADIO, SteppedGazebo
 
 from swarm_consensus.client import Status, SwarmClient, TaskStatus
 
-pytestmark = pytest.mark.alone
+pytestmark = [pytest.mark.alone, pytest.mark.soak]
 
 RADIUS_M, DOOR_X_M = 0.2, 7.05
 FILE = """
@@ -149,7 +149,6 @@ async def work_through_faults(world):
 
 
 # The five simulated minutes take about 20 minutes on two cores.
-@pytest.mark.soak
 @pytest.mark.timeout(3600)
 def test_four_robots_work_through_a_killed_leader_a_partition_and_a_stop(tmp_path, repository):
     with world_of(tmp_path, repository, 4) as world:

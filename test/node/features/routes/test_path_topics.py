@@ -73,7 +73,6 @@ def send_invalid_values():
         probe.wait_for(lambda: last.number in goals or goal.publish(last))
 
 
-@pytest.mark.every_third_run
 def test_a_driver_survives_invalid_values_and_restarts(processes, tmp_path, repository):
     fleet = fleet_of(1, processes, tmp_path, repository)
     fleet.start(1)
@@ -121,7 +120,6 @@ class Driver:
         await self.routes.report_pose(*self.at, uncertainty=self.uncertainty)
 
 
-@pytest.mark.every_third_run
 def test_a_robot_makes_way_for_wide_floor(processes, tmp_path, repository):
     fleet = fleet_of(2, processes, tmp_path, repository)
     fleet.start(1)

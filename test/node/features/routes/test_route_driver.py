@@ -245,7 +245,6 @@ def distance(point, floor):
     return np.linalg.norm(np.concatenate(samples) - point, axis=1).min()
 
 
-@pytest.mark.every_third_run
 def test_robot_rests_on_held_floor_and_continues_after_each_kill(processes, floor_plan, tmp_path):
     text = SWARM.format(domain=os.environ['ROS_DOMAIN_ID'], map=floor_plan)
     specs = compose(parse_swarm(text, tmp_path / 'swarm.yaml'))

@@ -103,7 +103,6 @@ async def scanned_search(calls):
     return (await calls.wait(name, timeout=WAIT_S)).raise_for_status().search
 
 
-@pytest.mark.every_third_run
 def test_robot_reports_seen_floor_and_asks_a_person_about_a_weak_detection(processes, tmp_path):
     robots = RobotProcesses.from_text(processes, tmp_path, SWARM)
     robots.start_all()
@@ -131,7 +130,6 @@ def test_robot_reports_seen_floor_and_asks_a_person_about_a_weak_detection(proce
     with_sensors(use(), scan=True)
 
 
-@pytest.mark.every_third_run
 def test_verbs_tools_and_retries_on_a_robot_without_a_scan(processes, tmp_path):
     robots = RobotProcesses.from_text(processes, tmp_path, SWARM)
     robots.start_all()
@@ -171,7 +169,6 @@ def test_verbs_tools_and_retries_on_a_robot_without_a_scan(processes, tmp_path):
     assert '/scan' not in robots['robot_1'].output
 
 
-@pytest.mark.every_third_run
 def test_station_needs_rights_and_answers_under_the_name_of_its_key(processes, tmp_path):
     members = ['robot_1'], {'olga': 'operator', 'otto': 'observer'}, {}
     domain = os.environ['ROS_DOMAIN_ID']

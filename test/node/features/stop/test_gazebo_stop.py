@@ -18,7 +18,7 @@ from swarm_consensus.core.processes.supervisor import Supervisor
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.simulation.gazebo.plan import GazeboOptions, prepare
 
-pytestmark = pytest.mark.alone
+pytestmark = [pytest.mark.alone, pytest.mark.soak]
 
 ROBOTS = ('robot_1', 'robot_2', 'robot_3')
 NEAR, FAR = [(1.0, 1.0), (6.0, 1.0), (1.0, 7.0)], [(3.5, 3.5), (9.0, 2.5), (4.5, 6.5)]

@@ -69,7 +69,6 @@ def press(robot: str) -> None:
         assert button.wait_for_all_acked(rclpy.duration.Duration(seconds=WAIT_S))
 
 
-@pytest.mark.every_third_run
 @pytest.mark.parametrize(
     'delays_ms',
     [
@@ -91,7 +90,6 @@ def test_retry_at_the_deadline_does_not_report_reachable_robots_as_unreachable(s
         assert [each.motion for each in stopped.robots] == [Motion.UNKNOWN] * 3
 
 
-@pytest.mark.every_third_run
 def test_stop_and_release_work_by_service_button_and_cli(swarm, monkeypatch):
     # Without gates, the robot responds to a stop only at its deadline, and may stall just then.
     monkeypatch.setattr('swarm_consensus.core.client.calls.GRACE_S', WAIT_S)

@@ -223,7 +223,6 @@ def test_worker_takes_tasks_only_when_localized_and_charged(scene: Scene) -> Non
     assert math.isclose(scene.orders.states[-1].x, scene.body.x_m)
 
 
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('fault', 'kind', 'reason'),
     [
@@ -256,7 +255,6 @@ def test_task_runs_once_after_an_initial_navigation_failure(
     assert scene.grips == [pytest.approx(5.0)]
 
 
-@pytest.mark.every_third_run
 def test_worker_reports_stopped_only_when_the_robot_is_stationary(scene: Scene) -> None:
     scene.navigator.faults.append('deaf')
     holds = scene.probe.collect(String, 'hold_motion')

@@ -120,7 +120,6 @@ async def all_reach(client, tasks, status=TaskStatus.DONE):
     return await until(states, lambda found: [each.status for each in found.values()] == wanted)
 
 
-@pytest.mark.every_third_run
 def test_task_of_a_killed_robot_is_reassigned(swarm, probe):
     with Crew(swarm.names, work_s=3600.0) as crew:
 
@@ -147,7 +146,6 @@ def test_task_of_a_killed_robot_is_reassigned(swarm, probe):
 
 
 # The robot's duty period is far longer than the test's timeouts.
-@pytest.mark.every_third_run
 @pytest.mark.parametrize(
     'swarm',
     [{**LONG_DUTY, 'tasks_duty': 10 * WAIT_S, 'tasks_leave_time': 60.0}],
@@ -195,7 +193,6 @@ def test_robot_returns_its_task_before_graceful_shutdown(swarm, probe):
         assert robots == (crew.begun('t')[1],) and robots != (leaves,)
 
 
-@pytest.mark.every_third_run
 def test_all_tasks_finish_after_a_swarm_reboot_during_allocation(swarm, probe):
     with Crew(swarm.names, work_s=0.5) as crew:
         names = [f't{number}' for number in range(5)]
@@ -250,7 +247,6 @@ async def add_a_burst(client, crew: Crew) -> None:
     assert [len(crew.begun(name)) for name in names] == [1] * 7
 
 
-@pytest.mark.every_third_run
 @pytest.mark.parametrize('swarm', [LONG_DUTY], indirect=True, ids=['long'])
 def test_each_task_runs_once_despite_a_late_bid_and_in_a_burst(swarm, probe):
     async def everything(crew):

@@ -38,6 +38,7 @@ from swarm_consensus.srv import CancelTask
 pytestmark = [
     pytest.mark.skipif(bool(missing()), reason=missing() or 'MuJoCo is there'),
     pytest.mark.seeds,
+    pytest.mark.soak,
 ]
 
 ROBOTS = names(5 if TIMES > 1 else 3)

@@ -135,7 +135,6 @@ def test_callers_and_findings_are_recorded_and_outlive_their_robot(processes, tm
     assert 'the replay is identical' in swarm('replay', str(recording))[1]
 
 
-@pytest.mark.every_third_run
 def test_station_is_recorded(tmp_path):
     with shared_processes(tmp_path) as group, reserve_domain_id() as domain:
         text = PRIVATE.format(domain=os.environ['ROS_DOMAIN_ID'])
