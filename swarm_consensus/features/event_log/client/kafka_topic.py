@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager
 import threading
 import time
-from typing import Any
+from typing import Any, TypeVar
 import zlib
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
@@ -37,6 +37,15 @@ _PERMANENT = (
     KafkaError.INVALID_RECORD,
     KafkaError.INVALID_TIMESTAMP,
 )
+# A broker that creates a topic on demand answers with these until the partitions have leaders.
+_TOPIC_NOT_READY = (
+    KafkaError.UNKNOWN_TOPIC_OR_PART,
+    KafkaError.LEADER_NOT_AVAILABLE,
+    KafkaError.NOT_LEADER_FOR_PARTITION,
+    KafkaError._UNKNOWN_PARTITION,
+)
+
+T = TypeVar('T')
 
 
 class KafkaExportError(SwarmClientError):
@@ -61,7 +70,7 @@ class KafkaTopic:
 
     :param settings: librdkafka settings, including `bootstrap.servers`.
     :param source: robot and stream, such as 'robot_1/orders'.
-    :param timeout_s: timeout for each response from Kafka.
+    :param timeout_s: timeout for each response from Kafka, and for the creation of the topic.
     :ivar last: last exported record; None if the topic has none from the stream.
     :ivar expired: whether Kafka has deleted old messages, which may have included this stream's.
     """
@@ -80,11 +89,9 @@ class KafkaTopic:
         self._in_use = threading.Lock()
         with self._doing('the export cannot begin'):
             self._producer = self._new_producer()
-            found = self._producer.list_topics(topic, timeout=timeout_s).topics[topic]
-            if found.error is not None:
-                raise KafkaException(found.error)
+            partitions = self._when_topic_is_ready(self._count_partitions)
             self._producer.init_transactions(timeout_s)
-            self._partition = self._resume(len(found.partitions))
+            self._partition = self._when_topic_is_ready(lambda: self._resume(partitions))
 
     def write(
         self, records: Sequence[LogRecord], encode: Callable[[LogRecord], bytes] | None
@@ -164,6 +171,29 @@ class KafkaTopic:
             reason = cause.str() if isinstance(cause, KafkaError) else cause
             where = f'Kafka at {self._settings["bootstrap.servers"]}, topic {self._topic}'
             raise KafkaExportError(f'{where}: {what}: {reason}') from None
+
+    def _when_topic_is_ready(self, request: Callable[[], T]) -> T:
+        """Repeat a request until the timeout, while the broker may be creating the topic."""
+        deadline_s = time.monotonic() + self._timeout_s
+        while True:
+            try:
+                return request()
+            except KafkaException as failure:
+                error = failure.args[0]
+                if error.code() not in _TOPIC_NOT_READY:
+                    raise
+                if time.monotonic() >= deadline_s:
+                    raise TimeoutError(
+                        f'the topic is missing or has no leader after {self._timeout_s:g} s '
+                        f'({error.str()}); check its name, or create it'
+                    ) from None
+            time.sleep(POLL_S)
+
+    def _count_partitions(self) -> int:
+        found = self._producer.list_topics(self._topic, timeout=self._timeout_s).topics[self._topic]
+        if found.error is not None:
+            raise KafkaException(found.error)
+        return len(found.partitions)
 
     def _resume(self, partitions: int) -> int:
         """Find the stream's last record, and return the partition to continue in."""

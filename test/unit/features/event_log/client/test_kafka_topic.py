@@ -7,11 +7,12 @@ from contextlib import closing
 import ctypes
 from pathlib import Path
 
-from confluent_kafka import Consumer, KafkaError, TopicPartition
+from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 import pytest
 from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.features.event_log.client import kafka_topic
 from swarm_consensus.features.event_log.client.kafka_export import KafkaExport
 from swarm_consensus.features.event_log.client.kafka_topic import (
     KafkaExportError,
@@ -22,6 +23,7 @@ from swarm_consensus.features.event_log.client.values import LogPage, LogRecord
 
 TIME_MS = 1_700_000_000_000
 PRODUCE = 0
+LIST_OFFSETS = 2
 
 
 class Broker:
@@ -38,11 +40,15 @@ class Broker:
         servers = c.rd_kafka_mock_cluster_bootstraps(self._cluster).decode()
         self.settings = {'bootstrap.servers': servers}
 
-    def answer(self, *codes):
-        """Answer the next produce requests with these error codes; 0 accepts one."""
+    def answer(self, *codes, request=PRODUCE):
+        """Answer the next requests of a kind with these error codes; 0 accepts one."""
         self._c.rd_kafka_mock_push_request_errors_array(
-            self._cluster, PRODUCE, ctypes.c_size_t(len(codes)), (ctypes.c_int * len(codes))(*codes)
+            self._cluster, request, ctypes.c_size_t(len(codes)), (ctypes.c_int * len(codes))(*codes)
         )
+
+    def set_topic_error(self, code):
+        """Report this error code for the topic in all metadata; 0 ends that."""
+        self._c.rd_kafka_mock_topic_set_error(self._cluster, b't', code)
 
     def messages(self):
         own = {'group.id': 'test', 'enable.partition.eof': True, 'fetch.wait.max.ms': 50}
@@ -141,3 +147,31 @@ def test_transient_export_error_skips_no_record(broker):
     with pytest.raises(KafkaExportError, match='not confirmed'):
         export(broker, [record(0, b'a')], skip=True)
     assert export(broker, [record(0, b'a')]) == (1, [])
+
+
+def test_first_export_waits_for_topic_that_broker_creates_on_demand(broker, monkeypatch):
+    # Kafka's AutoTopicCreationManager answers before the topic exists; the mock would not.
+    answers = [KafkaError.UNKNOWN_TOPIC_OR_PART, KafkaError.LEADER_NOT_AVAILABLE, 0]
+
+    class ProducerDuringCreation(Producer):
+        def list_topics(self, *arguments, **options):
+            broker.set_topic_error(answers.pop(0))
+            return super().list_topics(*arguments, **options)
+
+    monkeypatch.setattr(kafka_topic, 'Producer', ProducerDuringCreation)
+    # The metadata names a leader before that broker has opened the partition.
+    broker.answer(*[KafkaError.NOT_LEADER_FOR_PARTITION] * 2, request=LIST_OFFSETS)
+    assert export(broker, [record(0, b'a')]) == (1, [])
+    assert broker.values() == [b'a'] and not answers
+
+
+def test_topic_that_is_never_created_fails_after_the_timeout(broker):
+    broker.set_topic_error(KafkaError.UNKNOWN_TOPIC_OR_PART)
+    with pytest.raises(KafkaExportError, match='topic t: .* missing .* after 2 s .* create it'):
+        KafkaTopic(broker.settings, 't', 'r/s', 2.0)
+
+
+def test_forbidden_topic_fails_without_waiting(broker):
+    broker.set_topic_error(KafkaError.TOPIC_AUTHORIZATION_FAILED)
+    with pytest.raises(KafkaExportError, match='cannot begin: Broker: Topic authorization failed'):
+        KafkaTopic(broker.settings, 't', 'r/s', WAIT_S)
