@@ -252,6 +252,18 @@ class SensorReader:
                 self._condition.wait(remaining_s)
         return False
 
+    def _take_loss_count(self) -> int:
+        """Return how many lost messages the middleware has reported since the last call."""
+        if self._loss_event is None:
+            return 0
+        try:
+            status = self._loss_event.take_event()
+        except _rclpy.RCLError:
+            # Some versions of rmw_zenoh fail if there is no event. A broken subscription also
+            # fails in `take_message`, which ends the reader.
+            return 0
+        return 0 if status is None else int(status.total_count_change)
+
     def _take(self) -> None:
         if self._subscription is None:
             return
@@ -259,8 +271,7 @@ class SensorReader:
         qos = self._subscription.qos_profile
         taken = handle.take_message(self._subscription.msg_type, True)
         # With Fast DDS, a loss ends each wait until it is read.
-        if self._loss_event is not None and (status := self._loss_event.take_event()) is not None:
-            self._gaps.on_reported_loss(status.total_count_change)
+        self._gaps.on_reported_loss(self._take_loss_count())
         if taken is None:
             self._gaps.on_empty_queue(time.time_ns())
             return

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 import rclpy
 from rclpy.duration import Duration
+from rclpy.impl.implementation_singleton import rclpy_implementation
 from sensor_msgs.msg import Image
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
@@ -93,3 +94,34 @@ def test_other_messages_are_taken_without_resume(probe, camera, size, options, p
     probe.wait_for(it.taken)
     it.send(2, size)
     probe.wait_for(lambda: it.taken() == [(1, 0), (2, 0)])
+
+
+def test_error_from_taking_an_event_does_not_end_the_reader(probe, camera, monkeypatch):
+    def fail(_event):
+        raise rclpy_implementation.RCLError('failed to take event')
+
+    monkeypatch.setattr(rclpy_implementation.EventHandle, 'take_event', fail)
+    it = camera()
+    it.send(1)
+    probe.wait_for(lambda: it.taken() or it.errors)
+    it.send(2)
+    it.reader.resume()
+    assert it.taken() == [(1, 0), (2, 0)] and it.reader.lost == 0
+
+
+@pytest.mark.parametrize(
+    ('native', 'method', 'error'),
+    [
+        ('Subscription', 'take_message', rclpy_implementation.RCLError('failed to take message')),
+        ('EventHandle', 'take_event', MemoryError()),
+    ],
+)
+def test_other_errors_end_the_reader(probe, camera, monkeypatch, native, method, error):
+    def fail(*_):
+        raise error
+
+    it = camera()
+    monkeypatch.setattr(getattr(rclpy_implementation, native), method, fail)
+    it.send(1)
+    probe.wait_for(lambda: it.errors)
+    assert it.errors.pop() is error
