@@ -1,4 +1,4 @@
-"""`swarm record` on a real swarm, read back with the library that Foxglove's tools use."""
+"""`swarm record` on a real swarm, read back with the Python library mcap."""
 
 from __future__ import annotations
 
