@@ -3,7 +3,7 @@ Start the robots of a swarm.yaml in the embedded world, with its clock and radio
 
     ros2 launch swarm_consensus sim.launch.py swarm_file:=/path/to/swarm.yaml
 
-This needs MuJoCo (`pip install mujoco`), but not Gazebo. The `simulation` section of the file
+This needs MuJoCo (the extra `sim`), but not Gazebo. The `simulation` section of the file
 describes the world; swarm_consensus.simulation.node.simulated decides what to start.
 """
 

@@ -17,6 +17,7 @@ from urllib.parse import urlsplit
 
 from swarm_consensus.core.cli.asking import add_file_arguments, add_swarm_argument
 from swarm_consensus.core.cli.silence import warn_of_silence
+from swarm_consensus.core.processes.installation import install_command
 from swarm_consensus.core.settings.value_check import check_value
 from swarm_consensus.views.http.public_address import public_address
 from swarm_consensus.views.http.settings import (
@@ -35,7 +36,11 @@ MANUAL = 'dashboard.md'
 
 PORT = 8420
 TOKEN_VARIABLE = 'SWARM_DASHBOARD_TOKEN'
-NO_AIOHTTP = 'the dashboard needs aiohttp: pip install aiohttp plotly'
+
+
+def aiohttp_hint() -> str:
+    """Return the message for a missing aiohttp."""
+    return f'the dashboard needs aiohttp: {install_command("aiohttp", "plotly")}'
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -132,7 +137,7 @@ def run(arguments: argparse.Namespace) -> int:
     try:
         import aiohttp  # noqa: F401
     except ImportError:
-        print(NO_AIOHTTP, file=sys.stderr)
+        print(aiohttp_hint(), file=sys.stderr)
         return 2
     from swarm_consensus.views.live.access import AccessError, tls_context
 

@@ -12,6 +12,7 @@ import time
 from swarm_consensus.cli._support.dashboard_flag import add_dashboard_flag, dashboard_command
 from swarm_consensus.cli._support.live_console import live_console
 from swarm_consensus.core.cli.arguments import seconds
+from swarm_consensus.core.processes.installation import install_command
 
 GROUP = 'try'
 # The last lines of the robots' log, which a failed demo prints.
@@ -58,8 +59,8 @@ def run(arguments: argparse.Namespace) -> int:
     # Importing these packages would delay the first decision by seconds.
     for package in ('matplotlib', 'sklearn', 'threadpoolctl'):
         if find_spec(package) is None:
-            print(f'{package} is missing: pip install matplotlib scikit-learn threadpoolctl',
-                  file=sys.stderr)  # fmt: skip
+            command = install_command('matplotlib', 'scikit-learn', 'threadpoolctl')
+            print(f'{package} is missing: {command}', file=sys.stderr)
             return 2
 
     from swarm_consensus.examples.demo.display import Display

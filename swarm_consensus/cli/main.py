@@ -12,6 +12,7 @@ from swarm_consensus.cli._support.verbs import summaries, verb_list, verb_module
 from swarm_consensus.core.cli.arguments import Parser
 from swarm_consensus.core.cli.printing import escape_unencodable, escaped_output
 from swarm_consensus.core.patches.catalog import UnknownPatchError, check_patch_names
+from swarm_consensus.core.processes.installation import warn_of_hidden_numpy
 from swarm_consensus.core.processes.ros_home import NoLogFolderError
 
 
@@ -60,6 +61,7 @@ def _run(given: list[str]) -> int:
         parser.epilog = verb_list(summaries())
         parser.parse_args(given)
         parser.error('the verb comes first')
+    warn_of_hidden_numpy()
     module = importlib.import_module(modules[given[0]])
     text = (module.__doc__ or '').strip().partition('\n')[0]
     module.add_arguments(choices.add_parser(given[0], help=text, description=text))

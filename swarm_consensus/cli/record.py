@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 from swarm_consensus.core.base.private_files import make_private_folder
 from swarm_consensus.core.cli.arguments import seconds
 from swarm_consensus.core.cli.asking import add_file_arguments
+from swarm_consensus.core.processes.installation import install_command
 
 if TYPE_CHECKING:
     from swarm_consensus.core.runtime_types.events import FrameArrived
@@ -48,7 +49,7 @@ def run(arguments: argparse.Namespace) -> int:
     try:
         import mcap  # noqa: F401
     except ImportError:
-        print('record needs mcap: pip install mcap', file=sys.stderr)
+        print(f'record needs mcap: {install_command("mcap")}', file=sys.stderr)
         return 2
     if arguments.mend is not None:
         return _mend(arguments.mend)

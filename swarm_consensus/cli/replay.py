@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 from swarm_consensus.cli._feed.formats import format_of
 from swarm_consensus.core.cli.arguments import file_name
 from swarm_consensus.core.cli.printing import escaped
+from swarm_consensus.core.processes.installation import install_command
 
 if TYPE_CHECKING:
     from swarm_consensus.core.recording.comparer import Divergence
@@ -161,7 +162,7 @@ def run(arguments: argparse.Namespace) -> int:
     try:
         import mcap  # noqa: F401
     except ImportError:
-        print('replay needs mcap: pip install mcap', file=sys.stderr)
+        print(f'replay needs mcap: {install_command("mcap")}', file=sys.stderr)
         return 2
     from swarm_consensus.core.node.recording import runtime_factory
     from swarm_consensus.core.recording.replay import replay

@@ -17,6 +17,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.processes.installation import install_command, numpy_cure
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.model_files import hash_file, hash_model
 from swarm_consensus.inference.shapes import Axis, format_shape
@@ -26,7 +27,11 @@ try:
     import onnxruntime
 except ModuleNotFoundError as error:
     # requirements-ros.txt leaves it out, so that it cannot replace a build with an accelerator.
-    error.add_note('Install it with `pip install onnxruntime`, or a build for your accelerator.')
+    error.add_note(f'Install a build for your accelerator, or: {install_command("onnxruntime")}')
+    raise
+except ImportError as error:
+    if cure := numpy_cure(error):
+        error.add_note(f'onnxruntime cannot be imported. {cure}')
     raise
 
 from swarm_consensus.inference.accelerators.chain import ProviderChain, SessionError

@@ -81,12 +81,23 @@ def test_source_archive_contains_all_setup_scripts() -> None:
     assert taken == there
 
 
-def test_install_hints_work_outside_the_checkout(requirements: ModuleType) -> None:
-    """Install hints name plain requirements, not extras of `.` or of a colcon-built package."""
+def test_install_hints_come_from_install_command(requirements: ModuleType) -> None:
+    """Hints name plain requirements, not extras, and no module writes a command of its own."""
     known = names(requirements.runtime('kilted') + sum(requirements.extras('kilted').values(), []))
-    for path in (ROOT / 'swarm_consensus').rglob('*.py'):
-        for advice in re.findall(r'pip install ([^`\'")\n]*)', path.read_text()):
-            assert advice.split() and names(advice.split()) <= known, f'{path}: {advice}'
+    hinted = []
+    for path in (ROOT / 'swarm_consensus').rglob('*.[pj][ys]'):
+        text = path.read_text()
+        assert not re.search(r'pip3? install [^`]', text), f'{path}: use install_command()'
+        for arguments in re.findall(r'install_command\(([\'"].*?)\)', text):
+            hinted += ast.literal_eval(f'[{arguments}]')
+    assert 'mcap' in hinted and names(hinted) <= known
+
+
+def test_manual_installs_nothing_with_a_bare_pip(package: Package) -> None:
+    """Ubuntu 24.04 has no pip, and then refuses `pip install NAME` outside a venv."""
+    assert 'python3-pip' in {each.name for each in package.exec_depends}
+    for path in (ROOT / 'README.md', *(ROOT / 'docs').glob('*.md')):
+        assert not re.search(r'(?<!/)(?<!-m )pip3? install \w', path.read_text()), path
 
 
 def test_licence_file_matches_package_xml(package: Package) -> None:

@@ -22,6 +22,7 @@ NOT_TESTED = {
     'make test': 'it runs the tests',
     'make test-all': 'it runs the tests',
     'source .venv/bin/activate': 'the script belongs to venv',
+    'mkdir -p ~/ws/src': "it creates the reader's workspace",
     'cd ~/ws/src': "it enters the reader's workspace",
     'cd ..': "it enters the reader's workspace",
     'git clone <this repository> swarm_consensus': 'it needs the address of the repository',
@@ -30,7 +31,7 @@ NOT_TESTED = {
     ),
     f'{PIP} -r src/swarm_consensus/requirements-ros.txt': CHANGES_THE_MACHINE,
     "python3 -c 'import onnxruntime'": 'it only decides whether the next command runs',
-    f'{PIP} onnxruntime': CHANGES_THE_MACHINE,
+    f'{PIP} -c src/swarm_consensus/requirements-ros.txt onnxruntime': CHANGES_THE_MACHINE,
 }
 
 

@@ -18,6 +18,7 @@ import time
 
 from detector_training.scoring import score
 from detector_training.views import HEIGHT, WIDTH, render
+from swarm_consensus.core.processes.installation import install_command
 from swarm_consensus.simulation.embedded.arena import LABELS
 from swarm_consensus.simulation.embedded.physics import missing
 
@@ -41,7 +42,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     options = parser.parse_args(arguments)
     problem = missing()
     if not problem and find_spec('torch') is None:
-        problem = 'PyTorch is missing: pip install torch'
+        problem = f'PyTorch is missing: {install_command("torch")}'
     if not problem and min(options.views, options.steps) < 100:
         problem = f'--views {options.views} --steps {options.steps}: give 100 or more of each'
     if problem:

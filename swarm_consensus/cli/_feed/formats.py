@@ -7,6 +7,7 @@ from importlib.util import find_spec
 from pathlib import Path
 
 from swarm_consensus.cli._feed.source import FeedError, FeedSource
+from swarm_consensus.core.processes.installation import install_command
 
 IMAGE_SUFFIXES = ('.bmp', '.jpeg', '.jpg', '.pgm', '.png', '.ppm', '.tif', '.tiff', '.webp')
 RECORDING_SUFFIXES = ('.db3', '.db3.zstd', '.mcap', '.mcap.zstd')
@@ -45,7 +46,8 @@ def image_files(path: Path) -> list[Path]:
 def require(module: str, purpose: str) -> None:
     """Raise FeedError if a module of the `feed` extra is not installed."""
     if find_spec(module) is None:
-        raise FeedError(f'{purpose} needs {module}, of the extra `feed`: pip install av mcap')
+        command = install_command('av', 'mcap')
+        raise FeedError(f'{purpose} needs {module}, of the extra `feed`: {command}')
 
 
 def open_source(path: Path, fps: float) -> FeedSource:
@@ -64,6 +66,7 @@ def open_source(path: Path, fps: float) -> FeedSource:
     if path.suffix.lower() == '.bag':
         raise FeedError(
             f'{path} is a ROS 1 bag; convert it first: rosbags-convert --src {path} --dst DIRECTORY'
+            + ('' if find_spec('rosbags') else f', after {install_command("rosbags")}')
         )
     if found is Format.RECORDING:
         require('mcap', 'reading a recording')

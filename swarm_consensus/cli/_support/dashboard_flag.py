@@ -8,7 +8,7 @@ import socket
 import sys
 from typing import TYPE_CHECKING
 
-from swarm_consensus.cli.dashboard import NO_AIOHTTP, PORT, TOKEN_VARIABLE
+from swarm_consensus.cli.dashboard import PORT, TOKEN_VARIABLE, aiohttp_hint
 
 if TYPE_CHECKING:
     from swarm_consensus.core.processes.child_process import ProcessCommand
@@ -32,7 +32,7 @@ def dashboard_port() -> int:
     :raises ValueError: aiohttp is not installed.
     """
     if find_spec('aiohttp') is None:
-        raise ValueError(NO_AIOHTTP)
+        raise ValueError(aiohttp_hint())
     try:
         probe = socket.create_server((HOST, PORT))
     except OSError:

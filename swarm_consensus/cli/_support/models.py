@@ -17,6 +17,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.policy import evidence_age_limit_ns
 from swarm_consensus.core.decisions.settings import SubjectSettings, serving
 from swarm_consensus.core.decisions.types import Gossip
+from swarm_consensus.core.processes.installation import install_command
 from swarm_consensus.core.settings.swarm import Swarm, Values
 from swarm_consensus.core.subjects.belief_timing import MARGIN
 from swarm_consensus.inference.accelerators.providers import CPU
@@ -74,7 +75,8 @@ def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> Model
     except ModuleNotFoundError as error:
         if error.name != 'onnxruntime':
             raise
-        missing = 'the models were not tried, as onnxruntime is missing: pip install onnxruntime'
+        command = install_command('onnxruntime')
+        missing = f'the models were not tried, as onnxruntime is missing: {command}'
         return ModelFindings([], [missing], [], [], {})
 
     @functools.cache

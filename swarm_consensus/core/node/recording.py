@@ -12,6 +12,7 @@ from swarm_consensus.core.base.parameter import Value
 from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.node.consensus_settings import robot_from
+from swarm_consensus.core.processes.installation import install_command
 from swarm_consensus.core.runtime.ports import Clock, Transport
 from swarm_consensus.core.settings.consensus_parameters import (
     CONSENSUS_PARAMETERS,
@@ -40,7 +41,7 @@ def record_folder_from(values: Mapping[str, Value]) -> Path | None:
     try:
         import mcap  # noqa: F401
     except ImportError:
-        raise ValueError('record needs mcap: pip install mcap') from None
+        raise ValueError(f'record needs mcap: {install_command("mcap")}') from None
     return expanded(folder).absolute()
 
 

@@ -31,6 +31,7 @@ from swarm_consensus.core.base.parameter import Parameter
 from swarm_consensus.core.patches.catalog import UnknownPatchError
 from swarm_consensus.core.patches.interface_imports import import_type_support_alone
 from swarm_consensus.core.patches.participant import destroy_last_node
+from swarm_consensus.core.processes.installation import warn_of_hidden_numpy
 from swarm_consensus.core.processes.progress import PROGRESS
 from swarm_consensus.core.processes.receive_watch import ReceiveWatch
 from swarm_consensus.core.processes.ros_home import NoLogFolderError
@@ -190,6 +191,7 @@ def run(build: Callable[[], ManagedNode], arguments: Sequence[str] | None = None
         re-executes itself and this function does not return.
     """
     stop = StopOnSignal()
+    warn_of_hidden_numpy()
     PROGRESS.connect()
     deadline = ExitDeadline()
     code = 1

@@ -13,13 +13,19 @@ import socket
 from typing import Any
 from urllib.parse import quote
 
+from swarm_consensus.core.processes.installation import install_command
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.features.metrics.settings import MetricsSettings
 
 # The response header that names the robot, so that a check recognizes the robot's own endpoint.
 ROBOT_HEADER = 'Swarm-Robot'
 ASK_TIMEOUT_S = 1.0
-NO_PACKAGE = 'the metrics endpoint needs a package that is missing: pip install prometheus-client'
+
+
+def missing_package_hint() -> str:
+    """Return the message for a missing prometheus-client."""
+    command = install_command('prometheus-client')
+    return f'the metrics endpoint needs a package that is missing: {command}'
 
 
 class ListenError(Exception):
@@ -80,7 +86,7 @@ def listen(settings: MetricsSettings) -> socket.socket:
 def machine_problem(values: Mapping[str, Any]) -> str:
     """Return why a robot cannot serve its endpoint on this machine; '' if it can or does."""
     if find_spec('prometheus_client') is None:
-        return NO_PACKAGE
+        return missing_package_hint()
     settings = MetricsSettings.from_values(values)
     try:
         listen(settings).close()

@@ -23,10 +23,10 @@ from swarm_consensus.core.ros.convert import decision_from_message
 from swarm_consensus.core.runtime_types.events import RobotStatus
 from swarm_consensus.features.metrics.finding_kinds import NO_METRICS
 from swarm_consensus.features.metrics.listener import (
-    NO_PACKAGE,
     ListenError,
     host_and_port,
     listen,
+    missing_package_hint,
     robot_header,
 )
 from swarm_consensus.features.metrics.server import EndpointServer, Page
@@ -61,7 +61,7 @@ class MetricsEndpoint(NodePart):
         try:
             from swarm_consensus.features.metrics import collector
         except ImportError as error:
-            self._problem = f'{NO_PACKAGE} ({error})'
+            self._problem = f'{error}; {missing_package_hint()}'
             return
         self._metrics = collector.RobotMetrics(
             self._vitals, {'swarm': config.swarm, 'robot': config.robot}

@@ -8,6 +8,7 @@ import re
 from zoneinfo import ZoneInfo
 
 from swarm_consensus.core.base.units import MS_PER_S
+from swarm_consensus.core.processes.installation import install_command
 from swarm_consensus.core.settings.problems import did_you_mean
 from swarm_consensus.core.settings.scalars import read_value
 from swarm_consensus.core.settings.yaml_tree import Text, YamlList
@@ -141,7 +142,7 @@ def _next_cron(cron: str, time_zone: str, after_s: int) -> int:
 
         zone: tzinfo = UTC if time_zone == 'UTC' else ZoneInfo(time_zone)
     except ImportError:
-        raise ValueError('`cron` needs croniter: pip install croniter') from None
+        raise ValueError(f'`cron` needs croniter: {install_command("croniter")}') from None
     except (KeyError, ValueError, OSError):
         raise ValueError(f'unknown time zone "{time_zone}"; check it, or install tzdata') from None
     _, hour_field, *_ = fields

@@ -5,6 +5,7 @@ from __future__ import annotations
 from functools import cache
 from typing import Any
 
+from swarm_consensus.core.processes.installation import install_command, numpy_cure
 from swarm_consensus.inference.errors import FrameError
 
 
@@ -18,10 +19,9 @@ def opencv() -> Any:
     try:
         import cv2
     except ImportError as error:
-        raise FrameError(
-            f'OpenCV cannot be imported ({error}): install python3-opencv with apt, or '
-            'opencv-python-headless with pip'
-        ) from error
+        command = install_command('opencv-python-headless')
+        fix = numpy_cure(error) or f'With ROS 2, install python3-opencv with apt; else: {command}'
+        raise FrameError(f'OpenCV cannot be imported ({error}). {fix}') from error
     # Its thread pool would take cores from the model and from the consensus protocols.
     cv2.setNumThreads(1)
     return cv2

@@ -9,6 +9,7 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from swarm_consensus.core.processes.installation import install_command
 from swarm_consensus.inference.exported import find_metadata, recorded_pixels
 from swarm_consensus.inference.inspection.kinds import Kind, Port
 from swarm_consensus.inference.metadata import IMAGENET, Metadata
@@ -150,7 +151,7 @@ def examine_model(
 def _graph(path: Path) -> ModelGraph | None:
     """Return None for another format: onnxruntime loads its own, and explains any other."""
     if find_spec('onnx') is None:
-        raise ValueError('reading the model needs onnx: pip install onnx')
+        raise ValueError(f'reading the model needs onnx: {install_command("onnx")}')
     # Imported late, because the package onnx is slow to import.
     from swarm_consensus.inference.inspection.graph import ModelGraph
 

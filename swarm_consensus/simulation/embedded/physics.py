@@ -15,6 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.core.geometry.rigid import quaternion_yaw
+from swarm_consensus.core.processes.installation import install_command
 from swarm_consensus.simulation.embedded.arena import Arena
 from swarm_consensus.simulation.embedded.model import (
     CAMERA_FOV_DEG,
@@ -50,7 +51,7 @@ def missing(*, render: bool = True) -> str:
     try:
         mujoco = _load(render=render)
     except ImportError as error:
-        return f'{error.name or error} is missing: pip install mujoco'
+        return f'{error.name or error} is missing: {install_command("mujoco")}'
     except (AttributeError, RuntimeError) as error:
         return _no_graphics(error)
     if not render:

@@ -9,6 +9,7 @@ import sys
 from typing import Any
 
 from swarm_consensus.core.graph.renaming import client_remappings
+from swarm_consensus.core.processes.installation import install_command
 from swarm_consensus.core.ros.executor import node_main
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
@@ -40,7 +41,7 @@ class HttpNode(ManagedNode):
 
     def configure(self) -> None:
         if find_spec('aiohttp') is None:
-            raise StartError('the HTTP API needs aiohttp: pip install aiohttp')
+            raise StartError(f'the HTTP API needs aiohttp: {install_command("aiohttp")}')
         self._http = HttpSettings.from_values(self._settings.values)
         try:
             validate_server(self._settings.values)

@@ -290,7 +290,7 @@ def test_missing_mujoco_gives_an_install_hint(processes: ProcessGroup, tmp_path:
     process = start(processes)
     assert process.wait() == EXIT_CONFIGURATION
     assert 'cannot start: nothing can be simulated here: mujoco is missing' in process.output
-    assert 'mujoco is missing: pip install mujoco' in process.output
+    assert '-m pip install mujoco' in process.output
     assert 'Traceback' not in process.output
 
 

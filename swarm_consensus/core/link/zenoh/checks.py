@@ -12,6 +12,7 @@ from swarm_consensus.core.link.zenoh.certificates import (
     check_certificate,
     date_problem,
 )
+from swarm_consensus.core.processes.installation import install_command
 from swarm_consensus.core.settings.problems import MachineError
 from swarm_consensus.core.settings.swarm_paths import missing
 
@@ -26,7 +27,8 @@ def check_zenoh(settings: LinkSettings) -> None:
     network = settings.network
     if find_spec('zenoh') is None:
         raise MachineError(
-            'network.link is zenoh, but Zenoh is not installed: pip install eclipse-zenoh~=1.10',
+            'network.link is zenoh, but Zenoh is not installed: '
+            + install_command('eclipse-zenoh~=1.10'),
             'network.link',
         )
     if network.certificates:

@@ -7,12 +7,12 @@ import asyncio
 import sys
 
 from swarm_consensus.core.cli.asking import add_robot_arguments, choose_robot
+from swarm_consensus.core.processes.installation import install_command
 from swarm_consensus.core.runtime_types.client_errors import RobotNotFoundError
 from swarm_consensus.core.settings.swarm_checks import rule_warnings
 from swarm_consensus.features.agents.settings import AssistantSettings
 
 MANUAL = 'agents.md'
-MISSING = 'swarm mcp needs the MCP SDK: pip install mcp~=2.4'
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -36,7 +36,7 @@ def run(arguments: argparse.Namespace) -> int:
     except ModuleNotFoundError as error:
         if error.name != 'mcp':
             raise
-        print(MISSING, file=sys.stderr)
+        print(f'swarm mcp needs the MCP SDK: {install_command("mcp~=2.4")}', file=sys.stderr)
         return 1
     from swarm_consensus.core.client.asyncio_base_client import AsyncioBaseClient
     from swarm_consensus.core.client.attributes import methods_of

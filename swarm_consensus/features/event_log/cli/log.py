@@ -21,6 +21,7 @@ from swarm_consensus.core.cli.arguments import file_name
 from swarm_consensus.core.cli.asking import add_robot_actions, ask
 from swarm_consensus.core.cli.input import SETTINGS_FILE, read_file
 from swarm_consensus.core.cli.printing import escaped, print_json
+from swarm_consensus.core.processes.installation import install_command
 from swarm_consensus.features.keyvalue.cli import shown
 
 _ADDRESS = re.compile(r'kafka://(?P<servers>[^/@\s]+)/(?P<topic>[A-Za-z0-9._-]{1,249})')
@@ -286,7 +287,7 @@ async def _export(arguments: argparse.Namespace, client: AsyncioEventLog) -> int
 
 async def _export_to_kafka(arguments: argparse.Namespace, client: AsyncioEventLog) -> int:
     if find_spec('confluent_kafka') is None:
-        raise ValueError('the export needs a Kafka client: pip install confluent-kafka')
+        raise ValueError(f'the export needs a Kafka client: {install_command("confluent-kafka")}')
     from swarm_consensus.features.event_log.client.epochs import SHARED
     from swarm_consensus.features.event_log.client.kafka_export import KafkaExport
     from swarm_consensus.features.event_log.client.kafka_topic import KafkaTopic

@@ -10,6 +10,7 @@ from typing import Any
 
 from swarm_consensus.core.base.blobs import CHUNK_BYTES
 from swarm_consensus.core.base.problems import ParametersError
+from swarm_consensus.core.processes.installation import install_command
 from swarm_consensus.core.settings.problems import MachineError
 from swarm_consensus.features.models.node.worker import SharedModel
 from swarm_consensus.features.models.protocol.merge import Rule, RuleKind
@@ -34,7 +35,9 @@ def models_from(values: Mapping[str, Any]) -> tuple[SharedModel, ...]:
     if not names:
         return ()
     if find_spec('onnx') is None:
-        raise MachineError('sharing a model needs onnx: pip install onnx', 'models', 'model_trials')
+        raise MachineError(
+            f'sharing a model needs onnx: {install_command("onnx")}', 'models', 'model_trials'
+        )
     # Imported late, because only robots that share a model need these modules.
     from swarm_consensus.inference.errors import ModelError
     from swarm_consensus.inference.initializers import ModelTemplate

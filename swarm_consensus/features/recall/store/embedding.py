@@ -14,6 +14,7 @@ from typing import Any
 import numpy as np
 import onnxruntime
 
+from swarm_consensus.core.processes.installation import install_command
 from swarm_consensus.core.processes.progress import PROGRESS
 from swarm_consensus.features.recall.store.errors import LanguageModelError
 
@@ -41,7 +42,8 @@ def model_folder(name: str) -> Path:
     try:
         from huggingface_hub import snapshot_download
     except ImportError:
-        raise LanguageModelError(f'{name}: there is no such directory; {_MISSING}') from None
+        hint = _tokenizers_hint()
+        raise LanguageModelError(f'{name}: there is no such directory; {hint}') from None
     wanted = [TOKENIZER_FILE, MODEL_FILES[0], MODEL_FILES[1]]
     try:
         return Path(snapshot_download(name, allow_patterns=wanted))
@@ -52,7 +54,8 @@ def model_folder(name: str) -> Path:
         ) from None
 
 
-_MISSING = 'the language model needs tokenizers: pip install tokenizers~=0.20'
+def _tokenizers_hint() -> str:
+    return f'the language model needs tokenizers: {install_command("tokenizers~=0.20")}'
 
 
 class Embedder:
@@ -69,7 +72,7 @@ class Embedder:
         try:
             from tokenizers import Tokenizer
         except ImportError:
-            raise LanguageModelError(_MISSING) from None
+            raise LanguageModelError(_tokenizers_hint()) from None
         path = next((folder / name for name in MODEL_FILES if (folder / name).is_file()), None)
         if path is None or not (folder / TOKENIZER_FILE).is_file():
             raise LanguageModelError(

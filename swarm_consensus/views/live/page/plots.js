@@ -197,7 +197,7 @@ export function createPlots() {
 
   function show(picture) {
     if (!access.plots) {
-      remark.textContent = 'Plots need plotly where the dashboard runs: pip install plotly';
+      remark.textContent = 'Plots need the Python package plotly where the dashboard runs. See "Optional packages" in docs/getting-started.md.';
       return;
     }
     load.hidden = Boolean(window.Plotly);

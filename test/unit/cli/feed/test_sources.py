@@ -36,6 +36,7 @@ from swarm_consensus.cli._feed.source import (
 )
 from swarm_consensus.cli._feed.video import VideoFile, VideoWriter, Webcam
 from swarm_consensus.cli.feed import add_arguments
+from swarm_consensus.core.processes.installation import install_command
 from swarm_consensus.core.recording.journal import JournalWriter
 
 LOGGED_NS = 1_700_000_000 * SECOND
@@ -319,7 +320,8 @@ def test_a_wrong_output_or_model_is_refused_before_anything_runs(tmp_path, video
 def test_missing_feed_extra_gives_an_install_hint(video, bag, monkeypatch):
     for module, path in (('av', video), ('mcap', bag)):
         monkeypatch.setitem(sys.modules, module, None)
-        assert f'needs {module}, of the extra `feed`: pip install av mcap' in error_of(path)
+        command = install_command('av', 'mcap')
+        assert f'needs {module}, of the extra `feed`: {command}' in error_of(path)
 
 
 def test_replay_of_a_topic_recording_suggests_swarm_feed(tmp_path, video, bag):

@@ -88,8 +88,8 @@ def test_missing_tls_file_warns_in_check_and_fails_on_robot(check, tls):
 def test_missing_zenoh_package_warns_in_check_and_fails_on_robot(check, monkeypatch):
     monkeypatch.setitem(sys.modules, 'zenoh', None)
     code, printed = check()
-    assert code == 0 and 'pip install eclipse-zenoh' in printed
-    with pytest.raises(ValueError, match='pip install eclipse-zenoh'):
+    assert code == 0 and "pip install 'eclipse-zenoh" in printed
+    with pytest.raises(ValueError, match="pip install 'eclipse-zenoh"):
         zenoh_link('robot_1')
 
 

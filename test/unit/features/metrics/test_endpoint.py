@@ -15,6 +15,7 @@ from swarm_testing.commands import swarm
 from swarm_testing.monitoring import free_ports, get, needs_prometheus, promtool
 import yaml
 
+from swarm_consensus.core.processes.installation import install_command
 from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.features.metrics.checks import SCHEMA
@@ -90,7 +91,7 @@ def test_check_names_a_port_in_use_unless_the_robot_itself_serves_it(tmp_path):
 def test_check_reports_missing_prometheus_client(tmp_path, monkeypatch):
     monkeypatch.setitem(sys.modules, 'prometheus_client', None)
     file = written(tmp_path, f'robots: 1\nmetrics: {{first_port: {free_ports()}}}')
-    assert 'pip install prometheus-client' in swarm('check', file)[2]
+    assert install_command('prometheus-client') in swarm('check', file)[2]
 
 
 def test_server_survives_bad_requests_and_handler_errors():
