@@ -1,5 +1,5 @@
 # Unit of transport between robots: a typed header, an opaque batch and a signature over both
-# (docs/wire.md).
+# (docs/wire.md). With keys, the batch and its signature are encrypted.
 # All fields come from a peer and are validated before use.
 
 uint8 VERSION=2
@@ -18,5 +18,5 @@ string to                   # robot id; empty: broadcast
 uint64 incarnation          # boot number of the sender; increases with each boot
 uint64 nonce                # random number drawn at boot; distinguishes robots with the same name
 uint64 sequence             # sequence number of the sender's frames in this boot, from 1
-uint8[] batch               # encoded messages
-uint8[] signature           # Ed25519 signature of all fields above; empty if the swarm has no keys
+uint8[] batch               # encoded messages; if encrypted, they follow their signature or MAC
+uint8[] signature           # if encrypted, the seal; else a signature of all fields above, or empty

@@ -48,6 +48,7 @@ from swarm_consensus.core.transport.link_meter import LinkReport
 
 if TYPE_CHECKING:
     from swarm_consensus.core.recovery.fence import Fence
+    from swarm_consensus.core.transport.encryption.key_requests import Decryptor
 
 # Enum member lookup is slow, and this code runs for every frame.
 _ACCEPTED = FrameVerdict.ACCEPTED
@@ -113,25 +114,12 @@ class FrameReceiver:
         self.must_stop = False
         self.fence = self._load_fence() if has_generation(core.boot.records) else None
 
-    def receive(self, frame: FrameArrived, now_ns: int, outputs: list[Output]) -> bool:
+    def receive(
+        self, frame: FrameArrived, now_ns: int, outputs: list[Output], is_decrypted: bool = False
+    ) -> bool:
         """Process a received frame and return whether it may require further work."""
-        header = frame.header
-        if self._decryptor is None or not self._is_of_this_swarm(header):
-            return self._receive(frame, now_ns, outputs)
-        has_work = False
-        received = Frame(header, frame.batch, frame.signature)
-        for decrypted, waited_ns in self._decryptor.receive(received, now_ns, frame.waited_ns):
-            if not self.must_stop:
-                has_work |= self._receive(FrameArrived(*decrypted, waited_ns), now_ns, outputs)
-        # A byte budget may have queued a request for a key.
-        return has_work or bool(self._sender.radio.held)
-
-    def _is_of_this_swarm(self, header: FrameHeader) -> bool:
-        """Return whether a frame belongs to any generation of this swarm."""
-        swarm = header.swarm
-        return same_swarm(swarm, self._core.boot.swarm) or swarm == self._recovery_hash
-
-    def _receive(self, frame: FrameArrived, now_ns: int, outputs: list[Output]) -> bool:
+        if self._decryptor and not is_decrypted and self._is_of_this_swarm(frame.header):
+            return self._decrypt(self._decryptor, frame, now_ns, outputs)
         receipt = self._guard.receive(frame.header, frame.batch, frame.signature)
         if receipt.station:
             # A station is no peer: its frames are no sign of contact, and reach no protocol.
@@ -183,6 +171,24 @@ class FrameReceiver:
         # On a lossy link, any frame may make a retransmission due.
         is_lossy = receipt.sender in self._sender.links.lossy
         return is_lossy or self._core.raft.has_effects
+
+    def _decrypt(
+        self, decryptor: Decryptor, frame: FrameArrived, now_ns: int, outputs: list[Output]
+    ) -> bool:
+        """Decrypt a frame, and process it with the frames that have waited for its key."""
+        has_work = False
+        received = Frame(frame.header, frame.batch, frame.signature)
+        for decrypted, waited_ns in decryptor.receive(received, now_ns, frame.waited_ns):
+            if not self.must_stop:
+                arrived = FrameArrived(*decrypted, waited_ns)
+                has_work |= self.receive(arrived, now_ns, outputs, is_decrypted=True)
+        # A byte budget may have queued a request for a key.
+        return has_work or bool(self._sender.radio.held)
+
+    def _is_of_this_swarm(self, header: FrameHeader) -> bool:
+        """Return whether a frame belongs to any generation of this swarm."""
+        swarm = header.swarm
+        return same_swarm(swarm, self._core.boot.swarm) or swarm == self._recovery_hash
 
     def _on_peer_boot(self, header: FrameHeader, receipt: Receipt[object], now_ns: int) -> None:
         if receipt.contact is _REBOOTED:

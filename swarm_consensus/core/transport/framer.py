@@ -86,7 +86,9 @@ class Framer:
         """
         if self.signer is None:
             return batch
-        return batch + self.signer.sign(self._header(traffic_class, '', 0), batch)
+        boot = self.incarnation, self.nonce
+        header = FrameHeader(VERSION, traffic_class, self.swarm, self.robot, '', *boot, 0)
+        return batch + self.signer.sign(header, batch)
 
     def _mac(self, header: FrameHeader, batch: bytes) -> bytes | None:
         """Return the MAC of a frame, or None if it needs a signature."""
@@ -98,16 +100,13 @@ class Framer:
         self._sequence += 1
         self.counters.sent += 1
         self.counters.sent_bytes += len(batch)
-        return self._header(traffic_class, to, self._sequence)
-
-    def _header(self, kind: int, to: str, sequence: int) -> FrameHeader:
         return FrameHeader(
             version=VERSION,
-            traffic_class=kind,
+            traffic_class=traffic_class,
             swarm=self.swarm,
             sender=self.robot,
             to=to,
             incarnation=self.incarnation,
             nonce=self.nonce,
-            sequence=sequence,
+            sequence=self._sequence,
         )

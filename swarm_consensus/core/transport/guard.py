@@ -286,7 +286,7 @@ class Guard(Generic[MessageT]):
             else:
                 work += SIGNATURE_WORK
             witness = Frame(header, batch, signature)
-        elif is_encrypted(signature):
+        elif signature and is_encrypted(signature):
             return self._drop(FrameVerdict.MALFORMED, 'it is encrypted, and we have no keys')
         try:
             messages = self._decode_and_charge(header, batch, station, work)
