@@ -54,6 +54,7 @@ def session_niceness() -> tuple[str, bool]:
     return own, True
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ('runs', 'code', 'said'),
     [
@@ -81,6 +82,7 @@ def test_background_run_has_lower_priority_and_any_failure_fails_the_run(
     assert found == expected, done.stdout
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('number', [signal.SIGINT, signal.SIGTERM])
 def test_test_runner_cleans_up_on_ctrl_c_and_on_exit(
     tmp_path: Path, number: signal.Signals

@@ -266,6 +266,7 @@ def broken_rule(seed: int, bug: Bug) -> str:
     return ''
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('bug', BUGS)
 def test_recorded_seed_breaks_its_rule_with_the_bug(bug: Bug) -> None:
     seed, rule = BUGS[bug]

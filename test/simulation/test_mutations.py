@@ -130,6 +130,7 @@ def test_recorded_seed_breaks_an_invariant_with_the_bug(bug: str) -> None:
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('bug', BUGS)
 def test_recorded_seed_passes_without_the_bug(bug: str) -> None:
     run = RECORDED[bug]

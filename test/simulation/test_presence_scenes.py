@@ -15,6 +15,7 @@ README_KEYS, SMALLEST_KEYS = FILES.values()
 VISITS = 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ('rate_hz', 'hidden_from', 'keys'),
     [

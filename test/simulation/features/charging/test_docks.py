@@ -26,6 +26,7 @@ def depth_m(trial):
     return 0.7 - min(each.distance_m(body) for each in trial.fleet.docks.values())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('battery', DOCKS)
 def test_robot_charges_although_docking_misses_and_then_works(battery):
     trial = DockTrial(battery, misses=0.5, **FAST)

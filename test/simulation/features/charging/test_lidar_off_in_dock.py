@@ -62,6 +62,7 @@ def _own_cache(tmp_path, monkeypatch):
     monkeypatch.setenv('XDG_CACHE_HOME', str(tmp_path))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(('robots', 'seed'), rest_in_soak([(1, 1), (3, 2), (3, 3)]))
 def test_robots_undock_wait_for_their_scan_and_then_work(robots, seed):
     trial = DockTrial('counter', robots=robots, seed=seed, **FAST)

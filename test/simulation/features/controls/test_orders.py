@@ -32,6 +32,7 @@ def is_clear_of_passages(depot, robot):
     return roadmap.graph.kinds[roadmap.entries(depot.body(robot).position)[0]] < CORRIDOR
 
 
+@pytest.mark.slow
 def test_robot_out_of_service_delivers_parks_and_raises_no_finding_when_it_is_off():
     depot = Depot(5)
     assert depot.add('tray', 'west_1', 'west_3', robot='robot_5')
@@ -70,6 +71,7 @@ def test_robots_out_of_service_give_their_votes_away_or_the_order_warns():
     assert depot.run(25, lambda: voters() == {'robot_1', 'robot_2', 'robot_3'})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('right_of_way', [True, False])
 def test_robot_hands_back_its_task_stays_at_a_location_and_parks_with_the_others(right_of_way):
     depot = Depot(2, right_of_way=right_of_way)
@@ -102,6 +104,7 @@ def test_robot_charges_on_order_and_returns_to_its_earlier_state():
     assert depot.body('robot_2').battery.level > 0.88
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('robots', [3, pytest.param(10, marks=pytest.mark.soak)])
 def test_park_all_clears_the_passages_and_each_load_is_then_delivered_once(robots):
     depot = Depot(robots)

@@ -203,6 +203,7 @@ def test_contacts_are_those_of_the_true_outline(tmp_path):
         assert world.fleet.floor.robot_contacts == contacts
 
 
+@pytest.mark.slow
 def test_robots_of_two_sizes_deliver_through_a_door_that_is_narrower_than_a_circle():
     shift = sized_shift(WORLDS / 'two_rooms/map.yaml', ACROSS_THE_DOOR, large=2, small=1)
     while min(deliveries(shift).values(), default=0) == 0:

@@ -44,6 +44,7 @@ def test_stop_simulation_detects_injected_goal_handling_bugs(
             StopStorm(seed).run()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ('owner', 'name', 'mistake'),
     [

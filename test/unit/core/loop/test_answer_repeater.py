@@ -56,6 +56,7 @@ def watched(policy):
     return site, program
 
 
+@pytest.mark.slow
 @levels
 @pytest.mark.parametrize('expires_after', [1, 5, 60])
 def test_answer_stands_while_the_robot_runs_and_ends_when_it_hangs(level, expires_after):

@@ -121,6 +121,7 @@ def test_stop_is_as_fast_while_no_frame_key_arrives(count):
     assert stop_ms(lambda frame: is_encrypted(frame.signature)) <= stop_ms(lambda frame: False) + 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('seed', range(3))
 def test_swarm_on_a_lossy_link_decides_after_reboots(seed):
     robots = names(7)

@@ -87,6 +87,7 @@ def drift(speed_per_s):
     return lambda time_s: speed_per_s * time_s
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ('truth', 'options', 'margin_max'),
     [

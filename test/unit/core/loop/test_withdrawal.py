@@ -93,6 +93,7 @@ def test_unsure_robots_withdraw_the_answer(level, probability, seconds):
     assert all_held(site) == {''}
 
 
+@pytest.mark.slow
 @LEVELS
 @pytest.mark.parametrize('mean', [0.85, 0.87, 0.885, 0.9])
 def test_noise_near_the_threshold_does_not_flap(level, mean):
@@ -112,6 +113,7 @@ def test_one_unsure_image_changes_nothing(level):
     assert {answer.status for answer in site.published()} == {Status.DECIDED}
 
 
+@pytest.mark.slow
 @LEVELS
 def test_noise_beside_a_dissenter_does_not_flap(level):
     noise = Random(1)

@@ -182,6 +182,7 @@ anything = st.recursive(
 )
 
 
+@pytest.mark.slow
 @given(st.sampled_from(sorted(TYPES)), st.lists(anything, max_size=8), anything)
 @relaxed
 def test_invalid_msgpack_structures_raise_only_malformed_error(

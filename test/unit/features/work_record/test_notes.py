@@ -220,6 +220,7 @@ def test_flapping_finding_is_noted_once_with_its_times():
     assert [x.seen_ms for x in robots.entries('r3', FindingEntry)] == [appeared_ms, cleared_ms]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('killed_after_s', [2, 5, 5.5, 20])
 def test_shared_finding_is_noted_once_across_a_change_of_leader(killed_after_s):
     robots = Robots()
@@ -249,6 +250,7 @@ def test_open_findings_outlast_a_snapshot_and_a_restart_of_all_robots():
     assert robots.findings('r1') == [('r2', 'disk-slow', True)]
 
 
+@pytest.mark.slow
 def test_finding_of_twenty_robots_is_noted_by_three():
     robots = Robots(20, crowd=True)
     before = robots.swarm.runtime('r1').state.index

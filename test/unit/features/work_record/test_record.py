@@ -170,6 +170,7 @@ def test_lookup_asks_a_robot_that_has_refused_again_only_after_its_restart(site_
     assert site.record.order('a', index).ordered_at
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('changes', [{}, SNAPSHOTS], ids=['log', 'snapshot'])
 def test_robot_that_was_off_is_corrected_by_another_and_reports_it_when_alone(site_of, changes):
     site = site_of(**changes)
@@ -248,6 +249,7 @@ def test_period_fails_if_it_is_too_long_or_no_robot_answers(site_of, monkeypatch
         site.record.history()
 
 
+@pytest.mark.slow
 @seeds(16)
 def test_record_is_complete_and_in_time_after_faults_and_the_loss_of_a_robot(seed):
     random = Random(seed)

@@ -202,6 +202,7 @@ def test_restore_assigns_new_incarnations_and_writer_ids_and_drops_votes(tmp_pat
     )
 
 
+@pytest.mark.slow
 def test_restore_keeps_a_shared_state_settlement_made_during_the_backup(tmp_path):
     old = running()
     share(old, 'r1', Action.PUT, 'note', b'1')

@@ -66,6 +66,7 @@ def test_one_decision_among_twenty_robots_takes_few_rounds() -> None:
     assert all(each.status.has_quorum and not reports_overload(each) for each in statuses(swarm))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ('robots', 'per_second'),
     [
