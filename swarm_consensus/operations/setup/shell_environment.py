@@ -27,6 +27,10 @@ _OVERRIDING = (
     'ROS2_EASY_MODE',
     *middleware.FASTDDS_PROFILES,
 )
+# Prints the Fast DDS libraries of the active Python environment. Version 2 is named libfastrtps.
+_LIST_WHEELS = (
+    'ls "$(dirname -- "$(command -v python3)")/../lib" 2>/dev/null | grep -E "^libfast(dds|rtps)"'
+)
 # The file replaces the default configuration of rmw_zenohd, so it repeats what ROS needs of that.
 _ZENOH_ROUTER = f"""// {_MARK}
 {{
@@ -131,8 +135,9 @@ def _fastdds_lines(profile: Path) -> list[str]:
         'export SKIP_DEFAULT_XML_FILE=1',
         f'export {new}={_in_directory(profile)}',
         '# Jazzy reads only the old variable, of which later distributions warn.',
-        'case ${ROS_DISTRO:-$(ls /opt/ros 2>/dev/null)} in',
-        f'  *jazzy*) export {old}="${new}" ;;',
+        '# Wheels set no ROS_DISTRO. If the distribution is unknown, both variables are set.',
+        f'case ${{ROS_DISTRO:-$({_LIST_WHEELS} || ls /opt/ros 2>/dev/null)}} in',
+        f'  ""|*jazzy*|*libfastrtps*) export {old}="${new}" ;;',
         'esac',
     ]
 
