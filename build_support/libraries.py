@@ -3,7 +3,8 @@ Run tests on older versions of the libraries than the environment has.
 
 `.venv/bin/python build_support/libraries.py SET [--tests PATH]... [PYTEST_ARGUMENTS...]`
 
-- `ubuntu`: the quick unit tests, on the versions that a robot with Ubuntu 24.04 has.
+- `ubuntu`: the quick unit tests that use a library of Ubuntu 24.04 (library_tests.py), on its
+  version there. `--tests test/unit` runs the others too.
 - `lowest`: a few tests for each library, on the lower bounds of requirements.py.
 
 A set is installed once into build/libraries/SET, and shadows the environment through PYTHONPATH.
@@ -21,10 +22,12 @@ import shutil
 import subprocess
 import sys
 
+from library_tests import files_that_use
 from packaging.requirements import Requirement
 import requirements
 
 ROOT = Path(__file__).resolve().parents[1]
+UNIT_TESTS = ROOT / 'test' / 'unit'
 
 # The Python packages of package.xml in Ubuntu 24.04, and the pluggy and xdist of its pytest.
 UBUNTU_VERSIONS = {
@@ -43,8 +46,11 @@ UBUNTU_VERSIONS = {
     'scipy': '1.11.4',
 }
 
+# The import names of those that the package uses.
+UBUNTU_IMPORTS = ('PIL', 'aiohttp', 'cryptography', 'cv2', 'numpy', 'rich', 'scipy', 'yaml')
+
 # The lower bounds of these extras are not tested.
-DEVELOPER_EXTRAS = ('bench', 'docs', 'fuzz', 'scores', 'test', 'train')
+DEVELOPER_EXTRAS = ('bench', 'docs', 'fuzz', 'scores', 'smoke', 'test', 'train')
 
 # For each library that users install, the tests below test/unit that run on its lower bound.
 LOWEST_TESTS: dict[str, tuple[str, ...]] = {
@@ -166,11 +172,11 @@ def main(arguments: Sequence[str]) -> None:
 
     if options.set == 'ubuntu':
         needed = ubuntu_requirements()
-        tests = ['']
+        tests = files_that_use(UBUNTU_IMPORTS, UNIT_TESTS)
         markers = 'not slow and not soak and not download'
     else:
         needed = lowest_requirements()
-        tests = sorted({test for tests in LOWEST_TESTS.values() for test in tests})
+        tests = sorted({UNIT_TESTS / test for tests in LOWEST_TESTS.values() for test in tests})
         markers = 'not soak and not download'
     directory = ROOT / 'build' / 'libraries' / options.set
     install(needed, directory)
@@ -179,7 +185,7 @@ def main(arguments: Sequence[str]) -> None:
     command = [sys.executable, '-P', '-m', 'pytest', f'--libraries={directory}']
     command += [f'-p{plugin}' for plugin in PLUGINS]
     command += ['-m', markers]
-    command += options.tests or [f'{ROOT}/test/unit/{test}' for test in tests]
+    command += options.tests or map(str, tests)
     variables = {
         'PYTHONPATH': f'{directory}{os.pathsep}{ROOT / "test" / "support"}',
         'PYTEST_DISABLE_PLUGIN_AUTOLOAD': '1',

@@ -28,13 +28,38 @@ def test_every_python_package_from_rosdep_has_an_ubuntu_version(
         'pyyaml': 'python3-yaml',
     }
     pinned = {key_of.get(name, f'python3-{name}') for name in libraries.UBUNTU_VERSIONS}
-    assert {key for key in keys if key.startswith('python3-')} <= pinned
+    # The package does not import pip.
+    assert {key for key in keys if key.startswith('python3-')} - {'python3-pip'} <= pinned
 
 
 def test_ubuntu_versions_meet_the_requirements(libraries: ModuleType) -> None:
     specifiers = {needed.name: needed.specifier for needed in libraries.user_requirements()}
     for name in specifiers.keys() & libraries.UBUNTU_VERSIONS.keys():
         assert libraries.UBUNTU_VERSIONS[name] in specifiers[name], name
+
+
+def test_ubuntu_imports_name_each_library_of_users_with_an_ubuntu_version(
+    libraries: ModuleType,
+) -> None:
+    needed = {each.name for each in libraries.user_requirements()}
+    import_name = {'opencv-python-headless': 'cv2', 'pillow': 'PIL', 'pyyaml': 'yaml'}
+    imports = {import_name.get(name, name) for name in needed & libraries.UBUNTU_VERSIONS.keys()}
+    assert set(libraries.UBUNTU_IMPORTS) == imports
+
+
+def test_file_is_chosen_if_it_or_a_module_that_it_imports_uses_a_library(
+    libraries: ModuleType, tmp_path: Path
+) -> None:
+    sources = {
+        'test_direct.py': 'def test():\n    import scipy.ndimage',
+        'test_module.py': 'from swarm_consensus.features.site.graph import roadmap',
+        'test_name.py': 'from swarm_consensus.features.site.graph.roadmap import name',
+        'test_unrelated.py': 'import scipyx, swarm_consensus.core.patches.catalog',
+    }
+    for name, source in sources.items():
+        (tmp_path / name).write_text(source)
+    chosen = [file.name for file in libraries.files_that_use(['scipy'], tmp_path)]
+    assert chosen == ['test_direct.py', 'test_module.py', 'test_name.py']
 
 
 def test_every_library_of_users_has_tests_for_its_lower_bound(
