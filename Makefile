@@ -47,7 +47,7 @@ SET_UP = python=$$(sh build_support/find_python.sh) && \
 	"$$python" build_support/set_up.py $(VENV)
 
 .PHONY: help demo demo-search demo-shift demo-formation demo-gazebo gazebo test test-all test-downloads
-.PHONY: test-costs test-libraries check bench evaluation soak fuzz lint generate docs set-up clean
+.PHONY: test-costs test-jazzy test-libraries check bench evaluation soak fuzz lint generate docs set-up clean
 
 help:  ## this list
 	@echo 'make <target> [ROS=jazzy] [PYTHON=/path/to/python3]'
@@ -103,7 +103,7 @@ run_tests = rm -f $(COSTS); $(BIN)/python build_support/run_tests.py $(1) -- \
 	--costs=$(COSTS) $(PYTEST_ARGS)
 
 # Threads of BLAS wait by spinning, on cores that robots need.
-test test-all test-libraries test-downloads check soak: export OPENBLAS_NUM_THREADS := 1
+test test-all test-jazzy test-libraries test-downloads check soak: export OPENBLAS_NUM_THREADS := 1
 
 ifeq ($(TESTS),)
 # Style and types do not depend on the distribution.
@@ -113,7 +113,8 @@ test: $(if $(filter kilted,$(ROS)),lint)  ## lint, types, unit tests and robot p
 	echo; \
 	echo 'Left out:'; \
 	echo '  make test-all        test/node, test/launch, and the tests marked slow'; \
-	echo '  make test-libraries  the unit tests on older libraries'; \
+	echo '  make test-libraries  unit tests on older libraries'; \
+	echo '  make test-jazzy      robot processes on ROS 2 Jazzy'; \
 	echo '  make test-downloads  tests that download models'; \
 	echo '  make soak            many more seeds, for hours'; \
 	exit $$status
@@ -130,12 +131,25 @@ test-all:  ## all other tests, except soaks and downloads of models
 # Each worker compiles all tests for the older pytest. 0 runs them in one process.
 LIBRARY_WORKERS ?= auto
 
-test-libraries:  ## the unit tests on the libraries of Ubuntu 24.04, and a few on the lowest versions
+test-libraries:  ## the unit tests that use a library, on its version in Ubuntu 24.04 and on the lowest
 	@$(SET_UP) demo sim view test
 	@status=0; for set in ubuntu lowest; do \
 		$(BIN)/python build_support/libraries.py $$set -n $(LIBRARY_WORKERS) --dist loadscope \
 			$(PYTEST_ARGS) || status=1; \
 	done; exit $$status
+
+# Besides the smoke tests and the README's example: code that depends on the internals of ROS.
+JAZZY_TESTS := test/unit/core/patches test/unit/core/processes/test_loopback.py \
+	test/node/core/processes/test_local_sockets.py test/node/manual/test_readme.py \
+	test/node/inference/test_large_frames.py test/node/inference/test_misleading_cameras.py test/smoke
+
+test-jazzy:  ## the smoke tests, the README's example, cameras and patches on Jazzy, in .venv-jazzy
+ifeq ($(ROS),jazzy)
+	@$(SET_UP) sim view smoke
+	@$(BIN)/pytest $(JAZZY_TESTS) $(PYTEST_ARGS)
+else
+	@$(MAKE) --no-print-directory $@ ROS=jazzy
+endif
 
 test-downloads:  ## the tests that download models, and PyTorch to export them
 	@$(SET_UP) demo sim view test

@@ -143,10 +143,19 @@ _OTHER_BUILDS = {
 
 _PROMETHEUS = 'prometheus-client >= 0.16'
 _ZENOH = 'eclipse-zenoh >= 1.10, < 2'
+_MCP = 'mcp >= 2.4, < 3'
+_SMOKE = (
+    'httpx >= 0.27',
+    'hypothesis >= 6.100',
+    'pytest >= 8.0',
+    'pytest-timeout >= 2.3',
+    _MCP,
+    _PROMETHEUS,
+)
 
 # Optional extras. `test` includes the build requirements, because tests run colcon.
 _EXTRAS: dict[str, tuple[str, ...]] = {
-    'agents': ('mcp >= 2.4, < 3',),
+    'agents': (_MCP,),
     'bench': ('aetcd >= 1.0', 'matplotlib >= 3.8', 'pysyncobj >= 0.3.17', 'redis >= 5.0', _ZENOH),
     'demo': ('matplotlib >= 3.8', 'scikit-learn >= 1.4', 'threadpoolctl >= 3.2'),
     # `make docs`.
@@ -164,6 +173,8 @@ _EXTRAS: dict[str, tuple[str, ...]] = {
     # Metrics for `DATA=FILE make bench ONLY=objects` only; separate because it replaces OpenCV.
     'scores': ('trackeval >= 1.3',),
     'sim': ('mujoco >= 4.0',),
+    # `make test-jazzy`, which does without the large tools of `test`.
+    'smoke': _SMOKE,
     'test': (
         'av >= 18',
         'axe-playwright-python >= 0.1.8',
@@ -175,23 +186,18 @@ _EXTRAS: dict[str, tuple[str, ...]] = {
         'colcon-recursive-crawl >= 0.2.3',
         'colcon-ros >= 0.4',
         'confluent-kafka >= 2.16',
-        'hypothesis >= 6.100',
-        'httpx >= 0.27',
         'mcap-ros2-support >= 0.5.5',
-        'mcp >= 2.4, < 3',
         'mypy >= 1.10',
         'openapi-python-client >= 0.26',
         'openapi-spec-validator >= 0.7',
         'playwright >= 1.48',  # uses an installed browser; none is downloaded
-        'pytest >= 8.0',
-        'pytest-timeout >= 2.3',
         'pytest-xdist >= 3.6',
         'rosbags >= 0.11',
         'tokenizers >= 0.20, < 1',
         'ruff >= 0.12',
         'schemathesis >= 4.0',
         'types-PyYAML >= 6.0',
-        _PROMETHEUS,
+        *_SMOKE,
         _ZENOH,
     ),
     # tools/detector_training. No make target installs it, because it is large.

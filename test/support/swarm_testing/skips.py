@@ -7,7 +7,7 @@ import re
 
 import pytest
 
-# Skip reasons for machine capabilities that .ci/run cannot provide, and for a short soak.
+# Skip reasons for machine capabilities that .ci/run cannot provide, for Jazzy and a short soak.
 ALLOWED = re.compile(
     '|'.join(
         (
@@ -16,6 +16,7 @@ ALLOWED = re.compile(
             'needs Debian on x86-64',
             'no (radio|network namespaces|tmpfs can be mounted) here',
             'comes only with a ROS 2 installation',
+            'nodes use no EventsExecutor on Jazzy',
             'only what was generated from the list',
         )
     )

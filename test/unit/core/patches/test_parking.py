@@ -346,7 +346,7 @@ def test_response_without_an_event_reaches_a_new_client(context: Any) -> None:
     """Fast DDS raises no event for a response that arrives while the executor adds the client."""
     ours, of_server = executors.make_executor(context), parking.parking_single_executor(context)
     if type(ours).__name__ != 'ParkingEventsExecutor':
-        pytest.skip('only EventsExecutor depends on events')
+        pytest.skip('nodes use no EventsExecutor on Jazzy')
     node = rclpy.create_node('early', context=context)
     of_server.add_node(node)
     node.create_service(Propose, 'early', lambda _, response: response)
