@@ -102,6 +102,16 @@ PLACEHOLDER_NODES = Patch(
     tested_on=_RCLPY,
     report='ros2/rclpy/issues/1641',
 )
+WAITABLE_REMOVAL = Patch(
+    'waitable-removal',
+    defect='`EventsExecutor` crashes if it removes an action or a QoS event handler that has a '
+    'queued event',
+    change='Clears their callbacks through the C API of rcl, and delays the removal until the '
+    'events have passed',
+    when_off='A node can end with a segmentation fault when it closes an action or a topic',
+    tested_on=_RCLPY,
+    report='ros2/rclpy/issues/1644',
+)
 POLLING_SLEEP = Patch(
     'polling-sleep',
     defect='Your own `EventsExecutor` polls a coroutine that awaits a call of our client',

@@ -28,7 +28,9 @@ from swarm_consensus.core.patches.catalog import (
     COROUTINE_PARKING,
     EARLY_RESPONSES,
     PLACEHOLDER_NODES,
+    WAITABLE_REMOVAL,
 )
+from swarm_consensus.core.patches.waitable_removal import WaitableKeeper
 
 if TYPE_CHECKING:
     from rclpy.client import Client
@@ -216,6 +218,27 @@ def _take_responses(client: Client, executor: Executor) -> None:
             future.set_result(taken[1])
 
 
+class _SafeRemoval:
+    """Mixin that makes EventsExecutor remove waitables in two steps (waitable_removal.py)."""
+
+    def __init__(self, context: Context) -> None:
+        super().__init__(context=context)  # type: ignore[call-arg]
+        keeper = WaitableKeeper(context)
+        # The keeper refers to the executor, which drops it at shutdown.
+        self._keeper = weakref.ref(keeper)
+        if WAITABLE_REMOVAL.is_enabled:
+            cast('Executor', super()).add_node(keeper)
+
+    def add_node(self, node: Node) -> bool:
+        """Add a node, but only after its previous removal, which has cleared its callbacks."""
+        keeper = self._keeper()
+        if keeper is not None and node is not keeper and keeper.is_removing(node):
+            cast('Executor', self).create_task(self.add_node, node)
+            return True
+        added: bool = cast('Executor', super()).add_node(node)
+        return added
+
+
 class _PlaceholderNode:
     """A node without entities, for EventsExecutor."""
 
@@ -230,13 +253,17 @@ class _PlaceholderNode:
 def parking_events_executor(context: Context) -> Executor:
     """Return a Kilted EventsExecutor that parks coroutines."""
 
-    class ParkingEventsExecutor(_Parking, _EarlyResponses, rclpy_implementation.EventsExecutor):
+    class ParkingEventsExecutor(
+        _Parking, _EarlyResponses, _SafeRemoval, rclpy_implementation.EventsExecutor
+    ):
         pass
 
     # Like rclpy.experimental, dump tracebacks on native crashes and stop with the context.
-    with suppress(AttributeError, OSError, RuntimeError, ValueError):
-        # This fails if stderr is closed or has no file descriptor, as in some notebooks.
-        faulthandler.enable()
+    # A second `enable` would replace the file that the program has chosen.
+    if not faulthandler.is_enabled():
+        with suppress(AttributeError, OSError, RuntimeError, ValueError):
+            # This fails if stderr is closed or has no file descriptor, as in some notebooks.
+            faulthandler.enable()
     executor: Any = ParkingEventsExecutor(context=context)
     context.on_shutdown(executor.wake)
     if PLACEHOLDER_NODES.is_enabled:
