@@ -29,8 +29,8 @@ function createTimeMap(element, chosenRobot, listUntil) {
   const frame = make('div', [banner, area], 'history-frame');
   const step = (seconds) => () => showAt(Math.max(begins ?? now(), (wanted ?? now()) + seconds));
   element.append(frame, make('div', [slider, ends], 'history-slider'), make('div', [
-    button(`− ${STEP_S} s`, step(-STEP_S), '', { 'aria-label': `${STEP_S} seconds earlier` }),
-    button(`+ ${STEP_S} s`, step(STEP_S), '', { 'aria-label': `${STEP_S} seconds later` }),
+    button(`− ${STEP_S} s`, step(-STEP_S), '', { title: `${STEP_S} seconds earlier` }),
+    button(`+ ${STEP_S} s`, step(STEP_S), '', { title: `${STEP_S} seconds later` }),
     make('label', ['Range ', range], 'muted'),
   ], 'toolbar'), details);
   const map = createMap(area);
