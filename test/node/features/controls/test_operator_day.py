@@ -87,7 +87,7 @@ def kill_leader(run, page):
     page.wait_for_function(f'() => {SWARM_ITEM}.leader && {SWARM_ITEM}.term > {before["term"]}')
 
 
-@pytest.mark.slow
+@pytest.mark.soak
 def test_operator_runs_the_fleet_without_a_terminal(processes, tmp_path, repository):
     pytest.importorskip('mujoco')
     file = tmp_path / 'swarm.yaml'
