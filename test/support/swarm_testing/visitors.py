@@ -64,15 +64,13 @@ async def _own() -> None:
     async with SwarmClient.connect(ROBOT, timeout=WAIT_S) as swarm:
         print('connected', flush=True)
         await asked.acquire()
-        results = await asyncio.gather(
-            swarm.put(KEY, SECRETS['value'], timeout=WAIT_S),
-            swarm.shared.put(KEY, SECRETS['shared value'], timeout=WAIT_S),
-            swarm.propose(SUBJECT, SECRETS['label'], timeout=WAIT_S),
-            swarm.tasks.add(SECRETS['task'], 1.0, 1.0, timeout=WAIT_S),
-            swarm.memory.remember(SECRETS['memory'], timeout=WAIT_S),
-            swarm.log.append(STREAM, SECRETS['record'].encode(), timeout=WAIT_S),
-        )
-        assert all(results), results
+        # In turn: a batch of several requests may be cut into packets in the middle of a secret.
+        assert await swarm.put(KEY, SECRETS['value'], timeout=WAIT_S)
+        assert await swarm.shared.put(KEY, SECRETS['shared value'], timeout=WAIT_S)
+        assert await swarm.propose(SUBJECT, SECRETS['label'], timeout=WAIT_S)
+        assert await swarm.tasks.add(SECRETS['task'], 1.0, 1.0, timeout=WAIT_S)
+        assert await swarm.memory.remember(SECRETS['memory'], timeout=WAIT_S)
+        assert await swarm.log.append(STREAM, SECRETS['record'].encode(), timeout=WAIT_S)
         while not (await swarm.fleet.stop(timeout=ATTEMPT_S)).stops:
             pass
         print('stored', flush=True)
