@@ -59,8 +59,8 @@ def run(arguments: argparse.Namespace) -> int:
     # Importing these packages would delay the first decision by seconds.
     for package in ('matplotlib', 'sklearn', 'threadpoolctl'):
         if find_spec(package) is None:
-            command = install_command('matplotlib', 'scikit-learn', 'threadpoolctl')
-            print(f'{package} is missing: {command}', file=sys.stderr)
+            hint = install_command('matplotlib', 'scikit-learn', 'threadpoolctl')
+            print(f'{package} is missing: {hint}', file=sys.stderr)
             return 2
 
     from swarm_consensus.examples.demo.display import Display
