@@ -107,7 +107,9 @@ def test_bridge_follows_renamed_topics_and_stays_on_loopback(plan, tmp_path, mon
     for process in (bridge, server):
         assert process.environment['GZ_IP'] == '127.0.0.1'
         assert process.environment['GZ_PARTITION'].endswith(':swarm_7')
-    assert 'GZ_IP' not in plan('network: {discovery: subnet}').programs[0].environment
+    # Gazebo's transport has no keys, so only an open swarm lets other hosts reach it.
+    assert plan('network: {discovery: subnet}').programs[0].environment['GZ_IP'] == '127.0.0.1'
+    assert 'GZ_IP' not in plan('network: {discovery: subnet, open: true}').programs[0].environment
 
 
 @pytest.mark.slow
