@@ -73,7 +73,9 @@ def robot_on_zenoh_link(output: DoctorOutput) -> None:
 
 @verdict()
 def robot_searches_localhost(output: DoctorOutput) -> None:
-    assert only(output, 'discovery-range').robots == ('robot_2',)
+    # Its sockets are bound to loopback, so other hosts cannot tell it from a robot that is off.
+    found = only(output, 'nothing-listens')
+    assert found.robots == ('robot_2',) and '`discovery`' in found.fix
 
 
 @verdict()
