@@ -173,12 +173,12 @@ check:  ## lint, types, the tests of one feature and a few seeds (FEATURE=name)
 IS_SHORT = $(filter-out 0,$(SHORT))
 SEEDS ?= $(if $(IS_SHORT),50,10000)
 SEED_BASE ?= 1
-# $(call within,MINUTES)
-within = $(if $(IS_SHORT),--minutes=$(1))
+TIME_LIMIT = $(if $(IS_SHORT),--minutes=20)
 SOAKS := soak and not download
-SOAK_RUNS = '--beside=-m "$(SOAKS)" $(call within,20) $(WITHOUT_ROBOTS)' \
-	'-m "not alone and $(SOAKS)" $(call within,20) test/node test/launch' \
-	'-m "alone and $(SOAKS)" $(call within,3) test/node'
+# The short form leaves out the soaks marked `alone`, one of which takes 20 minutes.
+SOAK_RUNS = '--beside=-m "$(SOAKS)" $(TIME_LIMIT) $(WITHOUT_ROBOTS)' \
+	'-m "not alone and $(SOAKS)" $(TIME_LIMIT) test/node test/launch' \
+	$(if $(IS_SHORT),,'-m "alone and $(SOAKS)" test/node')
 
 soak:  ## the tests marked soak, and many seeds of the simulations and random tests (SEEDS=n SEED_BASE=b; SHORT=1 for 30 minutes)
 	@$(SET_UP) demo sim view test
