@@ -191,7 +191,6 @@ _EXTRAS: dict[str, tuple[str, ...]] = {
         'openapi-python-client >= 0.26',
         'openapi-spec-validator >= 0.7',
         'playwright >= 1.48',  # uses an installed browser; none is downloaded
-        'pytest-xdist >= 3.6',
         'rosbags >= 0.11',
         'tokenizers >= 0.20, < 1',
         'ruff >= 0.12',

@@ -24,12 +24,14 @@ from swarm_consensus.core.transport.frame import TrafficClass
 init_ros(is_node=True)
 node = ConsensusNode()
 executor = make_executor()
+helpers = [type(each) for each in executor.get_nodes()]
 active = {
     'lazy-interfaces': '__getattr__' in vars(std_msgs.msg),
     'write-retries': hasattr(native.Publisher.publish_raw, '__wrapped__'),
     'coroutine-parking': isinstance(executor, parking._Parking),
     'early-responses': isinstance(executor, parking._EarlyResponses),
-    'placeholder-nodes': len(executor.get_nodes()) == 2,
+    'placeholder-nodes': helpers.count(parking._PlaceholderNode) == 2,
+    'waitable-removal': parking.WaitableKeeper in helpers,
 }
 
 times, negative = [], Clock()
@@ -64,7 +66,7 @@ os._exit(0)
 """
 # The major version of rclpy, the library of Fast DDS, and the patches that are not needed.
 DISTRIBUTIONS = {
-    'jazzy': (7, 'libfastrtps', {'early-responses', 'placeholder-nodes'}),
+    'jazzy': (7, 'libfastrtps', {'early-responses', 'placeholder-nodes', 'waitable-removal'}),
     'kilted': (9, 'libfastdds', set()),
 }
 # These files of test/unit/core fail without the patch, and `make test-jazzy` runs them.
