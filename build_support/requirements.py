@@ -149,6 +149,7 @@ _SMOKE = (
     'hypothesis >= 6.100',
     'pytest >= 8.0',
     'pytest-timeout >= 2.3',
+    'pytest-xdist >= 3.6',
     _MCP,
     _PROMETHEUS,
 )
