@@ -129,18 +129,18 @@ def _feed(arguments: argparse.Namespace) -> None:
             robot = stack.enter_context(LocalRobot(arguments.model))
             _say(f'starting the robot {robot.name} with {arguments.model}')
             session = stack.enter_context(Session(robot.check))
-            consumers = find_consumers(session, [robot.name], MODEL_WAIT_S)
+            consumers = find_consumers(session, [robot.name], MODEL_WAIT_S, _warn)
         else:
             session = stack.enter_context(Session())
             names = [name.strip() for name in (arguments.robots or '').split(',') if name.strip()]
-            consumers = find_consumers(session, names, arguments.wait)
+            consumers = find_consumers(session, names, arguments.wait, _warn)
         planned = plan(
             source.streams, consumers, choices, lambda topic: publisher_of(session.node, topic)
         )
         for route in planned.routes:
             _say(f'{route.stream.name} -> {route.topic}')
         for warning in planned.warnings:
-            _say(f'warning: {warning}', error=True)
+            _warn(warning)
         player = FeedPlayer(session, planned, arguments.rate, arguments.timeout)
         every_frame = arguments.every_frame or arguments.output is not None
         if every_frame and not player.results:
@@ -227,8 +227,12 @@ def _report(player: FeedPlayer, every_frame: bool) -> None:
     if not every_frame and any(count > 1 for count in skipped):
         _say('to skip no image, use --every-frame or a lower --rate')
     for stage, problem in player.problems.items():
-        _say(f'warning: {stage}: {problem}', error=True)
+        _warn(f'{stage}: {problem}')
 
 
-def _say(text: str, error: bool = False) -> None:
-    print(escaped(text), file=sys.stderr if error else sys.stdout, flush=True)
+def _say(text: str) -> None:
+    print(escaped(text), flush=True)
+
+
+def _warn(text: str) -> None:
+    print(escaped(f'warning: {text}'), file=sys.stderr, flush=True)

@@ -7,7 +7,7 @@ publisher.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Collection, Sequence
 import os
 import time
 from typing import Any
@@ -44,29 +44,45 @@ CALL_S = 3.0
 CALLS_MAX = 10
 
 
-def find_consumers(session: Session, robots: Sequence[str], wait_s: float) -> list[FeedTarget]:
+def find_consumers(
+    session: Session, robots: Sequence[str], wait_s: float, warn: Callable[[str], None]
+) -> list[FeedTarget]:
     """
     Return the inference nodes that process images or scans.
 
-    :param robots: robot names; empty means all discovered robots.
-    :raises FeedError: a robot has no such node after `wait_s`.
+    :param robots: robot names; empty means the whole swarm of each discovered robot.
+    :param warn: told of the robots of those swarms that have no such node after `wait_s`.
+    :raises FeedError: a named robot has no such node after `wait_s`, or no robot has one.
     """
     found: dict[tuple[str, str], FeedTarget | None] = {}
+    members: set[str] = set()
     start_s = time.monotonic()
     changed_s = start_s
     while True:
-        for name, namespace in session.node.get_node_names_and_namespaces():
+        nodes = session.node.get_node_names_and_namespaces()
+        for name, namespace in nodes:
             if (name, namespace) not in found and _is_inference(session.node, name, namespace):
                 found[name, namespace] = _consumer(session, name, namespace)
                 changed_s = time.monotonic()
-        running = {each.robot for each in found.values() if each}
+        running = {each.robot: namespace for (_, namespace), each in found.items() if each}
+        for robot, namespace in running.items():
+            if not robots and robot not in members and (CONSENSUS_NODE, namespace) in nodes:
+                members |= {robot, *_swarm_of(session, namespace)}
         missing = [robot for robot in robots if robot not in running]
+        is_late = time.monotonic() - start_s >= wait_s
+        # Discovery can pause for seconds, so silence alone does not show that it is complete.
+        is_complete = robots or members == running.keys()
         if running and not missing:
-            if time.monotonic() - changed_s >= QUIET_S:
+            if time.monotonic() - changed_s >= QUIET_S and (is_complete or is_late):
                 break
-        elif time.monotonic() - start_s >= wait_s:
+        elif is_late:
             raise FeedError(_not_found(missing, sorted(running)))
         session.wait(LOOK_S)
+    if unfed := sorted(members - running.keys()):
+        warn(
+            f'not fed: {", ".join(unfed)}. No inference_node for images or scans was found there '
+            f'in {wait_s:g} s; raise --wait, or choose with --robots'
+        )
     chosen = [each for each in found.values() if each and (not robots or each.robot in robots)]
     for each in chosen:
         if each.sim_time:
@@ -75,6 +91,13 @@ def find_consumers(session: Session, robots: Sequence[str], wait_s: float) -> li
                 'start it without use_sim_time'
             )
     return sorted(chosen, key=lambda each: each.node)
+
+
+def _swarm_of(session: Session, namespace: str) -> Collection[str]:
+    """Return the names of all robots, as the consensus_node in this namespace lists them."""
+    service = f'{namespace.rstrip("/")}/{CONSENSUS_NODE}/get_parameters'
+    values = _call(session, GetParameters, service, names=['robots']).values
+    return [name for value in values for name in value.string_array_value]
 
 
 def publisher_of(node: Node, topic: str) -> str:

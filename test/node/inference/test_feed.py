@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from array import array
 from collections.abc import Iterator
+import os
 from pathlib import Path
 import shlex
 import shutil
+import signal
 import sys
 import time
 from typing import Any
@@ -22,7 +24,7 @@ from swarm_testing.node_probe import NodeProbe
 from swarm_testing.onnx_models import answering_model
 from swarm_testing.patience import WAIT_S
 from swarm_testing.polling import wait_until
-from swarm_testing.processes import ProcessGroup
+from swarm_testing.processes import Process, ProcessGroup
 from swarm_testing.readme import readme_command
 from swarm_testing.sensor_files import SECOND, read_video, stamped, write_bag, write_video
 from tf2_msgs.msg import TFMessage
@@ -30,6 +32,7 @@ from vision_msgs.msg import Detection3DArray
 
 from swarm_consensus.cli._feed import results
 from swarm_consensus.cli._feed.messages import converted, image_message
+from swarm_consensus.cli._feed.robots import QUIET_S
 from swarm_consensus.cli._feed.source import COMPRESSED_IMAGE
 from swarm_consensus.core.ros.convert import stamp_to_ns
 from swarm_consensus.simulation.embedded.arena import Arena, Thing
@@ -42,18 +45,21 @@ PATIENT = ('--wait', str(WAIT_S), '--timeout', str(WAIT_S))
 
 def start_swarm(
     processes: ProcessGroup, directory: Path, *robots: str, tracks: bool = False
-) -> None:
+) -> Process:
     """Start robots whose detector always finds a ball in the middle; each has its own settings."""
     found = np.array([[(20, 20, 44, 44, 0.9, 0)]], np.float32)
     properties = {'names': "{0: 'ball'}", 'end2end': 'True'}
     answering_model(directory / 'm.onnx', [1, 3, SIZE, SIZE], {'output0': found}, properties)
-    lines = ['swarm: fed', f'consensus: {{tracks: {str(tracks).lower()}}}', 'robots:']
+    # One test suspends a node.
+    lines = ['swarm: fed', 'processes: {hang_timeout: 0}']
+    lines += [f'consensus: {{tracks: {str(tracks).lower()}}}', 'robots:']
     for number, settings in enumerate(robots, 1):
         inference = f'[{{task: detection, model: m.onnx, {settings}}}]'
         lines.append(f'  - {{name: r{number}, inference: {inference}}}')
     (directory / 'swarm.yaml').write_text('\n'.join(lines))
     up = processes.start([*COMMAND, 'up', str(directory / 'swarm.yaml')], 'swarm up')
     up.wait_for_output('ready after')
+    return up
 
 
 def detector_row(robot: str, wanted: str) -> str:
@@ -219,3 +225,24 @@ def test_images_that_a_detector_drops_as_blind_are_reported_and_written(processe
     assert 'answered 2 of 33 images, and found ball in 2' in out
     assert 'dropped 31 images as dark, covered, saturated or frozen' in out
     assert len(read_video(output)[1]) == 33
+
+
+def test_feed_waits_for_a_robot_that_is_discovered_late_and_names_one_that_is_not(
+    processes, tmp_path
+):
+    up = start_swarm(processes, tmp_path, 'blind_camera: ignore', 'blind_camera: ignore')
+    video = str(write_video(tmp_path / 'in.mp4', [np.zeros((SIZE, SIZE, 3), np.uint8)], fps=10))
+    late = int(up.wait_for_output('r2/inference_node started').split()[-1])
+    os.kill(late, signal.SIGSTOP)
+    try:
+        code, out, error = wait_until(
+            lambda: run_swarm('feed', video, '--wait', '1', '--timeout', str(WAIT_S)),
+            lambda result: 'not fed' in result[2],
+        )
+        assert code == 0 and '/r1/image' in out and 'not fed: r2.' in error
+        feeding = processes.start([*COMMAND, 'feed', video, *PATIENT], 'swarm feed')
+        time.sleep(3 * QUIET_S)
+    finally:
+        os.kill(late, signal.SIGCONT)
+    assert feeding.wait() == 0
+    assert '/r2/image' in feeding.output and 'not fed' not in feeding.output

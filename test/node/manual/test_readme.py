@@ -22,7 +22,8 @@ def test_program_of_the_readme_follows_the_images_and_waits_without_them(
 
     robots = processes.start(readme_command('swarm up config/barrel.yaml'), 'swarm up')
     robots.wait_for_output('ready after')
-    feed = processes.start(readme_command('swarm feed models/images --loop --fps 1'), 'swarm feed')
+    words = readme_command('swarm feed models/images --loop --fps 1')
+    feed = processes.start([*words, '--wait', str(WAIT_S)], 'swarm feed')
     _, file = readme_command('python act.py')
     program = processes.start([*PATIENT, file], 'act.py', with_support(processes.environment))
     program.wait_for_output('no barrel: drive on')
