@@ -139,8 +139,8 @@ test-libraries:  ## the unit tests that use a library, on its version in Ubuntu 
 	done; exit $$status
 
 # Besides the smoke tests and the README's example: code that depends on the internals of ROS.
-JAZZY_TESTS := test/unit/core/patches test/unit/core/processes/test_loopback.py \
-	test/node/core/processes/test_local_sockets.py test/node/manual/test_readme.py \
+JAZZY_TESTS := test/unit/core/ros/patches test/unit/core/ros/processes/test_loopback.py \
+	test/node/core/ros/processes/test_local_sockets.py test/node/manual/test_readme.py \
 	test/node/inference/test_large_frames.py test/node/inference/test_misleading_cameras.py test/smoke
 
 test-jazzy:  ## the smoke tests, the README's example, cameras and patches on Jazzy, in .venv-jazzy

@@ -44,7 +44,7 @@ STAGING = BUILD / 'staging'
 # CMakeLists.txt reads these lines too, so that colcon installs the same programs.
 EXECUTABLES = [
     'agent_node = swarm_consensus.features.agents.node:main',
-    'consensus_node = swarm_consensus.core.node.consensus_node:main',
+    'consensus_node = swarm_consensus.core.ros.node.consensus_node:main',
     'detections_node = swarm_consensus.inference.node.without_model.detections_node:main',
     'gazebo_node = swarm_consensus.simulation.gazebo.gazebo_node:main',
     'http_node = swarm_consensus.views.http.node:main',

@@ -19,9 +19,9 @@ from typing import Any
 from bench.rows import row
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import ANY_REVISION
+from swarm_consensus.core.decide.beliefs.messages import DecisionMade, ProposeRequest
+from swarm_consensus.core.decide.values.types import ANY_REVISION
 from swarm_consensus.core.settings.swarm_file import parse_swarm
-from swarm_consensus.core.subjects.messages import DecisionMade, ProposeRequest
 from swarm_consensus.simulation.in_process import CachingCodec
 from swarm_consensus.simulation.network import QUEUE_PACKETS, Faults
 from swarm_consensus.simulation.robot_settings import settings_of

@@ -18,8 +18,8 @@ from swarm_consensus.cli._support.simulation_dashboard import watched_simulation
 from swarm_consensus.cli._support.simulation_source import object_lines
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.features.objects.map.object_map import MapSettings
 from swarm_consensus.features.objects.messages import ObjectPageNotification

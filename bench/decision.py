@@ -77,8 +77,8 @@ class Probe:
         from rclpy.node import Node
         from rclpy.qos import DurabilityPolicy, QoSProfile
 
+        from swarm_consensus.core.radio.wire.hashes import labels_hash
         from swarm_consensus.core.ros.context import make_executor
-        from swarm_consensus.core.transport.hashes import labels_hash
         from swarm_consensus.msg import Belief, Decision, SwarmStatus
 
         self._names = names

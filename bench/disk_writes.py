@@ -62,7 +62,7 @@ def _measure(entries: int) -> list[float]:
 
     with loopback() as folder, Robots(0, {}) as swarm:
         for robot in SETTINGS:
-            swarm.start('swarm_consensus.core.node.consensus_node', _arguments(robot, entries))
+            swarm.start('swarm_consensus.core.ros.node.consensus_node', _arguments(robot, entries))
         rclpy.init()
         try:
             probe = Probe(list(SETTINGS))

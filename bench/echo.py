@@ -8,8 +8,8 @@ import threading
 import rclpy
 from rclpy.node import Node
 
-from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.core.ros.context import make_executor
+from swarm_consensus.core.ros.patches.participant import destroy_last_node
 from swarm_consensus.msg import Frame
 
 

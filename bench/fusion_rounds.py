@@ -29,7 +29,7 @@ from swarm_testing.simulations.fusion.radio import RadioFaults
 from swarm_testing.simulations.fusion.relays import Relays
 
 from bench.rows import row
-from swarm_consensus.core.decisions.fusion import fuse
+from swarm_consensus.core.decide.fusion.rules import fuse
 
 PLOT = Path('build/fusion_rounds.png')
 AVERAGED, RELAYED = (10, 100, 1000), (10, 100, 300)

@@ -22,8 +22,8 @@ from xml.etree.ElementTree import Element, SubElement
 import numpy as np
 
 from detector_training.views import FROM_M, TO_M, Views
-from swarm_consensus.core.processes.child_process import ProcessCommand
-from swarm_consensus.core.processes.supervisor import Supervisor
+from swarm_consensus.core.ros.processes.child_process import ProcessCommand
+from swarm_consensus.core.ros.processes.supervisor import Supervisor
 from swarm_consensus.simulation.embedded.arena import Arena, Thing, draw
 from swarm_consensus.simulation.embedded.model import SHAPES
 from swarm_consensus.simulation.gazebo import arena_sdf, floor_plan, installation, robot_model, sdf

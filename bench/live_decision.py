@@ -26,12 +26,12 @@ import yaml
 from bench.rows import row
 from bench.shared_mistakes import recorded_beliefs
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.fusion import Floats
-from swarm_consensus.core.decisions.settings import CONFIDENCE
-from swarm_consensus.core.decisions.types import Decision, Status
-from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.decide.beliefs.messages import BeliefSeen, DecisionMade
+from swarm_consensus.core.decide.fusion.rules import Floats
+from swarm_consensus.core.decide.policy.settings import CONFIDENCE
+from swarm_consensus.core.decide.values.types import Decision, Status
+from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.core.settings.swarm_file import parse_swarm
-from swarm_consensus.core.subjects.messages import BeliefSeen, DecisionMade
 from swarm_consensus.inference.subjects.scenes import SceneFilter
 from swarm_consensus.operations.setup.new_swarm import NewSwarm, swarm_yaml
 from swarm_consensus.simulation.robot_settings import settings_of

@@ -24,7 +24,7 @@ from bench.evaluation import levels
 from bench.radio import require_namespaces
 from bench.radio_hosts import client_on, leader_of, swarm_up
 from bench.rows import percentile, row
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.msg import Belief, Decision
 from swarm_consensus.simulation.network import Faults
 

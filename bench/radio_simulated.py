@@ -7,10 +7,10 @@ from typing import NamedTuple
 
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.decisions.types import ANY_REVISION
-from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.decide.beliefs.messages import DecisionMade, ProposeRequest
+from swarm_consensus.core.decide.values.types import ANY_REVISION
+from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.core.settings.swarm_file import parse_swarm
-from swarm_consensus.core.subjects.messages import DecisionMade, ProposeRequest
 from swarm_consensus.simulation.in_process import BootSettings, CachingCodec, InProcessSwarm
 from swarm_consensus.simulation.network import Faults
 from swarm_consensus.simulation.probe import Probe

@@ -17,10 +17,10 @@ import threading
 
 from bench.load import KEYS, VALUE, Load, serve
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.node.consensus_node import ConsensusNode
-from swarm_consensus.core.raft.status import Role
+from swarm_consensus.core.log.raft.status import Role
+from swarm_consensus.core.loop.values.events import Output, RobotStatus, StatusReport
 from swarm_consensus.core.ros.executor import run
-from swarm_consensus.core.runtime_types.events import Output, RobotStatus, StatusReport
+from swarm_consensus.core.ros.node.consensus_node import ConsensusNode
 from swarm_consensus.core.storage.memory import MemoryDisk
 from swarm_consensus.core.storage.recovery import StorageLocation
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest, KeyValueResponse

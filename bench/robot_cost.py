@@ -111,7 +111,7 @@ def _seconds_to_exit(pid: int) -> float:
 def _start_rows() -> list[dict[str, Any]]:
     """Time a robot that is a swarm of one, until it leads; this includes an election timeout."""
     robot = [
-        'swarm_consensus.core.node.consensus_node', '--ros-args', '-r', '__ns:=/robot_1',
+        'swarm_consensus.core.ros.node.consensus_node', '--ros-args', '-r', '__ns:=/robot_1',
         '-p', 'swarm:=bench', '-p', 'robot:=robot_1', '-p', 'robots:=[robot_1]',
         '-p', 'name_probe:=0.0',
     ]  # fmt: skip

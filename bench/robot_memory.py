@@ -29,7 +29,7 @@ from typing import Any
 import numpy as np
 
 from bench.rows import percentile, row
-from swarm_consensus.core.processes.domains import reserve_domain_id
+from swarm_consensus.core.ros.processes.domains import reserve_domain_id
 
 ROOT = Path(__file__).resolve().parents[1]
 ROUNDS = 3
@@ -121,8 +121,8 @@ def _show_objects(domain: int) -> None:
     from rclpy.node import Node
     from sensor_msgs.msg import Image
 
-    from swarm_consensus.core.patches.participant import destroy_last_node
     from swarm_consensus.core.ros.context import make_context, make_executor
+    from swarm_consensus.core.ros.patches.participant import destroy_last_node
     from swarm_consensus.msg import Decision
 
     decided: set[str] = set()

@@ -28,12 +28,12 @@ from numpy.typing import NDArray
 
 from bench.rows import row
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.decisions.fusion import Floats
-from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.table import BeliefTable, Fused, HeldBelief
-from swarm_consensus.core.decisions.types import RobotEvidence
-from swarm_consensus.core.node.consensus_settings import robot_from
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.decide.fusion.rules import Floats
+from swarm_consensus.core.decide.fusion.table import BeliefTable, Fused, HeldBelief
+from swarm_consensus.core.decide.policy.policy import Policy
+from swarm_consensus.core.decide.values.types import RobotEvidence
+from swarm_consensus.core.ros.node.consensus_settings import robot_from
+from swarm_consensus.core.ros.processes.compose import compose
 from swarm_consensus.core.settings.consensus_parameters import with_defaults
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.inference.likelihood import log_softmax

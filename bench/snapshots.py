@@ -19,15 +19,15 @@ from typing import Any
 from bench.rows import percentile, row
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.ledger import SUBJECTS_MAX
-from swarm_consensus.core.decisions.types import ANY_REVISION
+from swarm_consensus.core.decide.beliefs.messages import ProposeRequest
+from swarm_consensus.core.decide.values.ledger import SUBJECTS_MAX
+from swarm_consensus.core.decide.values.types import ANY_REVISION
+from swarm_consensus.core.log.raft.effects import Persist
+from swarm_consensus.core.log.state.snapshots import encode_state
 from swarm_consensus.core.loop.robot import RobotRuntime
-from swarm_consensus.core.raft.effects import Persist
-from swarm_consensus.core.runtime_types.events import Input
+from swarm_consensus.core.loop.values.events import Input
 from swarm_consensus.core.settings.swarm_file import parse_swarm
-from swarm_consensus.core.state.snapshots import encode_state
 from swarm_consensus.core.storage.sqlite import SqliteStorage
-from swarm_consensus.core.subjects.messages import ProposeRequest
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.features.keyvalue.protocol.store import KEYS_MAX

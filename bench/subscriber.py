@@ -22,10 +22,10 @@ import numpy as np
 from bench.rows import row
 from bench.shared_mistakes import recorded_beliefs
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.decisions.estimates import parse_estimates
-from swarm_consensus.core.decisions.types import Decision, Status
+from swarm_consensus.core.decide.beliefs.messages import BeliefSeen
+from swarm_consensus.core.decide.values.estimates import parse_estimates
+from swarm_consensus.core.decide.values.types import Decision, Status
 from swarm_consensus.core.settings.swarm_file import parse_swarm
-from swarm_consensus.core.subjects.messages import BeliefSeen
 from swarm_consensus.simulation.in_process import CachingCodec
 from swarm_consensus.simulation.robot_settings import settings_of
 from swarm_consensus.simulation.subscribers import Subscribers

@@ -13,8 +13,8 @@ import tempfile
 from types import TracebackType
 
 from bench.clusters import wait_or_kill
-from swarm_consensus.core.processes.domains import reserve_domain_id
-from swarm_consensus.core.processes.middleware import FASTDDS_PROFILES, environment, files
+from swarm_consensus.core.ros.processes.domains import reserve_domain_id
+from swarm_consensus.core.ros.processes.middleware import FASTDDS_PROFILES, environment, files
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 
 
@@ -67,7 +67,7 @@ class Robots:
             arguments = ['--ros-args', '-r', f'__ns:=/{name}', '--log-level', 'warn']
             for key, value in settings.items():
                 arguments += ['-p', f'{key}:={value}']
-            self.start('swarm_consensus.core.node.consensus_node', arguments)
+            self.start('swarm_consensus.core.ros.node.consensus_node', arguments)
 
     def start(self, module: str, arguments: Sequence[str]) -> subprocess.Popen[bytes]:
         """Start one more process of this swarm."""

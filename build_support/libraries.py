@@ -59,20 +59,20 @@ LOWEST_TESTS: dict[str, tuple[str, ...]] = {
     'confluent-kafka': ('features/event_log/client/test_kafka_topic.py',),
     'croniter': ('features/schedules/test_schedule_definition.py',),
     'cryptography': (
-        'core/transport/test_signing.py::test_guard_accepts_signed_frame_and_keeps_it_as_proof',
-        'core/link/test_zenoh_link.py',
+        'core/radio/keys/test_signing.py::test_guard_accepts_signed_frame_and_keeps_it_as_proof',
+        'core/radio/link/test_zenoh_link.py',
     ),
     'cyclonedds': ('examples/test_dds_types.py',),
-    'eclipse-zenoh': ('core/link/test_zenoh_link.py',),
+    'eclipse-zenoh': ('core/radio/link/test_zenoh_link.py',),
     'huggingface_hub': ('features/recall/store/test_embedding.py',),
     'matplotlib': ('examples/demo/test_demo_parts.py',),
-    'mcap': ('core/recording/test_growing_file.py', 'cli/feed/test_sources.py'),
+    'mcap': ('core/loop/recording/test_growing_file.py', 'cli/feed/test_sources.py'),
     'mcp': ('features/agents/test_server.py',),
     'ml_dtypes': (),  # only installed: neither this package nor the oldest onnx imports it
     'msgspec': (
         'core/base/test_values.py',
-        'core/transport/test_codec.py::test_each_decode_limit_is_enforced',
-        'core/transport/test_codec.py::test_encoding_matches_golden_bytes',
+        'core/radio/wire/test_codec.py::test_each_decode_limit_is_enforced',
+        'core/radio/wire/test_codec.py::test_encoding_matches_golden_bytes',
     ),
     'mujoco': ('simulation/test_embedded.py',),
     'numpy': ('features/site/test_site_files.py::test_colours_count_by_their_brightness',),
@@ -85,8 +85,8 @@ LOWEST_TESTS: dict[str, tuple[str, ...]] = {
     ),
     'prometheus-client': ('features/metrics/test_metrics.py::test_metrics_reflect_robot_status',),
     'pynacl': (
-        'core/transport/test_macs.py',
-        'core/transport/test_threshold_coin.py::test_curve_arithmetic_matches_scalar_arithmetic',
+        'core/radio/keys/test_macs.py',
+        'core/radio/keys/test_threshold_coin.py::test_curve_arithmetic_matches_scalar_arithmetic',
     ),
     'pyyaml': ('features/site/test_site_files.py::test_map_file_is_read_as_editors_save_it',),
     'rich': (
@@ -101,7 +101,7 @@ LOWEST_TESTS: dict[str, tuple[str, ...]] = {
     'shtab': ('cli/test_completion.py::test_bash_completes_verbs_options_and_files',),
     'threadpoolctl': ('examples/demo/test_demo_parts.py',),
     'tokenizers': ('features/recall/store/test_embedding.py',),
-    'zstandard': ('core/transport/test_compression.py',),
+    'zstandard': ('core/radio/wire/test_compression.py',),
 }
 
 # Only these are loaded, because other plugins of the environment need a newer pytest.

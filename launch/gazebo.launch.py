@@ -21,7 +21,7 @@ from launch.launch_description_sources import get_launch_description_from_python
 
 from swarm_consensus.cli._support.launch import actions_of, argument, flag, load, scoped, warn
 from swarm_consensus.cli._support.launch_arguments import example_warnings
-from swarm_consensus.core.processes.run_directory import run_directory
+from swarm_consensus.core.ros.processes.run_directory import run_directory
 from swarm_consensus.examples.demo.gazebo_search.plan import (
     prepare_search,
     prepare_tour,

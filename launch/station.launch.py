@@ -15,7 +15,7 @@ from launch.actions import DeclareLaunchArgument, OpaqueFunction
 from launch.launch_description_sources import get_launch_description_from_python_launch_file
 
 from swarm_consensus.cli._support.launch import actions_of, argument, scoped
-from swarm_consensus.core.processes.domains import graph_domain
+from swarm_consensus.core.ros.processes.domains import graph_domain
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.features.stations.identity import station_identity
 from swarm_consensus.features.stations.station_spec import compose_station, station_graph

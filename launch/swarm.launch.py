@@ -18,7 +18,7 @@ from launch_ros.substitutions import FindPackageShare
 
 from swarm_consensus.cli._support.launch import actions_of, argument, flag, load, scoped, warn
 from swarm_consensus.cli._support.launch_arguments import example_warnings
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.ros.processes.compose import compose
 from swarm_consensus.simulation.node.simulated import simulated
 
 EXAMPLE = PathJoinSubstitution([FindPackageShare('swarm_consensus'), 'config', 'swarm.yaml'])

@@ -15,7 +15,7 @@ endfunction()
 
 add_robot_test(models unit/inference/test_model.py)
 add_robot_test(maps unit/features/site/test_site_files.py)
-add_robot_test(signatures unit/core/transport/test_signing.py)
+add_robot_test(signatures unit/core/radio/keys/test_signing.py)
 add_robot_test(launch_descriptions unit/cli/test_launch_descriptions.py)
 add_robot_test(main_job smoke/test_main_job.py)
 

@@ -20,7 +20,7 @@ from swarm_testing.processes import ProcessGroup, heed_interrupts
 from swarm_testing.time_limit import TimeLimit
 
 from swarm_consensus.core.base.garbage import GARBAGE_THRESHOLDS
-from swarm_consensus.core.processes.domains import reserve_domain_id
+from swarm_consensus.core.ros.processes.domains import reserve_domain_id
 
 FIGURE = 'figure'
 

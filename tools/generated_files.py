@@ -9,12 +9,12 @@ from pathlib import Path
 import re
 
 from swarm_consensus.cli._support.verbs import GROUPS, summaries, verb_modules
-from swarm_consensus.core.cli.arguments import Parser
+from swarm_consensus.core.client.cli.arguments import Parser
 from swarm_consensus.core.health.finding import FindingGroup, FindingKind
 from swarm_consensus.core.manifest import all_manifests, check_unique
-from swarm_consensus.core.patches.catalog import PATCHES
-from swarm_consensus.core.settings.default_yaml import default_yaml
-from swarm_consensus.core.settings.parameter_tables import replace_tables
+from swarm_consensus.core.ros.patches.catalog import PATCHES
+from swarm_consensus.core.settings.reference.default_yaml import default_yaml
+from swarm_consensus.core.settings.reference.parameter_tables import replace_tables
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.views.foxglove import foxglove_json
 

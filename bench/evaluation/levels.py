@@ -14,7 +14,7 @@ from bench.evaluation.simulated import SimulatedSwarm
 from bench.rows import percentile, point
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.subjects.messages import BeliefSeen
+from swarm_consensus.core.decide.beliefs.messages import BeliefSeen
 from swarm_consensus.simulation.network import Faults
 
 ROBOTS = 5

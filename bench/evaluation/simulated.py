@@ -8,11 +8,11 @@ from typing import Any
 
 from bench.load import VALUE
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.raft.status import Role
-from swarm_consensus.core.runtime.wire import MESSAGES
-from swarm_consensus.core.runtime_types.events import Output, StatusReport
+from swarm_consensus.core.decide.beliefs.messages import DecisionMade
+from swarm_consensus.core.log.raft.status import Role
+from swarm_consensus.core.loop.values.events import Output, StatusReport
+from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
 from swarm_consensus.core.settings.swarm_file import parse_swarm
-from swarm_consensus.core.subjects.messages import DecisionMade
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest, KeyValueResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.simulation.in_process import CachingCodec

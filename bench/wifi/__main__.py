@@ -21,7 +21,7 @@ import yaml
 from bench.wifi.library import Ns3Unavailable
 from bench.wifi.runs import NEVER, RADIOS
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
-from swarm_consensus.core.transport.frame import TrafficClass
+from swarm_consensus.core.radio.wire.frame import TrafficClass
 
 LEVELS = ('fused', 'agreed', 'committed')
 DSCP_MAX = 63

@@ -9,8 +9,8 @@ from pathlib import Path
 import sys
 
 from swarm_consensus.cli._support.termination import termination_as_interrupt
-from swarm_consensus.core.cli.arguments import file_name, seconds
-from swarm_consensus.core.cli.asking import add_file_arguments
+from swarm_consensus.core.client.cli.arguments import file_name, seconds
+from swarm_consensus.core.client.cli.asking import add_file_arguments
 from swarm_consensus.operations.backup.archive import Archive, BackupError
 from swarm_consensus.operations.backup.damage import damaged_files
 from swarm_consensus.operations.backup.description import INCOMPLETE, describe

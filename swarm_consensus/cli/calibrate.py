@@ -16,7 +16,7 @@ from rich.progress import track
 from swarm_consensus.cli._feed.formats import Format, format_of, require
 from swarm_consensus.cli._feed.source import COMPRESSED_IMAGE, IMAGE, FeedError
 from swarm_consensus.cli._support.live_console import live_console
-from swarm_consensus.core.cli.arguments import file_name
+from swarm_consensus.core.client.cli.arguments import file_name
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import load_swarm

@@ -11,14 +11,14 @@ from swarm_consensus.cli._support.models import slow_model_warnings, try_models
 from swarm_consensus.cli._support.running_policies import compare_with_running, robot_running_here
 from swarm_consensus.cli._support.validation import validate_nodes
 from swarm_consensus.core.base.node_spec import NodeSpec
-from swarm_consensus.core.cli.arguments import file_name
-from swarm_consensus.core.cli.input import PICTURE_FILE, read_file
-from swarm_consensus.core.decisions.policy import quorum_of
-from swarm_consensus.core.decisions.rule_names import ANY
-from swarm_consensus.core.decisions.settings import SubjectSettings
-from swarm_consensus.core.processes.domains import domain_for, link_domain
-from swarm_consensus.core.processes.parameter_file import parameter_yaml
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.client.cli.arguments import file_name
+from swarm_consensus.core.client.cli.input import PICTURE_FILE, read_file
+from swarm_consensus.core.decide.policy.policy import quorum_of
+from swarm_consensus.core.decide.policy.settings import SubjectSettings
+from swarm_consensus.core.decide.values.rule_names import ANY
+from swarm_consensus.core.ros.processes.compose import compose
+from swarm_consensus.core.ros.processes.domains import domain_for, link_domain
+from swarm_consensus.core.ros.processes.parameter_file import parameter_yaml
 from swarm_consensus.core.settings.exposure import Exposure, exposure_of
 from swarm_consensus.core.settings.problems import Problem, SwarmFileError
 from swarm_consensus.core.settings.schema import schemas

@@ -10,7 +10,7 @@ import sys
 import shtab
 
 from swarm_consensus.cli._support.verbs import summaries, verb_modules
-from swarm_consensus.core.cli.arguments import Parser, file_name
+from swarm_consensus.core.client.cli.arguments import Parser, file_name
 
 GROUP = 'set up'
 

@@ -15,9 +15,9 @@ import sys
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from swarm_consensus.core.cli.asking import add_file_arguments, add_swarm_argument
-from swarm_consensus.core.cli.silence import warn_of_silence
-from swarm_consensus.core.processes.installation import install_command
+from swarm_consensus.core.client.cli.asking import add_file_arguments, add_swarm_argument
+from swarm_consensus.core.client.cli.silence import warn_of_silence
+from swarm_consensus.core.ros.processes.installation import install_command
 from swarm_consensus.core.settings.value_check import check_value
 from swarm_consensus.views.http.public_address import public_address
 from swarm_consensus.views.http.settings import (
@@ -234,7 +234,7 @@ def _http_settings(arguments: argparse.Namespace) -> HttpSettings:
 
 
 def _map_options(arguments: argparse.Namespace) -> FleetMapOptions:
-    from swarm_consensus.core.graph.topic_names import validate_topic
+    from swarm_consensus.core.base.graph.topic_names import validate_topic
     from swarm_consensus.views.fleet_map.floor import read_map_file
     from swarm_consensus.views.fleet_map.state import FleetMapOptions
 

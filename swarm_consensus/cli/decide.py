@@ -7,7 +7,7 @@ from dataclasses import replace
 import time
 from typing import TYPE_CHECKING, Any
 
-from swarm_consensus.core.cli.asking import add_robot_arguments, ask
+from swarm_consensus.core.client.cli.asking import add_robot_arguments, ask
 
 if TYPE_CHECKING:
     from swarm_consensus.client import AsyncioSwarmClient, Decision

@@ -11,8 +11,8 @@ import time
 
 from swarm_consensus.cli._support.dashboard_flag import add_dashboard_flag, dashboard_command
 from swarm_consensus.cli._support.live_console import live_console
-from swarm_consensus.core.cli.arguments import seconds
-from swarm_consensus.core.processes.installation import install_command
+from swarm_consensus.core.client.cli.arguments import seconds
+from swarm_consensus.core.ros.processes.installation import install_command
 
 GROUP = 'try'
 # The last lines of the robots' log, which a failed demo prints.

@@ -9,7 +9,7 @@ import signal
 import sys
 
 from swarm_consensus.cli._support.dashboard_flag import add_dashboard_flag, dashboard_command
-from swarm_consensus.core.cli.arguments import seconds
+from swarm_consensus.core.client.cli.arguments import seconds
 
 GROUP = 'try'
 MANUAL = 'numbers.md#a-formation-round-a-moving-target'

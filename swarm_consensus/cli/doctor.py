@@ -6,7 +6,7 @@ import argparse
 
 from swarm_consensus.cli._support.examining import add_examining_arguments, examine
 from swarm_consensus.core.base.json_text import json_text
-from swarm_consensus.core.cli.printing import print_json
+from swarm_consensus.core.client.cli.printing import print_json
 from swarm_consensus.core.health.finding import Severity
 from swarm_consensus.core.health.finding_kinds import SWARM_OPEN
 from swarm_consensus.core.settings.problems import SwarmFileError

@@ -10,28 +10,28 @@ from typing import Any
 
 import msgspec
 
-from swarm_consensus.core.cli.arguments import file_name
-from swarm_consensus.core.cli.printing import escaped
-from swarm_consensus.core.cli.silence import warn_of_silence
-from swarm_consensus.core.decisions.types import Command
-from swarm_consensus.core.raft.changes import decode_membership
-from swarm_consensus.core.raft.entry import Entry, EntryKind
-from swarm_consensus.core.raft.messages import AppendEntries
-from swarm_consensus.core.runtime.wire import MESSAGES
-from swarm_consensus.core.runtime_types.events import FrameArrived
-from swarm_consensus.core.state.commands import COMMAND_KINDS, COMMANDS
-from swarm_consensus.core.transport.codec import Buffer, Codec
-from swarm_consensus.core.transport.compression import Decompressor
-from swarm_consensus.core.transport.errors import MalformedError
-from swarm_consensus.core.transport.frame import (
+from swarm_consensus.core.client.cli.arguments import file_name
+from swarm_consensus.core.client.cli.printing import escaped
+from swarm_consensus.core.client.cli.silence import warn_of_silence
+from swarm_consensus.core.decide.values.types import Command
+from swarm_consensus.core.log.raft.changes import decode_membership
+from swarm_consensus.core.log.raft.entry import Entry, EntryKind
+from swarm_consensus.core.log.raft.messages import AppendEntries
+from swarm_consensus.core.log.state.commands import COMMAND_KINDS, COMMANDS
+from swarm_consensus.core.loop.values.events import FrameArrived
+from swarm_consensus.core.radio.pieces import BatchPiece, IncomingLane
+from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
+from swarm_consensus.core.radio.wire.codec import Buffer, Codec
+from swarm_consensus.core.radio.wire.compression import Decompressor
+from swarm_consensus.core.radio.wire.errors import MalformedError
+from swarm_consensus.core.radio.wire.frame import (
     FrameHeader,
     TrafficClass,
     batch_of,
     direct_receiver,
     is_encrypted,
 )
-from swarm_consensus.core.transport.hashes import same_swarm, swarm_hash
-from swarm_consensus.core.transport.pieces import BatchPiece, IncomingLane
+from swarm_consensus.core.radio.wire.hashes import same_swarm, swarm_hash
 
 GROUP = 'develop'
 
@@ -47,7 +47,7 @@ Lanes = dict[tuple[str, int, str, int], IncomingLane]
 
 
 class _Envelope(msgspec.Struct, array_like=True):
-    """Layout of every message and command (core/transport/codec.py)."""
+    """Layout of every message and command (core/radio/wire/codec.py)."""
 
     kind: int
     fields: msgspec.Raw
@@ -239,9 +239,9 @@ def _echo_graph(printer: _Printer) -> None:
     from rclpy.node import Node
     from rclpy.qos import QoSProfile, ReliabilityPolicy
 
-    from swarm_consensus.core.patches.participant import destroy_last_node
     from swarm_consensus.core.ros.context import init_ros, make_executor
     from swarm_consensus.core.ros.convert import FRAME_TOPICS, frame_from_message
+    from swarm_consensus.core.ros.patches.participant import destroy_last_node
     from swarm_consensus.msg import Frame
 
     def show(message: Frame) -> None:

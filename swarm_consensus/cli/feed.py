@@ -15,8 +15,8 @@ from swarm_consensus.cli._feed.formats import open_source, require
 from swarm_consensus.cli._feed.source import FeedError, FeedSource, SourceMessage
 from swarm_consensus.cli._support.live_console import live_console
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.cli.arguments import quantity
-from swarm_consensus.core.cli.printing import escaped
+from swarm_consensus.core.client.cli.arguments import quantity
+from swarm_consensus.core.client.cli.printing import escaped
 
 if TYPE_CHECKING:
     from swarm_consensus.cli._feed.player import FeedPlayer

@@ -6,8 +6,8 @@ import argparse
 from pathlib import Path
 import sys
 
-from swarm_consensus.core.cli.arguments import file_name
-from swarm_consensus.core.cli.printing import print_json
+from swarm_consensus.core.client.cli.arguments import file_name
+from swarm_consensus.core.client.cli.printing import print_json
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.views.foxglove import foxglove_json

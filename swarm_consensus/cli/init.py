@@ -16,22 +16,22 @@ import sys
 from swarm_consensus.cli._support.init_questions import ask, ask_normalisation, confirm
 from swarm_consensus.cli._support.models import try_models
 from swarm_consensus.cli._support.validation import require_valid
+from swarm_consensus.core.base.graph.name_rules import NameKind, name_problem
 from swarm_consensus.core.base.owners import chown_to_directory_owner
 from swarm_consensus.core.base.typed_text import normalize_text
-from swarm_consensus.core.cli.arguments import file_name, metres, seconds
-from swarm_consensus.core.decisions.tolerance import tolerable_faults
-from swarm_consensus.core.graph.name_rules import NameKind, name_problem
-from swarm_consensus.core.processes.domains import DOMAIN_ID_MAX
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.client.cli.arguments import file_name, metres, seconds
+from swarm_consensus.core.decide.policy.tolerance import tolerable_faults
+from swarm_consensus.core.radio.keys.dealing import deal
+from swarm_consensus.core.radio.keys.key_files import write_keys, write_own_key
+from swarm_consensus.core.radio.keys.signing import SEED_BYTES, Signer
+from swarm_consensus.core.radio.wire.errors import KeysError
+from swarm_consensus.core.ros.processes.compose import compose
+from swarm_consensus.core.ros.processes.domains import DOMAIN_ID_MAX
 from swarm_consensus.core.settings.exposure import KEYS_FOLDER
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import load_swarm, parse_swarm
 from swarm_consensus.core.settings.swarm_paths import missing, resolve
-from swarm_consensus.core.transport.dealing import deal
-from swarm_consensus.core.transport.errors import KeysError
-from swarm_consensus.core.transport.key_files import write_keys, write_own_key
-from swarm_consensus.core.transport.signing import SEED_BYTES, Signer
 from swarm_consensus.features.site.checks import site_settings
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.site.shape import RobotShape, footprint_from, shape_from

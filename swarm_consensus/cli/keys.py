@@ -10,16 +10,11 @@ import secrets
 import sys
 
 from swarm_consensus.cli._support.swarm_file import run_with_file
-from swarm_consensus.core.cli.arguments import file_name, seconds
-from swarm_consensus.core.cli.asking import ask
-from swarm_consensus.core.decisions.tolerance import tolerable_faults
-from swarm_consensus.core.settings.exposure import KEYS_FOLDER, Exposure, exposure_of
-from swarm_consensus.core.settings.problems import SwarmFileError
-from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.core.settings.swarm_file import load_swarm
-from swarm_consensus.core.transport.dealing import deal
-from swarm_consensus.core.transport.errors import KeysError
-from swarm_consensus.core.transport.key_files import (
+from swarm_consensus.core.client.cli.arguments import file_name, seconds
+from swarm_consensus.core.client.cli.asking import ask
+from swarm_consensus.core.decide.policy.tolerance import tolerable_faults
+from swarm_consensus.core.radio.keys.dealing import deal
+from swarm_consensus.core.radio.keys.key_files import (
     PUBLIC_FILE,
     dealt_files,
     key_file,
@@ -28,8 +23,13 @@ from swarm_consensus.core.transport.key_files import (
     write_keys,
     write_own_key,
 )
-from swarm_consensus.core.transport.rights import OPERATOR, ROBOT
-from swarm_consensus.core.transport.signing import SEED_BYTES, Signer
+from swarm_consensus.core.radio.keys.rights import OPERATOR, ROBOT
+from swarm_consensus.core.radio.keys.signing import SEED_BYTES, Signer
+from swarm_consensus.core.radio.wire.errors import KeysError
+from swarm_consensus.core.settings.exposure import KEYS_FOLDER, Exposure, exposure_of
+from swarm_consensus.core.settings.problems import SwarmFileError
+from swarm_consensus.core.settings.swarm import Swarm
+from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.features.access.cli.own_key import make_own_key, role_of
 from swarm_consensus.features.access.cli.running import KeyOrder, change_keys, list_keys
 from swarm_consensus.features.access.identity import members_of, station_keys

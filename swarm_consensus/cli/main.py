@@ -9,11 +9,11 @@ import os
 import sys
 
 from swarm_consensus.cli._support.verbs import summaries, verb_list, verb_modules
-from swarm_consensus.core.cli.arguments import Parser
-from swarm_consensus.core.cli.printing import escape_unencodable, escaped_output
-from swarm_consensus.core.patches.catalog import UnknownPatchError, check_patch_names
-from swarm_consensus.core.processes.installation import warn_of_hidden_numpy
-from swarm_consensus.core.processes.ros_home import NoLogFolderError
+from swarm_consensus.core.client.cli.arguments import Parser
+from swarm_consensus.core.client.cli.printing import escape_unencodable, escaped_output
+from swarm_consensus.core.ros.patches.catalog import UnknownPatchError, check_patch_names
+from swarm_consensus.core.ros.processes.installation import warn_of_hidden_numpy
+from swarm_consensus.core.ros.processes.ros_home import NoLogFolderError
 
 
 def verbs() -> dict[str, str]:

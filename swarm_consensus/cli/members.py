@@ -12,13 +12,13 @@ import time
 from types import MappingProxyType
 from typing import TYPE_CHECKING, NamedTuple
 
-from swarm_consensus.core.cli.asking import add_robot_arguments, ask
-from swarm_consensus.core.cli.printing import escaped
+from swarm_consensus.core.client.cli.asking import add_robot_arguments, ask
+from swarm_consensus.core.client.cli.printing import escaped
 from swarm_consensus.views.text import plain, sight
 
 if TYPE_CHECKING:
     from swarm_consensus.client import AsyncioSwarmClient
-    from swarm_consensus.core.runtime_types.events import Peer, RobotStatus
+    from swarm_consensus.core.loop.values.events import Peer, RobotStatus
     from swarm_consensus.views.live.listener import Listener
     from swarm_consensus.views.values import RobotRow
 

@@ -6,8 +6,11 @@ import argparse
 from pathlib import Path
 import sys
 
-from swarm_consensus.core.settings.default_yaml import default_yaml
-from swarm_consensus.core.settings.parameter_tables import parameter_tables, replace_tables
+from swarm_consensus.core.settings.reference.default_yaml import default_yaml
+from swarm_consensus.core.settings.reference.parameter_tables import (
+    parameter_tables,
+    replace_tables,
+)
 
 GROUP = 'set up'
 MANUAL = 'parameters.md'

@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 from typing import TYPE_CHECKING
 
-from swarm_consensus.core.cli.asking import add_robot_arguments, ask
+from swarm_consensus.core.client.cli.asking import add_robot_arguments, ask
 
 if TYPE_CHECKING:
     from swarm_consensus.client import AsyncioSwarmClient

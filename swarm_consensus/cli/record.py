@@ -12,12 +12,12 @@ import threading
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.private_files import make_private_folder
-from swarm_consensus.core.cli.arguments import seconds
-from swarm_consensus.core.cli.asking import add_file_arguments
-from swarm_consensus.core.processes.installation import install_command
+from swarm_consensus.core.client.cli.arguments import seconds
+from swarm_consensus.core.client.cli.asking import add_file_arguments
+from swarm_consensus.core.ros.processes.installation import install_command
 
 if TYPE_CHECKING:
-    from swarm_consensus.core.runtime_types.events import FrameArrived
+    from swarm_consensus.core.loop.values.events import FrameArrived
 
 GROUP = 'watch'
 MANUAL = 'views.md#recordings'
@@ -71,7 +71,7 @@ def _record(
     arguments: argparse.Namespace, of_link: Callable[[], Iterable[tuple[int, FrameArrived]]] | None
 ) -> int:
     from swarm_consensus.cli.echo import Lanes, describe
-    from swarm_consensus.core.cli.silence import warn_of_silence
+    from swarm_consensus.core.client.cli.silence import warn_of_silence
     from swarm_consensus.views.live.bag import Bag, record
 
     stop = threading.Event()
@@ -125,7 +125,7 @@ def _record(
 
 
 def _mend(path: Path) -> int:
-    from swarm_consensus.core.recording.mending import mend
+    from swarm_consensus.core.loop.recording.mending import mend
 
     try:
         rest = mend(path)

@@ -11,14 +11,14 @@ from typing import TYPE_CHECKING
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.cli.arguments import file_name, seconds
-from swarm_consensus.core.cli.printing import escaped
-from swarm_consensus.core.recovery.generation import Generation, Standing, stored_generation
+from swarm_consensus.core.client.cli.arguments import file_name, seconds
+from swarm_consensus.core.client.cli.printing import escaped
+from swarm_consensus.core.radio.wire.errors import KeysError, MalformedError
+from swarm_consensus.core.radio.wire.hashes import FENCED_MARK, GENERATION_MAX
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.core.storage.errors import StorageDamaged, StorageError, StorageLocked
-from swarm_consensus.core.transport.errors import KeysError, MalformedError
-from swarm_consensus.core.transport.hashes import FENCED_MARK, GENERATION_MAX
+from swarm_consensus.core.storage.generation import Generation, Standing, stored_generation
 from swarm_consensus.features.access.history.merging import merge_histories
 from swarm_consensus.features.access.stored_changes import change_records, recorded_changes
 from swarm_consensus.operations.recovery.known_keys import kept_lines, known_changes

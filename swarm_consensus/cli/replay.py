@@ -10,15 +10,15 @@ import sys
 from typing import TYPE_CHECKING
 
 from swarm_consensus.cli._feed.formats import format_of
-from swarm_consensus.core.cli.arguments import file_name
-from swarm_consensus.core.cli.printing import escaped
-from swarm_consensus.core.processes.installation import install_command
+from swarm_consensus.core.client.cli.arguments import file_name
+from swarm_consensus.core.client.cli.printing import escaped
+from swarm_consensus.core.ros.processes.installation import install_command
 
 if TYPE_CHECKING:
-    from swarm_consensus.core.recording.comparer import Divergence
-    from swarm_consensus.core.recording.content import RecordedDecision
-    from swarm_consensus.core.recording.origin import RecordingOrigin
-    from swarm_consensus.core.recording.replay import ReplayResult
+    from swarm_consensus.core.loop.recording.comparer import Divergence
+    from swarm_consensus.core.loop.recording.content import RecordedDecision
+    from swarm_consensus.core.loop.recording.origin import RecordingOrigin
+    from swarm_consensus.core.loop.recording.replay import ReplayResult
 
 GROUP = 'develop'
 MANUAL = 'views.md#replay-a-robot'
@@ -80,7 +80,7 @@ def describe(found: ReplayResult, quiet: bool = False) -> list[str]:
 
 
 def _origin_lines(origin: RecordingOrigin) -> Iterator[str]:
-    from swarm_consensus.core.recording.origin import this_origin
+    from swarm_consensus.core.loop.recording.origin import this_origin
 
     yield '  READ, NOT RUN AGAIN: only the code that recorded it can replay it'
     yield f'  recorded by {_origin_text(origin)}; this is {_origin_text(this_origin())}'
@@ -93,7 +93,7 @@ def _origin_text(origin: RecordingOrigin) -> str:
 
 
 def _platform_lines(found: ReplayResult) -> Iterator[str]:
-    from swarm_consensus.core.recording.rounded import this_platform
+    from swarm_consensus.core.loop.recording.rounded import this_platform
 
     is_foreign = found.platform not in ('', this_platform())
     if is_foreign:
@@ -164,10 +164,10 @@ def run(arguments: argparse.Namespace) -> int:
     except ImportError:
         print(f'replay needs mcap: {install_command("mcap")}', file=sys.stderr)
         return 2
-    from swarm_consensus.core.node.recording import runtime_factory
-    from swarm_consensus.core.recording.replay import replay
-    from swarm_consensus.core.recording.rounded import RoundingFilter
-    from swarm_consensus.core.transport.errors import KeysError
+    from swarm_consensus.core.loop.recording.replay import replay
+    from swarm_consensus.core.loop.recording.rounded import RoundingFilter
+    from swarm_consensus.core.radio.wire.errors import KeysError
+    from swarm_consensus.core.ros.node.recording import runtime_factory
     from swarm_consensus.features.objects.cli.replay import pages_in
 
     worst = 0

@@ -15,8 +15,8 @@ import zipfile
 from swarm_consensus.cli._support.examining import add_examining_arguments, examine
 from swarm_consensus.cli._support.version import version_lines
 from swarm_consensus.core.base.private_files import create_private
-from swarm_consensus.core.cli.arguments import file_name
-from swarm_consensus.core.cli.printing import escaped
+from swarm_consensus.core.client.cli.arguments import file_name
+from swarm_consensus.core.client.cli.printing import escaped
 from swarm_consensus.features.shift.protocol.figures import HOURS_DEFAULT, HOURS_KEPT
 from swarm_consensus.views.live.observing import ask_observed
 

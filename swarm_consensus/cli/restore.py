@@ -8,8 +8,8 @@ import shlex
 import sys
 
 from swarm_consensus.cli._support.termination import termination_as_interrupt
-from swarm_consensus.core.cli.arguments import file_name
-from swarm_consensus.core.cli.printing import escaped
+from swarm_consensus.core.client.cli.arguments import file_name
+from swarm_consensus.core.client.cli.printing import escaped
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.core.storage.errors import StorageError

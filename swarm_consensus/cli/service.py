@@ -12,15 +12,15 @@ import sys
 from swarm_consensus.cli._support.console import LOG_FORMATS
 from swarm_consensus.cli._support.validation import require_valid
 from swarm_consensus.core.base.owners import account_name, sudo_user
-from swarm_consensus.core.cli.arguments import file_name
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.client.cli.arguments import file_name
+from swarm_consensus.core.radio.keys.key_files import key_file
+from swarm_consensus.core.ros.processes.compose import compose
 from swarm_consensus.core.settings.exposure import names_other_hosts
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.core.storage.files import atomic_write
 from swarm_consensus.core.storage.folder import robot_folder
-from swarm_consensus.core.transport.key_files import key_file
 from swarm_consensus.operations.setup.unit import (
     SYSTEM_FOLDER,
     ServiceUnit,

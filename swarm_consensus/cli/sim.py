@@ -8,7 +8,7 @@ import sys
 
 from swarm_consensus.cli._sim.options import refuse_flags
 from swarm_consensus.cli._support.dashboard_flag import add_dashboard_flag
-from swarm_consensus.core.cli.arguments import file_name, seconds
+from swarm_consensus.core.client.cli.arguments import file_name, seconds
 
 GROUP = 'try'
 MANUAL = 'simulation.md'
@@ -92,8 +92,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace) -> int:
     """Run the verb; return 0 unless the robots contradict each other or fail to finish."""
+    from swarm_consensus.core.radio.wire.errors import KeysError
     from swarm_consensus.core.settings.problems import SwarmFileError
-    from swarm_consensus.core.transport.errors import KeysError
 
     limit_s = arguments.seconds
     if limit_s is not None and not 0.0 < limit_s <= 86_400.0:

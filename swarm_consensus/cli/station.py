@@ -7,8 +7,8 @@ from dataclasses import replace
 import sys
 
 from swarm_consensus.cli.up import add_log_arguments, run_nodes
-from swarm_consensus.core.cli.arguments import file_name
-from swarm_consensus.core.processes.domains import DOMAIN_ID_MAX, graph_domain, link_domain
+from swarm_consensus.core.client.cli.arguments import file_name
+from swarm_consensus.core.ros.processes.domains import DOMAIN_ID_MAX, graph_domain, link_domain
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.features.stations.identity import station_identity

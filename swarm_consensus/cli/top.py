@@ -18,10 +18,10 @@ from rich.live import Live
 from swarm_consensus.cli._support.keyboard import keyboard
 from swarm_consensus.cli._support.live_console import live_console
 from swarm_consensus.core.base.json_text import json_text
-from swarm_consensus.core.cli.arguments import seconds
-from swarm_consensus.core.cli.asking import add_file_arguments, add_swarm_argument
-from swarm_consensus.core.cli.printing import print_json
-from swarm_consensus.core.cli.silence import silence_hint
+from swarm_consensus.core.client.cli.arguments import seconds
+from swarm_consensus.core.client.cli.asking import add_file_arguments, add_swarm_argument
+from swarm_consensus.core.client.cli.printing import print_json
+from swarm_consensus.core.client.cli.silence import silence_hint
 from swarm_consensus.views.activities import activities
 from swarm_consensus.views.text import NO_ROBOT
 from swarm_consensus.views.top.report import render

@@ -6,8 +6,8 @@ import argparse
 import sys
 from typing import TYPE_CHECKING
 
-from swarm_consensus.core.cli.asking import add_robot_arguments, ask
-from swarm_consensus.core.cli.printing import escaped
+from swarm_consensus.core.client.cli.asking import add_robot_arguments, ask
+from swarm_consensus.core.client.cli.printing import escaped
 
 if TYPE_CHECKING:
     from swarm_consensus.client import AsyncioSwarmClient

@@ -17,10 +17,10 @@ from typing import TYPE_CHECKING
 from swarm_consensus.cli._support.console import LOG_FORMATS
 from swarm_consensus.cli._support.run_plan import RefusedRun, RunPlan
 from swarm_consensus.cli._support.swarm_run import READY_TIMEOUT_S, STOP_TIMEOUT_S, SwarmRun
-from swarm_consensus.core.cli.arguments import file_name, seconds
-from swarm_consensus.core.processes.child_process import ProcessCommand
-from swarm_consensus.core.processes.in_child import in_child
-from swarm_consensus.core.processes.run_directory import run_directory
+from swarm_consensus.core.client.cli.arguments import file_name, seconds
+from swarm_consensus.core.ros.processes.child_process import ProcessCommand
+from swarm_consensus.core.ros.processes.in_child import in_child
+from swarm_consensus.core.ros.processes.run_directory import run_directory
 
 if TYPE_CHECKING:
     from swarm_consensus.core.base.node_spec import NodeSpec
@@ -115,7 +115,7 @@ def run(arguments: argparse.Namespace) -> int:
 def _plan(arguments: argparse.Namespace, folder: Path) -> RunPlan | RefusedRun:
     """Read and validate the file; only the fork imports the code for that."""
     from swarm_consensus.cli._support.planning import plan_run
-    from swarm_consensus.core.settings.compose import compose
+    from swarm_consensus.core.ros.processes.compose import compose
     from swarm_consensus.core.settings.problems import SwarmFileError
     from swarm_consensus.core.settings.swarm_file import load_swarm
     from swarm_consensus.views.view_spec import compose_view

@@ -15,13 +15,12 @@ Operations with several requests are coroutines that run in either client (`core
 
 from swarm_consensus.client.asyncio_client import AsyncioSwarmClient
 from swarm_consensus.client.swarm_client import SwarmClient
-from swarm_consensus.core.client.administration import Member
+from swarm_consensus.core.client.api.administration import Member
 from swarm_consensus.core.client.values import Decision, Leadership, Members, Progress, Reading
-from swarm_consensus.core.decisions.estimates import NumberEstimate
-from swarm_consensus.core.decisions.types import ANY_REVISION, Level, Status
-from swarm_consensus.core.patches.participant import destroy_last_node
-from swarm_consensus.core.raft.status import Role
-from swarm_consensus.core.runtime_types.client_errors import (
+from swarm_consensus.core.decide.values.estimates import NumberEstimate
+from swarm_consensus.core.decide.values.types import ANY_REVISION, Level, Status
+from swarm_consensus.core.log.raft.status import Role
+from swarm_consensus.core.loop.values.client_errors import (
     ClientClosedError,
     LockLostError,
     NoAnswerError,
@@ -30,7 +29,8 @@ from swarm_consensus.core.runtime_types.client_errors import (
     SwarmClientError,
     TopicRefusedError,
 )
-from swarm_consensus.core.runtime_types.events import RobotStatus
+from swarm_consensus.core.loop.values.events import RobotStatus
+from swarm_consensus.core.ros.patches.participant import destroy_last_node
 
 # The rest of this file is generated from the manifests by tools/generate_client.py.
 from swarm_consensus.features.controls.client import ControlOutcome

@@ -15,8 +15,8 @@ import textwrap
 from typing import Any
 
 from swarm_consensus import client
-from swarm_consensus.core.client.administration import AdministrationMethods
-from swarm_consensus.core.client.decisions import DecisionMethods
+from swarm_consensus.core.client.api.administration import AdministrationMethods
+from swarm_consensus.core.client.api.decisions import DecisionMethods
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.manifest import manifests
 

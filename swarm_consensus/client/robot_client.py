@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from swarm_consensus.core.client.asyncio_base_client import AsyncioBaseClient
-from swarm_consensus.core.client.base_client import BaseClient
+from swarm_consensus.core.client.api.asyncio_base_client import AsyncioBaseClient
+from swarm_consensus.core.client.api.base_client import BaseClient
 
 # The rest of this file is generated from the manifests by tools/generate_client.py.
 from swarm_consensus.features.access.client import AsyncioKeyMethods, KeyMethods

@@ -13,11 +13,11 @@ from functools import cache
 from importlib import import_module
 from typing import Any
 
+from swarm_consensus.core.base.graph.access import Right
+from swarm_consensus.core.base.graph.name import Name
+from swarm_consensus.core.base.graph.reserved import ReservedName
 from swarm_consensus.core.base.records import Record
-from swarm_consensus.core.graph.access import Right
-from swarm_consensus.core.graph.name import Name
-from swarm_consensus.core.graph.reserved import ReservedName
-from swarm_consensus.core.transport.frame import TrafficClass
+from swarm_consensus.core.radio.wire.frame import TrafficClass
 from swarm_consensus.features import FEATURES, PACKAGES
 
 

@@ -8,9 +8,10 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from swarm_consensus.core.decisions.policy import labels_max
-from swarm_consensus.core.decisions.rule_names import ANY
-from swarm_consensus.core.decisions.settings import serving
+from swarm_consensus.core.decide.beliefs.robot_cameras import CAMERA_MARK
+from swarm_consensus.core.decide.policy.policy import labels_max
+from swarm_consensus.core.decide.policy.settings import serving
+from swarm_consensus.core.decide.values.rule_names import ANY
 from swarm_consensus.core.settings.draft import (
     EntryDraft,
     ReadingState,
@@ -25,7 +26,6 @@ from swarm_consensus.core.settings.schema import NodeList, ParameterTable, YamlS
 from swarm_consensus.core.settings.swarm import Robot, Swarm, Values
 from swarm_consensus.core.settings.swarm_paths import missing, resolve
 from swarm_consensus.core.settings.yaml_tree import Fields, Text, Tree, YamlField, YamlList
-from swarm_consensus.core.subjects.robot_cameras import CAMERA_MARK
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.labels import distinct, read_label_file
 from swarm_consensus.inference.manifest import DETECTIONS_NODE, INFERENCE_NODE

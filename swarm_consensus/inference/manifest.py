@@ -1,7 +1,7 @@
 """Manifest of inference_node and detections_node."""
 
-from swarm_consensus.core.graph.access import LOCAL, LOOK, READ_OBJECTS, newest
-from swarm_consensus.core.graph.name import IN, service, topic
+from swarm_consensus.core.base.graph.access import LOCAL, LOOK, READ_OBJECTS, newest
+from swarm_consensus.core.base.graph.name import IN, service, topic
 from swarm_consensus.core.manifest import Executable, Manifest
 
 INFERENCE_NODE = 'inference_node'

@@ -6,7 +6,7 @@ An ONNX model, validated against its settings and ready to run.
 1. The model's `preprocessor` writes the image into the input buffer (preprocess.py).
 2. `LoadedModel.run` returns one number for each label.
 3. node/belief_output.py calibrates these to log-likelihoods (likelihood.py), and publishes them on
-   the topic `belief`. In consensus_node, the belief goes to core/fusion/own_beliefs.py.
+   the topic `belief`. In consensus_node, the belief goes to core/decide/exchange/own_beliefs.py.
 
 Loading runs all checks in the order in which a user would fix the problems: the file and its input
 (session.py), its output, and finally a few real runs.

@@ -16,7 +16,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.estimates import Quantity, measurement_problem
+from swarm_consensus.core.decide.values.estimates import Quantity, measurement_problem
 from swarm_consensus.inference.errors import (
     InvalidOutputError,
     ModelError,

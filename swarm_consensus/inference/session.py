@@ -17,7 +17,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.processes.installation import install_command, numpy_cure
+from swarm_consensus.core.ros.processes.installation import install_command, numpy_cure
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.model_files import hash_file, hash_model
 from swarm_consensus.inference.shapes import Axis, format_shape

@@ -14,7 +14,7 @@ import threading
 import time
 from typing import Generic, TypeVar
 
-from swarm_consensus.core.processes.progress import PROGRESS
+from swarm_consensus.core.ros.processes.progress import PROGRESS
 
 Frame = TypeVar('Frame')
 

@@ -14,28 +14,28 @@ import math
 from typing import Any
 
 from swarm_consensus.core.base.airtime import airtime_ns, packed_airtime_ns
+from swarm_consensus.core.base.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.settings import SUBJECT_PREFIX, SubjectSettings, serving
-from swarm_consensus.core.decisions.summary import WHOLE_LABELS_MAX
-from swarm_consensus.core.decisions.types import Gossip, Level
-from swarm_consensus.core.fusion.gathering import GATHER_ROBOTS_MIN
-from swarm_consensus.core.fusion.own_beliefs import RENEWAL_NS_MIN, renewal_period_ns
-from swarm_consensus.core.fusion.pace import OWN_SHARE
-from swarm_consensus.core.fusion.support_reports import CROWDED_STRETCH
-from swarm_consensus.core.graph.name import CONSENSUS_NODE
-from swarm_consensus.core.membership.overlay import (
+from swarm_consensus.core.decide.exchange.gathering import GATHER_ROBOTS_MIN
+from swarm_consensus.core.decide.exchange.own_beliefs import RENEWAL_NS_MIN, renewal_period_ns
+from swarm_consensus.core.decide.exchange.pace import OWN_SHARE
+from swarm_consensus.core.decide.exchange.support_reports import CROWDED_STRETCH
+from swarm_consensus.core.decide.fusion.summary import WHOLE_LABELS_MAX
+from swarm_consensus.core.decide.policy.policy import Policy
+from swarm_consensus.core.decide.policy.settings import SUBJECT_PREFIX, SubjectSettings, serving
+from swarm_consensus.core.decide.values.types import Gossip, Level
+from swarm_consensus.core.log.raft.learners import QUIET_ROUNDS, answer_stretch
+from swarm_consensus.core.members.overlay import (
     CROWDED_ROBOTS_MIN,
     SMALL_SWARM,
     crowded_heartbeat_ns,
 )
-from swarm_consensus.core.node.consensus_settings import policy_from
-from swarm_consensus.core.raft.learners import QUIET_ROUNDS, answer_stretch
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.radio.wire.frame import SIGNATURE_BYTES
+from swarm_consensus.core.ros.node.consensus_settings import policy_from
+from swarm_consensus.core.ros.processes.compose import compose
 from swarm_consensus.core.settings.consensus import ConsensusSettings
 from swarm_consensus.core.settings.consensus_parameters import with_defaults
 from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.core.transport.frame import SIGNATURE_BYTES
 from swarm_consensus.inference.subjects.questions import answered_subjects
 
 # Above this share, heartbeats leave too little for decisions and for other users of the channel.

@@ -13,10 +13,10 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.health.finding_kinds import SWARM_OPEN
 from swarm_consensus.core.health.machine import KernelLimits, kernel_limits
-from swarm_consensus.core.patches.findings import patch_findings
-from swarm_consensus.core.processes import middleware
-from swarm_consensus.core.processes.middleware import SEND_BUFFER_BYTES
-from swarm_consensus.core.runtime_types.config import heartbeat_rate
+from swarm_consensus.core.loop.values.config import heartbeat_rate
+from swarm_consensus.core.ros.patches.findings import patch_findings
+from swarm_consensus.core.ros.processes import middleware
+from swarm_consensus.core.ros.processes.middleware import SEND_BUFFER_BYTES
 from swarm_consensus.core.settings.consensus_parameters import with_defaults
 from swarm_consensus.core.settings.exposure import exposure_findings
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
@@ -98,7 +98,7 @@ def check_findings(
     yield from patch_findings(names_interface=middleware.link_names_interface(swarm.network))
     if swarm.network.certificates:
         # Imported late, since it loads the cryptography.
-        from swarm_consensus.core.link.zenoh.checks import date_problems
+        from swarm_consensus.core.radio.link.zenoh.checks import date_problems
 
         robots = {robot.name for robot in swarm.robots}
         for name, problem in date_problems(swarm.network.certificates, members).items():

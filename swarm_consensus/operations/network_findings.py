@@ -12,7 +12,7 @@ import sys
 
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.health.finding_kinds import TOPIC_NO_PUBLISHER
-from swarm_consensus.core.processes import cyclone, middleware
+from swarm_consensus.core.ros.processes import cyclone, middleware
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.operations.finding_kinds import CYCLONE_LOOPBACK
 

@@ -11,7 +11,7 @@ from __future__ import annotations
 import threading
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.runtime_types.events import Input
+from swarm_consensus.core.loop.values.events import Input
 from swarm_consensus.features.missions.engine.registry import Registry
 from swarm_consensus.features.missions.messages import (
     ActivityEnded,

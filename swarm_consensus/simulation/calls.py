@@ -13,8 +13,8 @@ from random import Random
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.client.attempts import Attempts, Resend, UnknownIds
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.subjects.messages import ProposeRequest, ProposeResponse
+from swarm_consensus.core.decide.beliefs.messages import ProposeRequest, ProposeResponse
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest, KeyValueResponse
 from swarm_consensus.simulation.world import World
 

@@ -16,14 +16,20 @@ from random import Random
 from swarm_consensus.core.base.reasons import EXPIRED, OTHER_REVISION
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.client.attempts import Resend
-from swarm_consensus.core.decisions.types import ANY_REVISION, Decision, Level, Status, no_answer
-from swarm_consensus.core.runtime_types.events import Output
-from swarm_consensus.core.subjects.messages import (
+from swarm_consensus.core.decide.beliefs.messages import (
     DecisionReadRequest,
     DecisionReadResponse,
     ProposeRequest,
     ProposeResponse,
 )
+from swarm_consensus.core.decide.values.types import (
+    ANY_REVISION,
+    Decision,
+    Level,
+    Status,
+    no_answer,
+)
+from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.features.keyvalue.messages import (
     KeyValueRequest,
     KeyValueResponse,

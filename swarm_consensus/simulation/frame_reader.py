@@ -6,10 +6,10 @@ from collections.abc import Iterator
 import sys
 from typing import Any
 
-from swarm_consensus.core.runtime.wire import MESSAGES
-from swarm_consensus.core.transport.compression import Decompressor
-from swarm_consensus.core.transport.frame import Frame, TrafficClass, batch_of, direct_receiver
-from swarm_consensus.core.transport.pieces import BatchPiece, IncomingLane
+from swarm_consensus.core.radio.pieces import BatchPiece, IncomingLane
+from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
+from swarm_consensus.core.radio.wire.compression import Decompressor
+from swarm_consensus.core.radio.wire.frame import Frame, TrafficClass, batch_of, direct_receiver
 
 _EXPANDER = Decompressor()
 

@@ -6,13 +6,13 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Protocol
 
+from swarm_consensus.core.log.raft.effects import Persist
 from swarm_consensus.core.loop.robot import RobotRuntime
-from swarm_consensus.core.raft.effects import Persist
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.runtime_types.events import Input
+from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.loop.values.events import Input
+from swarm_consensus.core.radio.keys.keys import Keys
+from swarm_consensus.core.radio.wire.frame import Frame, TrafficClass
 from swarm_consensus.core.storage.memory import DurabilityPoint, MemoryDisk, SimulatedCrash
-from swarm_consensus.core.transport.frame import Frame, TrafficClass
-from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.features.models.chunks import MemoryChunks
 from swarm_consensus.simulation.fuse import CrashPoint, Fuse
 from swarm_consensus.simulation.observer import Observer

@@ -15,14 +15,14 @@ from random import Random
 from typing import Any, Protocol
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.decisions.revisions import revision_choice
-from swarm_consensus.core.runtime.wire import MESSAGE_KINDS
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.runtime_types.events import Input, Output, StatusReport
-from swarm_consensus.core.state.commands import COMMAND_TABLE, AnyCommand
-from swarm_consensus.core.subjects.messages import DecisionMade
-from swarm_consensus.core.transport.codec import BatchItem, Buffer, Codec
-from swarm_consensus.core.transport.keys import Keys
+from swarm_consensus.core.decide.beliefs.messages import DecisionMade
+from swarm_consensus.core.decide.values.revisions import revision_choice
+from swarm_consensus.core.log.state.commands import COMMAND_TABLE, AnyCommand
+from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.loop.values.events import Input, Output, StatusReport
+from swarm_consensus.core.radio.keys.keys import Keys
+from swarm_consensus.core.radio.runtime.message_kinds import MESSAGE_KINDS
+from swarm_consensus.core.radio.wire.codec import BatchItem, Buffer, Codec
 from swarm_consensus.features.missions.engine.registry import Registry
 from swarm_consensus.features.missions.messages import (
     ActivityJob,

@@ -1,7 +1,7 @@
 """Manifest of the simulated worlds."""
 
-from swarm_consensus.core.graph.access import READ_STATUS, newest
-from swarm_consensus.core.graph.name import topic
+from swarm_consensus.core.base.graph.access import READ_STATUS, newest
+from swarm_consensus.core.base.graph.name import topic
 from swarm_consensus.core.manifest import Executable, Manifest
 
 SIM_NODE = 'sim_node'

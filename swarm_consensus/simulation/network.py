@@ -16,7 +16,7 @@ from random import Random
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.transport.frame import TrafficClass
+from swarm_consensus.core.radio.wire.frame import TrafficClass
 from swarm_consensus.simulation.access_point import MULTICAST, OnArrival, SharedChannel
 from swarm_consensus.simulation.wifi import WifiChannel
 

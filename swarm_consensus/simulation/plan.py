@@ -7,11 +7,11 @@ from random import Random
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.types import Level
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.transport.dealing import deal
-from swarm_consensus.core.transport.keys import Keys
+from swarm_consensus.core.decide.policy.policy import Policy
+from swarm_consensus.core.decide.values.types import Level
+from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.radio.keys.dealing import deal
+from swarm_consensus.core.radio.keys.keys import Keys
 from swarm_consensus.features.agreed.settings import AgreedSettings
 from swarm_consensus.features.shared_state.settings import SharedStateSettings
 

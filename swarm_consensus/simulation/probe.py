@@ -10,12 +10,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.tuning import PolicyTuning
+from swarm_consensus.core.decide.policy.policy import Policy
+from swarm_consensus.core.decide.policy.tuning import PolicyTuning
+from swarm_consensus.core.log.raft.entry import Membership
+from swarm_consensus.core.log.raft.errors import InvariantError
+from swarm_consensus.core.log.raft.status import Role
 from swarm_consensus.core.loop.robot import RobotRuntime
-from swarm_consensus.core.raft.entry import Membership
-from swarm_consensus.core.raft.errors import InvariantError
-from swarm_consensus.core.raft.status import Role
 from swarm_consensus.features.agreed.protocol.agreement import Agreement
 from swarm_consensus.features.agreed.protocol.broadcast import PieceRules
 from swarm_consensus.features.agreed.runtime.feature import AgreedFeature

@@ -11,15 +11,15 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
+from swarm_consensus.core.base.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.graph.name import CONSENSUS_NODE
-from swarm_consensus.core.node.consensus_settings import robot_from
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.radio.keys.keys import Keys
+from swarm_consensus.core.ros.node.consensus_settings import robot_from
+from swarm_consensus.core.ros.processes.compose import compose
 from swarm_consensus.core.settings.consensus_parameters import with_defaults
 from swarm_consensus.core.settings.exposure import missing_keys
 from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.features.missions.engine.registry import (
     Registry,
     RegistryError,

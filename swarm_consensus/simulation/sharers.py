@@ -13,8 +13,8 @@ from dataclasses import dataclass
 from random import Random
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.features.shared_state.messages import SharedRequest, SharedResponse
 from swarm_consensus.features.shared_state.protocol.operations import Action, SharedOperation
 from swarm_consensus.simulation.checks.facts import InvariantBroken

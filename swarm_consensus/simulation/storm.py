@@ -13,9 +13,9 @@ from random import Random
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.raft.quorum import has_quorum
-from swarm_consensus.core.raft.status import Role
-from swarm_consensus.core.runtime_types.events import NameTaken, Output
+from swarm_consensus.core.log.raft.quorum import has_quorum
+from swarm_consensus.core.log.raft.status import Role
+from swarm_consensus.core.loop.values.events import NameTaken, Output
 from swarm_consensus.simulation.checks.facts import InvariantBroken
 from swarm_consensus.simulation.checks.invariant_checker import InvariantChecker
 from swarm_consensus.simulation.clients import BUDGET_FACTOR, Clients

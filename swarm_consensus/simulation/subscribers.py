@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from functools import partial
 
-from swarm_consensus.core.decisions.types import Decision
-from swarm_consensus.core.runtime_types.events import Output
-from swarm_consensus.core.subjects.held_answers import HeldAnswers
-from swarm_consensus.core.subjects.present_answers import (
+from swarm_consensus.core.decide.answers.held_answers import HeldAnswers
+from swarm_consensus.core.decide.answers.present_answers import (
     REPEAT_PERIOD_NS,
     AnswersRepeated,
     RepeatAnswers,
 )
+from swarm_consensus.core.decide.values.types import Decision
+from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.simulation.world import World
 
 

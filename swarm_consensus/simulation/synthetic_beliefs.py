@@ -14,8 +14,8 @@ import time
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.subjects.messages import BeliefSeen
+from swarm_consensus.core.decide.beliefs.messages import BeliefSeen
+from swarm_consensus.core.decide.policy.policy import Policy
 from swarm_consensus.simulation.in_process import Decisions, InProcessSwarm
 
 # Logit offset of the true label, and the noise on all logits: about as weak as the classifiers that

@@ -9,11 +9,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from swarm_consensus.core.log.raft.effects import Persist
+from swarm_consensus.core.log.raft.entry import Restored
 from swarm_consensus.core.loop.robot import RobotRuntime
-from swarm_consensus.core.raft.effects import Persist
-from swarm_consensus.core.raft.entry import Restored
-from swarm_consensus.core.runtime_types.events import Output, StatusReport
-from swarm_consensus.core.transport.frame import Frame
+from swarm_consensus.core.loop.values.events import Output, StatusReport
+from swarm_consensus.core.radio.wire.frame import Frame
 from swarm_consensus.simulation.frame_reader import FrameReader
 from swarm_consensus.simulation.observer import Observer
 from swarm_consensus.simulation.trace_lines import TraceLines

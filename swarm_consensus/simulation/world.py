@@ -15,26 +15,26 @@ import heapq
 from random import Random
 from typing import TYPE_CHECKING, Any
 
-from swarm_consensus.core.loop.freshness.waited_inputs import input_after_wait
+from swarm_consensus.core.decide.runtime.waited_inputs import input_after_wait
+from swarm_consensus.core.log.state.commands import COMMANDS, AnyCommand
 from swarm_consensus.core.loop.robot import RobotRuntime
-from swarm_consensus.core.runtime.wire import MESSAGES
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.runtime_types.events import FrameArrived, Input, Output, RestartRequired
-from swarm_consensus.core.state.commands import COMMANDS, AnyCommand
-from swarm_consensus.core.storage.errors import StorageFull
-from swarm_consensus.core.storage.memory import DiskCopy, MemoryDisk, SimulatedCrash
-from swarm_consensus.core.storage.recovery import open_recovering
-from swarm_consensus.core.transport.budget import wire_bytes
-from swarm_consensus.core.transport.codec import Codec
-from swarm_consensus.core.transport.frame import (
+from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.loop.values.events import FrameArrived, Input, Output, RestartRequired
+from swarm_consensus.core.radio.keys.keys import Keys
+from swarm_consensus.core.radio.pacing.budget import wire_bytes
+from swarm_consensus.core.radio.pacing.marks import dscp_by_class
+from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
+from swarm_consensus.core.radio.wire.codec import Codec
+from swarm_consensus.core.radio.wire.frame import (
     Frame,
     TrafficClass,
     carries_only_key,
     direct_receiver,
     is_encrypted,
 )
-from swarm_consensus.core.transport.keys import Keys
-from swarm_consensus.core.transport.marks import dscp_by_class
+from swarm_consensus.core.storage.errors import StorageFull
+from swarm_consensus.core.storage.memory import DiskCopy, MemoryDisk, SimulatedCrash
+from swarm_consensus.core.storage.recovery import open_recovering
 from swarm_consensus.features.models.chunks import MemoryChunks
 from swarm_consensus.simulation.access_point import SharedChannel
 from swarm_consensus.simulation.fuse import Fuse

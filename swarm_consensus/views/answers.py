@@ -17,9 +17,9 @@ from swarm_consensus.core.client.decision_watch.changes import (
     is_proposed_value,
     may_be_forgotten,
 )
-from swarm_consensus.core.decisions.estimates import parse_estimates
-from swarm_consensus.core.decisions.revisions import revision_choice
-from swarm_consensus.core.decisions.types import Decision, Level, is_proposed
+from swarm_consensus.core.decide.values.estimates import parse_estimates
+from swarm_consensus.core.decide.values.revisions import revision_choice
+from swarm_consensus.core.decide.values.types import Decision, Level, is_proposed
 from swarm_consensus.views.values import RobotDecision
 
 READ_PERIOD_NS = 9 * SECOND // 10

@@ -7,8 +7,8 @@ from dataclasses import dataclass, field
 import re
 
 from swarm_consensus.core.client.decision_watch.changes import is_fresh_first
-from swarm_consensus.core.decisions.revisions import has_numbers, revision_choice
-from swarm_consensus.core.decisions.types import Decision, Level
+from swarm_consensus.core.decide.values.revisions import has_numbers, revision_choice
+from swarm_consensus.core.decide.values.types import Decision, Level
 from swarm_consensus.views.values import DecisionLine
 
 LINES_MAX = 200

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 
 from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.decide.beliefs.belief_health import listed
 from swarm_consensus.core.health.finding import Finding, Severity, merge_findings
 from swarm_consensus.core.health.finding_kinds import (
     LOGS_DIFFER,
@@ -17,13 +18,12 @@ from swarm_consensus.core.health.finding_kinds import (
     ROBOT_LIED,
 )
 from swarm_consensus.core.health.nodes import failed_detector_finding
-from swarm_consensus.core.runtime_types.events import RobotStatus
-from swarm_consensus.core.runtime_types.robot_findings import (
+from swarm_consensus.core.loop.values.events import RobotStatus
+from swarm_consensus.core.loop.values.robot_findings import (
     DIRECT_LINK_FIX,
     no_progress,
     robot_findings,
 )
-from swarm_consensus.core.subjects.belief_health import listed
 from swarm_consensus.views.detectors import DetectorRow, DetectorState
 from swarm_consensus.views.finding_kinds import SEVERAL_LEADERS
 from swarm_consensus.views.links import heard_peers, progress_problems

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from swarm_consensus.core.base.values import replace, value
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.features.controls.listing import FleetListing, RobotSummary
 
 

@@ -12,7 +12,7 @@ from typing import Any
 
 from swarm_consensus.core.base.json_text import json_text
 from swarm_consensus.core.base.parameter import Value
-from swarm_consensus.core.graph.renaming import resolve_name
+from swarm_consensus.core.settings.names.renaming import resolve_name
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.views.settings import ViewSettings
 

@@ -7,7 +7,7 @@ from itertools import combinations
 from types import MappingProxyType
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.runtime_types.events import RobotStatus
+from swarm_consensus.core.loop.values.events import RobotStatus
 from swarm_consensus.views.values import LinkDirection, LinkRow, LinkView
 
 # hears[a] is the set of robots whose frames a receives. A robot without an entry has no fresh

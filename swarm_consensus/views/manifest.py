@@ -1,7 +1,7 @@
 """Manifest of view_node, http_node and the verb `history`."""
 
-from swarm_consensus.core.graph.access import LOCAL
-from swarm_consensus.core.graph.name import topic
+from swarm_consensus.core.base.graph.access import LOCAL
+from swarm_consensus.core.base.graph.name import topic
 from swarm_consensus.core.manifest import Executable, Manifest, Verb
 
 VIEW_NODE = 'view_node'

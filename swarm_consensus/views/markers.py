@@ -15,8 +15,8 @@ from types import MappingProxyType
 import zlib
 
 from swarm_consensus.core.base.confidence import format_confidence_percent
+from swarm_consensus.core.base.geometry.types import Point3
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Point3
 from swarm_consensus.views.evidence.explanation import support_text
 from swarm_consensus.views.numbers import INTERVAL
 from swarm_consensus.views.places import places

@@ -9,7 +9,7 @@ import math
 from swarm_consensus.core.base.confidence import format_confidence_percent
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.estimates import (
+from swarm_consensus.core.decide.values.estimates import (
     COVERAGE,
     NumberEstimate,
     Quantity,

@@ -6,10 +6,10 @@ from collections.abc import Container, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import Decision
+from swarm_consensus.core.decide.beliefs.belief_health import is_blind
+from swarm_consensus.core.decide.values.types import Decision
 from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.runtime_types.events import Peer, RadioStatus, RobotStatus
-from swarm_consensus.core.subjects.belief_health import is_blind
+from swarm_consensus.core.loop.values.events import Peer, RadioStatus, RobotStatus
 from swarm_consensus.features.event_log.protocol.evidence import MeasuredNumber
 from swarm_consensus.views.answers import AnswerRead
 from swarm_consensus.views.decision_log import DecisionLog

@@ -6,7 +6,7 @@ from collections.abc import Collection, Mapping, Sequence
 import math
 from types import MappingProxyType
 
-from swarm_consensus.core.geometry.types import Point3
+from swarm_consensus.core.base.geometry.types import Point3
 from swarm_consensus.views.values import SwarmView
 
 

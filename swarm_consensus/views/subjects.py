@@ -10,12 +10,12 @@ import math
 import numpy as np
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.contradiction import is_rejected
-from swarm_consensus.core.decisions.fusion import LOG_RATIO_MIN, Floats, fuse, normalise
-from swarm_consensus.core.decisions.rule_names import ANY
-from swarm_consensus.core.decisions.settings import serving
-from swarm_consensus.core.decisions.types import Decision
-from swarm_consensus.core.transport.hashes import labels_hash
+from swarm_consensus.core.decide.fusion.contradiction import is_rejected
+from swarm_consensus.core.decide.fusion.rules import LOG_RATIO_MIN, Floats, fuse, normalise
+from swarm_consensus.core.decide.policy.settings import serving
+from swarm_consensus.core.decide.values.rule_names import ANY
+from swarm_consensus.core.decide.values.types import Decision
+from swarm_consensus.core.radio.wire.hashes import labels_hash
 from swarm_consensus.features.event_log.protocol.evidence import MeasuredNumber
 from swarm_consensus.views.answers import AnswerRead, SubjectAnswers
 from swarm_consensus.views.numbers import LastMeasurement, are_at_one, measurement_rows

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from rich.text import Text
 
-from swarm_consensus.core.subjects.belief_health import COMES
+from swarm_consensus.core.decide.beliefs.belief_health import COMES
 from swarm_consensus.views.values import LinkDirection, RobotRow, SwarmView
 
 NO_ROBOT = 'no robot is heard on a swarm_status topic'

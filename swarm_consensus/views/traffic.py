@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.runtime_types.events import RadioStatus, RobotStatus
-from swarm_consensus.core.transport.budget import wire_bytes
-from swarm_consensus.core.transport.frame import ClassTraffic
+from swarm_consensus.core.loop.values.events import RadioStatus, RobotStatus
+from swarm_consensus.core.radio.pacing.budget import wire_bytes
+from swarm_consensus.core.radio.wire.frame import ClassTraffic
 from swarm_consensus.views.values import ClassUse, SendRate
 
 # Minimum interval for a rate; statuses triggered by a change can arrive too close together.

@@ -7,7 +7,7 @@ from dataclasses import field
 from enum import Enum
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.estimates import NumberEstimate, parse_estimates
+from swarm_consensus.core.decide.values.estimates import NumberEstimate, parse_estimates
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.features.event_log.protocol.evidence import MeasuredNumber
 from swarm_consensus.features.site.locations import Location

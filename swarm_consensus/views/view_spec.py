@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from swarm_consensus.core.base.node_spec import NodeSpec
-from swarm_consensus.core.settings.compose import swarm_node
+from swarm_consensus.core.ros.processes.compose import swarm_node
 from swarm_consensus.core.settings.schema import ParameterTable, YamlSchema
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.views.http.checks import HTTP, HTTP_TABLE, http_summary, http_warnings

@@ -26,7 +26,7 @@ import rclpy  # noqa: E402
 from swarm_testing.environment import loopback_variables  # noqa: E402
 from swarm_testing.patience import WAIT_S  # noqa: E402
 
-from swarm_consensus.core.processes.domains import reserve_domain_id  # noqa: E402
+from swarm_consensus.core.ros.processes.domains import reserve_domain_id  # noqa: E402
 from swarm_consensus.msg import SwarmStatus  # noqa: E402
 
 ROBOTS = ('robot_1', 'robot_2', 'robot_3')

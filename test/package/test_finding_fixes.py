@@ -7,7 +7,7 @@ import re
 import shlex
 
 from swarm_consensus.cli._support.verbs import verb_modules
-from swarm_consensus.core.cli.arguments import Parser
+from swarm_consensus.core.client.cli.arguments import Parser
 
 SOURCE = Path(__file__).parents[2] / 'swarm_consensus'
 # The values that need no quotes: the names of robots and areas.

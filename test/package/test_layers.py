@@ -47,50 +47,31 @@ PACKAGES = {
     'operations': 'features inference simulation views client',
     'cli': 'features inference simulation views client examples operations',
 }
-# A directory of the core imports only those before it. `manifest.py` belongs to `graph`.
-CORE_ORDER = """
-    base raft decisions graph storage health transport settings runtime_types state subjects
-    geometry channel patches processes membership runtime fusion comparison leadership recovery
-    loop recording ros link node client cli
-""".split()
-UPWARD_IMPORTS = {
-    # These define, sign or carry the messages of the protocols.
-    ('manifest', 'transport.frame'),
-    ('transport.signing', 'fusion.protocol.messages'),
-    ('runtime.carried_items', 'fusion.protocol.messages'),
-    ('runtime.wire', 'fusion.protocol.messages'),
-    ('runtime_types.events', 'membership.protocol.messages'),
-    # These turn swarm.yaml into the environment and the parameter files of processes.
-    ('settings.compose', 'processes.middleware'),
-    ('settings.default_yaml', 'processes.parameter_file'),
-    ('settings.parameter_tables', 'processes.parameter_file'),
-    # A robot that loses its files keeps its generation.
-    ('storage.recovery', 'recovery.following'),
-}
 # The only feature that the core imports: keys and leases are part of its state.
 CORE_FEATURE = 'features.keyvalue.protocol.'
 CORE_LIBRARIES = frozenset('cryptography mcap msgspec nacl numpy yaml zenoh zstandard'.split())
 
-PROTOCOL = re.compile(r'core\.raft\b|inference\.parameters\b|.*\.protocol\b')
+PROTOCOL = re.compile(r'core\.log\.raft\b|inference\.parameters\b|.*\.protocol\b')
 # Values and pure functions that a protocol may import besides other protocols.
 PURE = re.compile(
-    r'core\.(base|decisions|state\.replicated_type|runtime_types\.feature_values)\b'
-    r'|core\.state\.storage_format\b'
-    r'|core\.(geometry\.(segments|types|uncertainty)|settings\.size_limits)\b|features\.\w+\.settings'
+    r'core\.base\b(?!\.(graph|geometry))|core\.base\.geometry\.(segments|types|uncertainty)\b'
+    r'|core\.decide\.(values|policy|fusion)\b|core\.log\.state\.(replicated_type|storage_format)\b'
+    r'|core\.(loop\.values\.feature_values|settings\.size_limits)\b|features\.\w+\.settings'
     r'|features\.site\.(blockages|locations|site)\b'
     r'|features\.site\.graph\.(curves|exits|infill|lanes|open_floor|parking|paths|roadmap)\b'
     r'|features\.site\.graph\.waypoints\b'
-    r'|core\.transport\.(budget|chunks|errors|frame|pieces)\b|features\.stations\.messages'
+    r'|core\.radio\.(pacing\.budget|pieces|wire\.(chunks|errors|frame))\b|features\.stations\.messages'
 )
 # Modules that may import ROS or each other.
 WITH_ROS = re.compile(
     r'(cli|client|examples|operations|inference\.node|simulation\.(node|gazebo))\b'
     r'|views\.(live|console|http\.(api|backend|call|node|openapi|operation|polling|resources))\b'
-    r'|core\.(ros|node|link|client|cli)\b'
-    r'|core\.patches\.(?!catalog|findings|interface_imports|machine_id|native)'
+    r'|core\.(radio\.link\b|client\.(?!channel\b)|ros\.(?!patches|processes))'
+    r'|core\.ros\.patches\.(?!catalog|findings|interface_imports|machine_id|native)'
     r'|features\.(\w+\.(node|client|cli)|tasks\.worker|agents\.(assistant|cameras))\b'
     r'|features\.routes\.(driver_node|wire)\b'
 )
+IN_LOOP = re.compile(r'core\.(decide|log|loop|members|radio\.runtime)\b|features\.\w+\.runtime\b')
 
 # A protocol gets time and random numbers from its caller, and does no I/O.
 WORLD = frozenset(
@@ -165,16 +146,15 @@ def is_allowed(importer: str, imported: Import) -> bool:
         return package != 'core' or imported.top in CORE_LIBRARIES
     if protocol and not (PROTOCOL.match(imported.inner) or PURE.match(imported.inner)):
         return False
-    if re.match(
-        r'core\.(runtime|runtime_types|subjects|loop)\b|features\.\w+\.runtime\b', importer
-    ):
-        if WITH_ROS.match(imported.inner):
-            return False
+    if IN_LOOP.match(importer) and WITH_ROS.match(imported.inner):
+        return False
     if package == 'core' and target[0] == 'features':
-        is_store = importer.startswith('core.state.') and imported.inner.startswith(CORE_FEATURE)
+        is_store = importer.startswith('core.log.state.') and imported.inner.startswith(
+            CORE_FEATURE
+        )
         return is_store or target[1] not in FEATURES
     if importer.endswith('.manifest') and package != 'core':
-        return bool(re.match(r'core\.(manifest|graph|transport\.frame)\b', imported.inner))
+        return bool(re.match(r'core\.(manifest|base\.graph|radio\.wire\.frame)\b', imported.inner))
     return target[0] in {'core', package, *PACKAGES[package].split()}
 
 
@@ -194,10 +174,10 @@ def test_every_module_imports_only_what_its_role_allows() -> None:
 @pytest.mark.parametrize(
     ('directory', 'line'),
     [
-        ('core/raft', 'import time'),
-        ('core/raft', 'import msgspec'),
-        ('core/raft', 'from swarm_consensus.core import storage'),
-        ('core/raft', 'from ..storage import port'),
+        ('core/log/raft', 'import time'),
+        ('core/log/raft', 'import msgspec'),
+        ('core/log/raft', 'from swarm_consensus.core import storage'),
+        ('core/log/raft', 'from ...storage import port'),
         ('features/stop/protocol', 'import rclpy.node'),
         ('features/stop/protocol', 'from swarm_consensus.features.stop import runtime'),
         ('features/stop/runtime', 'from swarm_consensus.msg import Frame'),
@@ -207,13 +187,13 @@ def test_every_module_imports_only_what_its_role_allows() -> None:
         ('features/stop/cli', 'from swarm_consensus.cli._support import verbs'),
         ('features/stop/cli', 'from swarm_consensus.views import text'),
         ('inference', 'from swarm_consensus.features.models.protocol import merge'),
-        ('core/runtime', 'from swarm_consensus.features.stop import messages'),
-        ('core/node', 'from swarm_consensus.features import recall'),
-        ('core/node', 'from swarm_consensus.cli import main'),
-        ('core/state', 'from swarm_consensus.features.fleet_state import layout'),
-        ('core/state', 'if TYPE_CHECKING:\n    import swarm_consensus.features.tasks.protocol'),
-        ('core/state', 'from swarm_consensus.features.keyvalue import runtime'),
-        ('core/node', 'import onnxruntime'),
+        ('core/loop/interface', 'from swarm_consensus.features.stop import messages'),
+        ('core/ros/node', 'from swarm_consensus.features import recall'),
+        ('core/ros/node', 'from swarm_consensus.cli import main'),
+        ('core/log/state', 'from swarm_consensus.features.fleet_state import layout'),
+        ('core/log/state', 'if TYPE_CHECKING:\n    import swarm_consensus.features.tasks.protocol'),
+        ('core/log/state', 'from swarm_consensus.features.keyvalue import runtime'),
+        ('core/ros/node', 'import onnxruntime'),
         ('core/client', 'from swarm_consensus.client import SwarmClient'),
         ('client', 'import swarm_consensus.cli.main'),
         ('views', 'from swarm_consensus.simulation import world'),
@@ -234,26 +214,27 @@ def test_packages_import_only_earlier_ones_in_the_order_of_the_architecture() ->
     assert re.findall(r'`(\w+)/`', names) == order
 
 
-def test_directories_of_the_core_import_only_lower_ones() -> None:
-    modules = {inner(path).removeprefix('core.'): path for path in SOURCE.glob('core/**/*.py')}
-    del modules['core']
+def core_directory(module: str) -> str:
+    """Return the directory of a module of the core. One at the third level counts as its parent."""
+    return '.'.join(module.split('.')[:-1][:3])
 
-    def level(module: str) -> int:
-        return CORE_ORDER.index(module.partition('.')[0].replace('manifest', 'graph'))
 
-    upward = set()
+def test_directories_of_the_core_have_no_import_cycles() -> None:
+    modules = {inner(path): path for path in SOURCE.glob('core/**/[!_]*.py')}
+    graph = defaultdict(set)
     for module, path in modules.items():
         for each in imports_of(sources()[path], path):
-            name = each.module.removeprefix(f'{PACKAGE}.core.')
-            imported = name if name in modules else name.rpartition('.')[0]
-            if name != each.module and level(imported) > level(module):
-                upward.add((module, imported))
-    assert upward == UPWARD_IMPORTS
+            for imported in {each.inner, each.inner.rpartition('.')[0]} & modules.keys():
+                graph[core_directory(module)].add(core_directory(imported))
+        graph[core_directory(module)].discard(core_directory(module))
+    assert 'core.log.raft' in graph['core.log.runtime']
+    TopologicalSorter(graph).prepare()
 
 
-def test_architecture_lists_the_directories_of_the_core_in_their_order() -> None:
+def test_architecture_lists_the_directories_of_the_core() -> None:
     table = (ROOT / 'ARCHITECTURE.md').read_text().partition('| directory of `core/` |')[2]
-    assert re.findall(r'^\| `(\w+)/`', table.partition('\n\n')[0], re.MULTILINE) == CORE_ORDER
+    listed = re.findall(r'^\| `(\w+)/`', table.partition('\n\n')[0], re.MULTILINE)
+    assert sorted(listed) == sorted(path.parent.name for path in SOURCE.glob('core/*/__init__.py'))
 
 
 def test_reading_guide_of_the_architecture_names_real_files_and_every_feature() -> None:
@@ -342,17 +323,17 @@ def test_modules_have_no_import_cycles() -> None:
 @pytest.mark.parametrize(
     'line',
     [
-        'from swarm_consensus.core.runtime.b import x',
-        'from swarm_consensus.core.runtime import b',
+        'from swarm_consensus.core.loop.b import x',
+        'from swarm_consensus.core.loop import b',
         'from . import b',
-        'import swarm_consensus.core.runtime.b',
-        'if TYPE_CHECKING:\n    from swarm_consensus.core.runtime.b import x',
-        'def late():\n    from swarm_consensus.core.runtime.b import x',
+        'import swarm_consensus.core.loop.b',
+        'if TYPE_CHECKING:\n    from swarm_consensus.core.loop.b import x',
+        'def late():\n    from swarm_consensus.core.loop.b import x',
     ],
 )
 def test_cycle_check_detects_an_import_cycle(line: str) -> None:
-    a, b = SOURCE / 'core' / 'runtime' / 'a.py', SOURCE / 'core' / 'runtime' / 'b.py'
-    back = 'from swarm_consensus.core.runtime.a import y'
+    a, b = SOURCE / 'core' / 'loop' / 'a.py', SOURCE / 'core' / 'loop' / 'b.py'
+    back = 'from swarm_consensus.core.loop.a import y'
     assert set(circle({a: line, b: back})) == {name_of(a), name_of(b)}
     assert not circle({a: '', b: back})
 

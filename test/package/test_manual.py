@@ -20,10 +20,10 @@ from swarm_testing.manual import MANUAL, PAGES, README, ROOT, cases, examples, n
 import yaml
 
 from swarm_consensus.client import AsyncioSwarmClient, SwarmClient
+from swarm_consensus.core.radio.keys.dealing import deal
+from swarm_consensus.core.radio.keys.key_files import write_keys
 from swarm_consensus.core.settings.schema import sections
 from swarm_consensus.core.settings.swarm_file import SwarmFileError, parse_swarm
-from swarm_consensus.core.transport.dealing import deal
-from swarm_consensus.core.transport.key_files import write_keys
 from swarm_consensus.features.agents.judge.examples import read_examples
 
 EXAMPLES = ROOT / 'swarm_consensus' / 'examples'
@@ -36,7 +36,7 @@ EXAMPLE_PROGRAMS = [
 ]
 PUBLIC = re.compile(
     r'client|missions|(msg|srv|action|simulation|examples)(\.\w+)*'
-    r'|core\.(storage\.files|settings\.swarm_file|subjects\.messages)'
+    r'|core\.(storage\.files|settings\.swarm_file)'
     r'|features\.(event_log\.store\.reading|\w+\.messages)'
 )
 

@@ -26,7 +26,7 @@ import yaml
 
 from swarm_consensus.cli._support.verbs import verb_modules
 from swarm_consensus.cli.main import main
-from swarm_consensus.core.cli.arguments import Parser
+from swarm_consensus.core.client.cli.arguments import Parser
 
 # Options of ROS and its tools.
 OPTIONS_OF_OTHERS = {'--ros-args', '--disable-rosout-logs', '--clock'}

@@ -113,7 +113,7 @@ def test_the_installed_programs_are_those_of_the_core_and_the_manifests() -> Non
     # Only `swarm sim` starts it, as a module. The launch file uses ros_gz_bridge.
     del declared['gazebo_bridge']
     assert EXECUTABLES == declared | {
-        'consensus_node': 'swarm_consensus.core.node.consensus_node',
+        'consensus_node': 'swarm_consensus.core.ros.node.consensus_node',
         'swarm': 'swarm_consensus.cli.main',
     }
 

@@ -11,12 +11,12 @@ import re
 PACKAGE = Path(__file__).parents[2] / 'swarm_consensus'
 # These apply log entries, and read `ApplyRules`.
 APPLY = {
-    'core/decisions/ledger.py',
-    'core/loop/log_applier.py',
-    'core/state/commands.py',
-    'core/state/deduplication.py',
-    'core/state/replicated.py',
-    'core/state/storage_format.py',
+    'core/decide/values/ledger.py',
+    'core/log/runtime/log_applier.py',
+    'core/log/state/commands.py',
+    'core/log/state/deduplication.py',
+    'core/log/state/replicated.py',
+    'core/log/state/storage_format.py',
     'features/fleet_state/state.py',
     'features/missions/protocol/tasks.py',
     'features/search/protocol/table.py',
@@ -27,9 +27,9 @@ APPLY = {
 # These compare a format: to raise it, to derive its rules, or to refuse data of a newer one.
 COMPARE = {
     'core/loop/core_builder.py',
-    'core/state/commands.py',
-    'core/state/replicated.py',
-    'core/state/storage_format.py',
+    'core/log/state/commands.py',
+    'core/log/state/replicated.py',
+    'core/log/state/storage_format.py',
     'features/event_log/protocol/segments.py',
     'operations/backup/archive.py',
     'operations/recovery/rewriting.py',

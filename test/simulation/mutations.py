@@ -14,14 +14,14 @@ from swarm_testing import raft_bugs
 from swarm_testing.raft_bugs import Mutation
 
 from swarm_consensus.core.client.attempts import Attempts, UnknownIds
+from swarm_consensus.core.log.raft.changes import begin_change, leave_joint
+from swarm_consensus.core.log.raft.reconfiguration import Reconfigurer
+from swarm_consensus.core.log.state.deduplication import Deduplication
+from swarm_consensus.core.log.state.image import StateImageWithClientIds
+from swarm_consensus.core.log.state.replicated import ReplicatedState
+from swarm_consensus.core.log.state.sessions import SessionAdmission
 from swarm_consensus.core.loop.robot import RobotRuntime
-from swarm_consensus.core.raft.changes import begin_change, leave_joint
-from swarm_consensus.core.raft.reconfiguration import Reconfigurer
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.state.deduplication import Deduplication
-from swarm_consensus.core.state.image import StateImageWithClientIds
-from swarm_consensus.core.state.replicated import ReplicatedState
-from swarm_consensus.core.state.sessions import SessionAdmission
+from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.features.agreed.protocol.ballots import EpochOutcome
 from swarm_consensus.features.agreed.protocol.effects import CaughtUp, Decided
 from swarm_consensus.features.agreed.protocol.instance import Instance

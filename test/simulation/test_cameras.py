@@ -16,19 +16,19 @@ import numpy as np
 import pytest
 from swarm_testing.seeds import rest_in_soak
 
-from swarm_consensus.core.decisions import contradiction, number_fusion
-from swarm_consensus.core.decisions.fusion import RULES, Floats, fuse
-from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.rule_names import ANY
-from swarm_consensus.core.decisions.types import Decision
-from swarm_consensus.core.loop.freshness.answer_repeater import AnswerRepeater
-from swarm_consensus.core.subjects import objections
-from swarm_consensus.core.subjects.belief_timing import BeliefTiming
-from swarm_consensus.core.subjects.coordinator import DecisionCoordinator
-from swarm_consensus.core.subjects.held_answers import HeldAnswers
-from swarm_consensus.core.subjects.live_estimates import LiveEstimates
-from swarm_consensus.core.subjects.objections import Objections
-from swarm_consensus.core.subjects.support import DecisionSupport, Support
+from swarm_consensus.core.decide.answers import objections
+from swarm_consensus.core.decide.answers.held_answers import HeldAnswers
+from swarm_consensus.core.decide.answers.live_estimates import LiveEstimates
+from swarm_consensus.core.decide.answers.objections import Objections
+from swarm_consensus.core.decide.answers.support import DecisionSupport, Support
+from swarm_consensus.core.decide.beliefs.belief_timing import BeliefTiming
+from swarm_consensus.core.decide.coordinator import DecisionCoordinator
+from swarm_consensus.core.decide.fusion import contradiction, number_fusion
+from swarm_consensus.core.decide.fusion.rules import RULES, Floats, fuse
+from swarm_consensus.core.decide.policy.policy import Policy
+from swarm_consensus.core.decide.runtime.answer_repeater import AnswerRepeater
+from swarm_consensus.core.decide.values.rule_names import ANY
+from swarm_consensus.core.decide.values.types import Decision
 from swarm_consensus.features.tuning.runtime import TuningFeature
 from swarm_consensus.simulation.cameras.expectation import confidence_range
 from swarm_consensus.simulation.cameras.plan import CameraPlan, draw
@@ -63,7 +63,7 @@ def steady_scene_flips_the_decision(patch: pytest.MonkeyPatch) -> None:
 
 def same_answer_is_decided_again(patch: pytest.MonkeyPatch) -> None:
     """Propose each verdict, also if it is the decision in force."""
-    patch.setattr('swarm_consensus.core.subjects.coordinator.is_challenged', lambda *_: True)
+    patch.setattr('swarm_consensus.core.decide.coordinator.is_challenged', lambda *_: True)
 
 
 def decision_outlives_its_evidence(patch: pytest.MonkeyPatch) -> None:

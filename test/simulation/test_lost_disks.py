@@ -14,8 +14,8 @@ import pytest
 from swarm_testing.seeds import seeds
 
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.loop.differing_logs import DifferingLogs
-from swarm_consensus.core.raft.identity import LogIdentity
+from swarm_consensus.core.log.raft.identity import LogIdentity
+from swarm_consensus.core.log.runtime.differing_logs import DifferingLogs
 from swarm_consensus.features.stop.runtime.feature import StopFeature
 from swarm_consensus.simulation.checks.facts import InvariantBroken
 from swarm_consensus.simulation.lost_disks.run import DiskRun, run_seed

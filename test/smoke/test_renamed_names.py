@@ -14,10 +14,10 @@ from swarm_testing.polling import wait_until
 from swarm_testing.swarm_processes import shared_processes
 import yaml
 
-from swarm_consensus.core.graph.name import CONSENSUS_NODE
-from swarm_consensus.core.graph.topics import NAMES
+from swarm_consensus.core.base.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.manifest import executables
-from swarm_consensus.core.processes.node_commands import node_commands
+from swarm_consensus.core.ros.processes.node_commands import node_commands
+from swarm_consensus.core.settings.names.topics import NAMES
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.simulation.node.simulated import simulated
 from swarm_consensus.views.view_spec import compose_view

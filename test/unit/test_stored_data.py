@@ -16,10 +16,10 @@ from swarm_testing.stored import RELEASES, RELEASES_WITH_BACKUPS, swarm_on, unpa
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.beliefs.messages import DecisionReadResponse
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.core.storage.recovery import SqlitePlace
-from swarm_consensus.core.subjects.messages import DecisionReadResponse
 from swarm_consensus.features.event_log.cli.mission_replay import Streams
 from swarm_consensus.features.keyvalue.messages import KeyValueResponse, RangeResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put, Revoke

@@ -18,7 +18,7 @@ import time
 
 from detector_training.scoring import score
 from detector_training.views import HEIGHT, WIDTH, render
-from swarm_consensus.core.processes.installation import install_command
+from swarm_consensus.core.ros.processes.installation import install_command
 from swarm_consensus.simulation.embedded.arena import LABELS
 from swarm_consensus.simulation.embedded.physics import missing
 

@@ -15,8 +15,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from detector_training.scenes import random_image, random_scene
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.simulation.embedded.arena import HEIGHT_M, LABELS, WIDTH_M, Arena, Thing, draw
 from swarm_consensus.simulation.embedded.physics import Physics
 

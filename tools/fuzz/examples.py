@@ -10,7 +10,7 @@ from types import NoneType, UnionType
 from typing import Annotated, Any, Union, get_args, get_origin, get_type_hints
 
 from swarm_consensus.core.base.bounds import Bounds
-from swarm_consensus.core.transport.codec import Codec
+from swarm_consensus.core.radio.wire.codec import Codec
 
 _ATTEMPTS = 60
 _SUBJECT_FIELDS = ('subject', 'topic')

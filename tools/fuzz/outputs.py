@@ -8,9 +8,9 @@ from builtin_interfaces.msg import Time
 from rclpy.serialization import serialize_message
 
 from fuzz.files import MemoryShelf
+from swarm_consensus.core.decide.beliefs.messages import DecisionMade
+from swarm_consensus.core.loop.values.events import Output, StatusReport
 from swarm_consensus.core.ros import convert
-from swarm_consensus.core.runtime_types.events import Output, StatusReport
-from swarm_consensus.core.subjects.messages import DecisionMade
 from swarm_consensus.features.event_log.messages import StreamMessageReceived, SwarmSeen
 from swarm_consensus.features.event_log.store.book import StreamBook
 from swarm_consensus.features.event_log.store.copies import Copies

@@ -18,22 +18,20 @@ from fuzz.examples import examples
 from fuzz.outputs import consume
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import ANY_REVISION
+from swarm_consensus.core.decide.beliefs.messages import BeliefSeen, ProposeRequest
+from swarm_consensus.core.decide.values.types import ANY_REVISION
+from swarm_consensus.core.log.raft import messages as raft
 from swarm_consensus.core.loop.driver import Steppable
 from swarm_consensus.core.loop.robot import RobotRuntime
-from swarm_consensus.core.node.consensus_settings import robot_from
-from swarm_consensus.core.raft import messages as raft
-from swarm_consensus.core.runtime.wire import KINDS, MESSAGES
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.runtime_types.events import FrameArrived, Input, Output
-from swarm_consensus.core.settings.consensus_parameters import with_defaults
-from swarm_consensus.core.storage.memory import DiskCopy, MemoryDisk
-from swarm_consensus.core.storage.recovery import open_recovering
-from swarm_consensus.core.subjects.messages import BeliefSeen, ProposeRequest
-from swarm_consensus.core.transport.codec import Codec
-from swarm_consensus.core.transport.compression import Decompressor
-from swarm_consensus.core.transport.dealing import deal
-from swarm_consensus.core.transport.frame import (
+from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.loop.values.events import FrameArrived, Input, Output
+from swarm_consensus.core.radio.keys.dealing import deal
+from swarm_consensus.core.radio.keys.keyring import KeyHolder
+from swarm_consensus.core.radio.keys.signing import Signer
+from swarm_consensus.core.radio.runtime.message_kinds import KINDS, MESSAGES
+from swarm_consensus.core.radio.wire.codec import Codec
+from swarm_consensus.core.radio.wire.compression import Decompressor
+from swarm_consensus.core.radio.wire.frame import (
     STATION_INCARNATION,
     VERSION,
     Frame,
@@ -41,9 +39,11 @@ from swarm_consensus.core.transport.frame import (
     carries_only_key,
     is_encrypted,
 )
-from swarm_consensus.core.transport.hashes import swarm_hash
-from swarm_consensus.core.transport.keyring import KeyHolder
-from swarm_consensus.core.transport.signing import Signer
+from swarm_consensus.core.radio.wire.hashes import swarm_hash
+from swarm_consensus.core.ros.node.consensus_settings import robot_from
+from swarm_consensus.core.settings.consensus_parameters import with_defaults
+from swarm_consensus.core.storage.memory import DiskCopy, MemoryDisk
+from swarm_consensus.core.storage.recovery import open_recovering
 from swarm_consensus.features.objects.map.pages import MapPage
 from swarm_consensus.features.objects.messages import ObjectPagesUpdate
 from swarm_consensus.features.objects.runtime.pages import PAGE_KIND

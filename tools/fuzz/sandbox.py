@@ -24,9 +24,9 @@ _import_module, _expanded = importlib.import_module, swarm_paths.expanded
 # These modules look for the installed versions of the middleware and of this package, whatever the
 # input is.
 _FINDS_LIBRARIES = (
-    'swarm_consensus.core.patches.interface_imports',
-    'swarm_consensus.core.processes.',
-    'swarm_consensus.core.recording.origin',
+    'swarm_consensus.core.ros.patches.interface_imports',
+    'swarm_consensus.core.ros.processes.',
+    'swarm_consensus.core.loop.recording.origin',
     'swarm_consensus.core.settings.version',
 )
 _FILE_EVENTS = ('open', 'os.listdir', 'os.scandir', 'os.mkdir', 'os.remove', 'os.rename')

@@ -32,7 +32,7 @@ from bench.__main__ import table
 from bench.rows import row
 from bench.swarm_processes import loopback
 from swarm_consensus.client import AsyncioSwarmClient, Status, SwarmClient, TaskStatus
-from swarm_consensus.core.patches.participant import destroy_last_node
+from swarm_consensus.core.ros.patches.participant import destroy_last_node
 
 ROBOTS = ['robot_1', 'robot_2', 'robot_3']
 PLACES = {'a': [2.5, 2.0], 'b': [4.5, 6.0], 'c': [11.5, 2.0], 'd': [11.5, 6.0]}

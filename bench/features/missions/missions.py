@@ -22,8 +22,8 @@ from bench.rows import percentile, row
 from bench.swarm_processes import Robots, loopback
 from swarm_consensus.client import AsyncioSwarmClient, SwarmClient
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.features.missions.engine.payload import pack
 from swarm_consensus.features.missions.messages import ActivityEnded, ActivityJob, MissionRequest
 from swarm_consensus.features.missions.protocol.events import (

@@ -18,8 +18,8 @@ import numpy as np
 
 from bench.rows import median_rows, percentile, row
 from bench.swarm_processes import Robots, loopback
-from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.core.ros.cdr import ORDERS, CdrReader
+from swarm_consensus.core.ros.patches.participant import destroy_last_node
 from swarm_consensus.inference.node.detection_messages import DetectedObjects, objects_to_serialized
 
 ROBOTS, OBJECTS = 5, 50

@@ -31,7 +31,7 @@ from bench.features.objects.objects_robots import (
 )
 from bench.features.objects.objects_variations import Variation
 from bench.rows import row
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.features.objects.landmarks.filter import rotation
 from swarm_consensus.features.objects.landmarks.localization import (
     LandmarkLocalization,

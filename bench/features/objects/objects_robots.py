@@ -15,10 +15,10 @@ from random import Random
 import numpy as np
 
 from bench.features.objects.objects_data import ROBOTS, Floats, Recording
-from swarm_consensus.core.fusion.protocol.messages import RelayItem
-from swarm_consensus.core.fusion.protocol.relay import FOR_EVER, KNOWN, Relay
-from swarm_consensus.core.fusion.protocol.relay_records import RelayConfig
-from swarm_consensus.core.runtime_types.events import Input
+from swarm_consensus.core.decide.protocol.messages import RelayItem
+from swarm_consensus.core.decide.protocol.relay import FOR_EVER, KNOWN, Relay
+from swarm_consensus.core.decide.protocol.relay_records import RelayConfig
+from swarm_consensus.core.loop.values.events import Input
 from swarm_consensus.features.objects.map.absences import Visibility
 from swarm_consensus.features.objects.map.object_map import MapSettings
 from swarm_consensus.features.objects.messages import ObjectPageNotification, ObjectPagesUpdate

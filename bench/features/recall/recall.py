@@ -30,8 +30,8 @@ import numpy as np
 from bench.features.recall.recall_robots import RememberingRobots, remembering_swarm
 from bench.rows import percentile, row
 from bench.swarm_processes import Robots, loopback
-from swarm_consensus.core.runtime.wire import MESSAGES
-from swarm_consensus.core.transport.frame import Frame
+from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
+from swarm_consensus.core.radio.wire.frame import Frame
 from swarm_consensus.features.recall.protocol.messages import (
     Memory,
     MemoryNotification,

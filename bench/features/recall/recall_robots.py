@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.features.recall.messages import RecallRequest, RecallResponse, SketchUpdate
 from swarm_consensus.features.recall.node.services import MemoryJob, carry_out

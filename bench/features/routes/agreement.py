@@ -11,7 +11,7 @@ from bench.features.routes.workload import SPEED_M_S, WORK_S, Workload
 from bench.features.site.maps import RADIUS_M
 from bench.rows import row
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.features.site.checks import site_settings

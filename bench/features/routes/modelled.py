@@ -12,7 +12,7 @@ from scipy.sparse.csgraph import connected_components
 from swarm_testing.route_world import LogModel, RouteWorld
 
 from bench.features.routes.workload import SPEED_M_S, WORK_S, Workload, lost_s
-from swarm_consensus.core.geometry.segments import close_pairs
+from swarm_consensus.core.base.geometry.segments import close_pairs
 from swarm_consensus.features.routes.protocol.planner import RoutePlanner
 from swarm_consensus.features.routes.protocol.table import RouteTable
 from swarm_consensus.features.site.graph.parking import plan_parking

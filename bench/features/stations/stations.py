@@ -13,7 +13,7 @@ import time
 from typing import Any
 
 from bench.rows import row
-from swarm_consensus.core.processes.domains import reserve_domain_id
+from swarm_consensus.core.ros.processes.domains import reserve_domain_id
 
 ROBOTS = (20, 100)
 MEASURE_S = 5.0

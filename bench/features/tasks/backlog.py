@@ -18,7 +18,7 @@ from bench.rows import row
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
 from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.loop.robot import RobotRuntime
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.features.tasks.messages import ExplainRequest, TaskRequest, TasksRequest
 from swarm_consensus.features.tasks.protocol.allocation.values import Task
 from swarm_consensus.features.tasks.protocol.book import TASKS_MAX

@@ -7,7 +7,7 @@ from importlib.util import find_spec
 from pathlib import Path
 
 from swarm_consensus.cli._feed.source import FeedError, FeedSource
-from swarm_consensus.core.processes.installation import install_command
+from swarm_consensus.core.ros.processes.installation import install_command
 
 IMAGE_SUFFIXES = ('.bmp', '.jpeg', '.jpg', '.pgm', '.png', '.ppm', '.tif', '.tiff', '.webp')
 RECORDING_SUFFIXES = ('.db3', '.db3.zstd', '.mcap', '.mcap.zstd')

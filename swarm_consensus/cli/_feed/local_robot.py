@@ -12,10 +12,10 @@ from typing import Self
 import yaml
 
 from swarm_consensus.cli._feed.source import FeedError
-from swarm_consensus.core.processes.node_commands import node_commands
-from swarm_consensus.core.processes.supervision import ProcessEvent, ProcessEventKind
-from swarm_consensus.core.processes.supervisor import Supervisor
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.ros.processes.compose import compose
+from swarm_consensus.core.ros.processes.node_commands import node_commands
+from swarm_consensus.core.ros.processes.supervision import ProcessEvent, ProcessEventKind
+from swarm_consensus.core.ros.processes.supervisor import Supervisor
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm_file import load_swarm
 

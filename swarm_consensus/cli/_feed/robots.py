@@ -19,7 +19,7 @@ from rclpy.parameter import parameter_value_to_python
 from swarm_consensus.cli._feed.routes import FeedTarget, Input, resolved
 from swarm_consensus.cli._feed.session import NODE, Session
 from swarm_consensus.cli._feed.source import COMPRESSED_IMAGE, IMAGE, FeedError, SensorRole
-from swarm_consensus.core.graph.name import CONSENSUS_NODE
+from swarm_consensus.core.base.graph.name import CONSENSUS_NODE
 from swarm_consensus.inference.image_topics import camera_info_topic, places_topic
 from swarm_consensus.inference.node.sensors import TOPICS
 from swarm_consensus.inference.spec import InputKind

@@ -9,8 +9,8 @@ from typing import Self
 from rclpy.node import Node
 
 from swarm_consensus.cli._support.termination import deferred_interrupt
-from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.core.ros.context import make_context, make_executor
+from swarm_consensus.core.ros.patches.participant import destroy_last_node
 
 NODE = 'swarm_feed'
 POLL_S = 0.05

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from swarm_consensus.cli._support.dashboard_flag import dashboard_command, dashboard_port
 
 if TYPE_CHECKING:
-    from swarm_consensus.core.processes.child_process import ProcessCommand
+    from swarm_consensus.core.ros.processes.child_process import ProcessCommand
     from swarm_consensus.core.settings.swarm import Swarm
     from swarm_consensus.examples.demo.search.mission import Search
     from swarm_consensus.simulation.fleet.fleet import KinematicFleet

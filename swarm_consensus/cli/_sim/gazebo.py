@@ -8,7 +8,7 @@ import os
 from swarm_consensus.cli._sim.dashboard import dashboard_programs
 from swarm_consensus.cli._sim.options import refuse_flags, swarm_with_overrides
 from swarm_consensus.cli.up import run_nodes
-from swarm_consensus.core.processes.run_directory import run_directory
+from swarm_consensus.core.ros.processes.run_directory import run_directory
 from swarm_consensus.examples.demo.gazebo_search import plan as search
 from swarm_consensus.simulation.gazebo import installation
 from swarm_consensus.simulation.gazebo.plan import GazeboOptions, prepare

@@ -7,7 +7,7 @@ import argparse
 from swarm_consensus.cli._sim.dashboard import dashboard_programs
 from swarm_consensus.cli._sim.options import refuse_flags, swarm_with_overrides
 from swarm_consensus.cli.up import run_nodes
-from swarm_consensus.core.processes.run_directory import run_directory
+from swarm_consensus.core.ros.processes.run_directory import run_directory
 from swarm_consensus.examples.demo.gazebo_search.plan import tour_command
 from swarm_consensus.simulation.embedded.physics import missing
 from swarm_consensus.simulation.node.parameters import SimulationSettings

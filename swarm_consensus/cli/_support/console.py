@@ -13,8 +13,8 @@ import sys
 import threading
 from typing import Literal, TextIO
 
-from swarm_consensus.core.cli.printing import unescaped, without_controls
-from swarm_consensus.core.processes.log_file import LogFile
+from swarm_consensus.core.client.cli.printing import unescaped, without_controls
+from swarm_consensus.core.ros.processes.log_file import LogFile
 
 LOG_FORMATS = ('text', 'json', 'plain')
 

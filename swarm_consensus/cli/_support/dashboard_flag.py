@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from swarm_consensus.cli.dashboard import PORT, TOKEN_VARIABLE, aiohttp_hint
 
 if TYPE_CHECKING:
-    from swarm_consensus.core.processes.child_process import ProcessCommand
+    from swarm_consensus.core.ros.processes.child_process import ProcessCommand
 
 HOST = '127.0.0.1'
 
@@ -49,7 +49,7 @@ def dashboard_command(swarm: str) -> tuple[ProcessCommand, str]:
 
     :raises ValueError: aiohttp is not installed.
     """
-    from swarm_consensus.core.processes.child_process import ProcessCommand
+    from swarm_consensus.core.ros.processes.child_process import ProcessCommand
     from swarm_consensus.views.live.access import login_link, new_token
 
     port = dashboard_port()

@@ -9,7 +9,7 @@ import msgspec
 
 from swarm_consensus.core.base.confidence import format_confidence_percent
 from swarm_consensus.core.base.json_text import json_text
-from swarm_consensus.core.cli.printing import escaped, print_json
+from swarm_consensus.core.client.cli.printing import escaped, print_json
 from swarm_consensus.core.client.decision_watch.changes import is_proposed_value
 from swarm_consensus.views.evidence.explanation import Explanation, age_text
 from swarm_consensus.views.numbers import INTERVAL

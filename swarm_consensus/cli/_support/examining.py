@@ -7,8 +7,8 @@ import os
 import time
 from typing import TYPE_CHECKING
 
-from swarm_consensus.core.cli.arguments import seconds
-from swarm_consensus.core.cli.asking import add_file_arguments, add_swarm_argument
+from swarm_consensus.core.client.cli.arguments import seconds
+from swarm_consensus.core.client.cli.asking import add_file_arguments, add_swarm_argument
 
 if TYPE_CHECKING:
     from swarm_consensus.operations.doctor.diagnosis import Diagnosis

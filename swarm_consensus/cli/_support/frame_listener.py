@@ -7,19 +7,19 @@ from pathlib import Path
 import secrets
 
 from swarm_consensus.core.base.units import MICROSECOND, SECOND
-from swarm_consensus.core.runtime_types.events import FrameArrived
-from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.core.transport.encryption.key_requests import Decryptor
-from swarm_consensus.core.transport.frame import (
+from swarm_consensus.core.loop.values.events import FrameArrived
+from swarm_consensus.core.radio.framer import Framer
+from swarm_consensus.core.radio.keys.key_files import key_file, load_keys, own_key_names
+from swarm_consensus.core.radio.keys.key_requests import Decryptor
+from swarm_consensus.core.radio.keys.keys import Keys
+from swarm_consensus.core.radio.wire.frame import (
     STATION_INCARNATION,
     Frame,
     FrameCounters,
     is_encrypted,
 )
-from swarm_consensus.core.transport.framer import Framer
-from swarm_consensus.core.transport.hashes import same_swarm, swarm_hash
-from swarm_consensus.core.transport.key_files import key_file, load_keys, own_key_names
-from swarm_consensus.core.transport.keys import Keys
+from swarm_consensus.core.radio.wire.hashes import same_swarm, swarm_hash
+from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.features.access.identity import members_of, roles_of
 
 # A request and its answer reach every robot, so the requests are this far apart for each robot.

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from swarm_consensus.core.graph.name_rules import NameKind, name_problem
+from swarm_consensus.core.base.graph.name_rules import NameKind, name_problem
 from swarm_consensus.operations.setup.model_settings import Normalisation
 
 

@@ -29,16 +29,20 @@ from launch_ros.actions import Node
 from swarm_consensus.cli._support import launch_arguments
 from swarm_consensus.cli._support.validation import require_valid
 from swarm_consensus.core.base.node_spec import NodeSpec
-from swarm_consensus.core.processes.child_process import ProcessCommand
-from swarm_consensus.core.processes.node_commands import by_process, host_arguments, hosted_nodes
-from swarm_consensus.core.processes.parameter_file import (
+from swarm_consensus.core.ros.processes.child_process import ProcessCommand
+from swarm_consensus.core.ros.processes.node_commands import (
+    by_process,
+    host_arguments,
+    hosted_nodes,
+)
+from swarm_consensus.core.ros.processes.parameter_file import (
     Prepared,
     logger_name,
     prepare,
     tool_environment,
 )
-from swarm_consensus.core.processes.run_directory import run_directory
-from swarm_consensus.core.processes.supervision import EXIT_CONFIGURATION
+from swarm_consensus.core.ros.processes.run_directory import run_directory
+from swarm_consensus.core.ros.processes.supervision import EXIT_CONFIGURATION
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.operations.file_findings import start_warnings

@@ -13,8 +13,8 @@ import os
 
 from swarm_consensus.core.base.node_spec import NodeSpec
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.graph.renaming import resolve_name
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.ros.processes.compose import compose
+from swarm_consensus.core.settings.names.renaming import resolve_name
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.features.stop.manifest import VELOCITY_GATE
 

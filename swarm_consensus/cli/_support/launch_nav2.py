@@ -19,9 +19,9 @@ from launch.launch_description_sources import AnyLaunchDescriptionSource
 from launch.logging import get_logger
 
 from swarm_consensus.cli._support.launch import launch_directory, warn
-from swarm_consensus.core.patches.launch_commands import CommandInterceptor
-from swarm_consensus.core.processes import cyclone, middleware
-from swarm_consensus.core.processes.parameter_file import tool_environment
+from swarm_consensus.core.ros.patches.launch_commands import CommandInterceptor
+from swarm_consensus.core.ros.processes import cyclone, middleware
+from swarm_consensus.core.ros.processes.parameter_file import tool_environment
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.operations.nav2_launch.adaptation import (

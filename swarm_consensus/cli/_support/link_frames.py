@@ -12,13 +12,13 @@ import threading
 import time
 from typing import TYPE_CHECKING
 
-from swarm_consensus.core.cli.printing import escaped
-from swarm_consensus.core.cli.silence import SILENCE_S, silence_hint
-from swarm_consensus.core.link.port import link_settings, open_carrier
-from swarm_consensus.core.link.search import described
-from swarm_consensus.core.runtime_types.events import FrameArrived
+from swarm_consensus.core.client.cli.printing import escaped
+from swarm_consensus.core.client.cli.silence import SILENCE_S, silence_hint
+from swarm_consensus.core.loop.values.events import FrameArrived
+from swarm_consensus.core.radio.link.port import link_settings, open_carrier
+from swarm_consensus.core.radio.link.search import described
+from swarm_consensus.core.radio.wire.errors import KeysError
 from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.core.transport.errors import KeysError
 
 if TYPE_CHECKING:
     from swarm_consensus.cli._support.frame_listener import FrameListener

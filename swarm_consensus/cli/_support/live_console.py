@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, TextIO
 
-from swarm_consensus.core.cli.printing import unescaped
+from swarm_consensus.core.client.cli.printing import unescaped
 
 if TYPE_CHECKING:
     from rich.console import Console

@@ -14,12 +14,12 @@ from swarm_consensus.cli._support.validation import named_nodes
 from swarm_consensus.core.base.node_spec import NodeSpec
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.policy import evidence_age_limit_ns
-from swarm_consensus.core.decisions.settings import SubjectSettings, serving
-from swarm_consensus.core.decisions.types import Gossip
-from swarm_consensus.core.processes.installation import install_command
+from swarm_consensus.core.decide.beliefs.belief_timing import MARGIN
+from swarm_consensus.core.decide.policy.policy import evidence_age_limit_ns
+from swarm_consensus.core.decide.policy.settings import SubjectSettings, serving
+from swarm_consensus.core.decide.values.types import Gossip
+from swarm_consensus.core.ros.processes.installation import install_command
 from swarm_consensus.core.settings.swarm import Swarm, Values
-from swarm_consensus.core.subjects.belief_timing import MARGIN
 from swarm_consensus.inference.accelerators.providers import CPU
 from swarm_consensus.inference.labels import abridged
 from swarm_consensus.inference.manifest import INFERENCE_NODE

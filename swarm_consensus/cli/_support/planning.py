@@ -13,12 +13,12 @@ from swarm_consensus.cli._support.console import log_variables
 from swarm_consensus.cli._support.run_plan import READINESS, RefusedRun, RunPlan
 from swarm_consensus.cli._support.running import already_running
 from swarm_consensus.cli._support.validation import require_valid
+from swarm_consensus.core.base.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.base.node_spec import NodeSpec
-from swarm_consensus.core.graph.name import CONSENSUS_NODE
-from swarm_consensus.core.graph.renaming import resolve_name
-from swarm_consensus.core.processes.child_process import ProcessCommand
-from swarm_consensus.core.processes.node_commands import node_commands
-from swarm_consensus.core.settings.compose import members_command
+from swarm_consensus.core.ros.processes.child_process import ProcessCommand
+from swarm_consensus.core.ros.processes.compose import members_command
+from swarm_consensus.core.ros.processes.node_commands import node_commands
+from swarm_consensus.core.settings.names.renaming import resolve_name
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.storage.errors import StorageError

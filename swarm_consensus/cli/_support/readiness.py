@@ -20,11 +20,11 @@ from rclpy.node import Node
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 
 from swarm_consensus.cli._support.run_plan import STATE_PREFIX, ReadinessState
-from swarm_consensus.core.patches.catalog import UnknownPatchError
-from swarm_consensus.core.patches.participant import destroy_last_node
-from swarm_consensus.core.processes.ros_home import NoLogFolderError
-from swarm_consensus.core.processes.supervision import EXIT_CONFIGURATION
 from swarm_consensus.core.ros.context import make_context
+from swarm_consensus.core.ros.patches.catalog import UnknownPatchError
+from swarm_consensus.core.ros.patches.participant import destroy_last_node
+from swarm_consensus.core.ros.processes.ros_home import NoLogFolderError
+from swarm_consensus.core.ros.processes.supervision import EXIT_CONFIGURATION
 from swarm_consensus.msg import SwarmStatus
 
 _STEP = 0.1  # s

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.processes.child_process import ProcessCommand
+from swarm_consensus.core.ros.processes.child_process import ProcessCommand
 
 # The label of the process that checks readiness; no node can have it.
 READINESS = 'readiness check'

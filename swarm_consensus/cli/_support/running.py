@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable
 from pathlib import Path
 
+from swarm_consensus.core.base.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.base.node_spec import NodeSpec
-from swarm_consensus.core.graph.name import CONSENSUS_NODE
-from swarm_consensus.core.node.consensus_settings import folder_from
+from swarm_consensus.core.ros.node.consensus_settings import folder_from
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.storage.errors import StorageError
 from swarm_consensus.core.storage.folder import holder_of, simulation_folder

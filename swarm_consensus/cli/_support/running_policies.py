@@ -8,8 +8,8 @@ from typing import Any
 
 from swarm_consensus.cli._support.running import process_of
 from swarm_consensus.cli._support.swarm_file import run_with_file
-from swarm_consensus.core.cli.asking import ask
-from swarm_consensus.core.cli.printing import escaped
+from swarm_consensus.core.client.cli.asking import ask
+from swarm_consensus.core.client.cli.printing import escaped
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.features.tuning.differences import policy_findings
 

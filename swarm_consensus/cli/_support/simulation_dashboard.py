@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 
 from swarm_consensus.cli._support.dashboard_flag import HOST
 from swarm_consensus.cli._support.simulation_source import SimulationSource, object_lines
+from swarm_consensus.core.base.geometry.occupancy import OCCUPIED
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.geometry.occupancy import OCCUPIED
 from swarm_consensus.simulation.in_process import SLOT_NS, InProcessSwarm
 from swarm_consensus.simulation.nav2.planned_path import ControlledPath
 from swarm_consensus.views.console.panel import Panel

@@ -12,15 +12,15 @@ from dataclasses import replace
 import threading
 import time
 
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.loop.subject_requests import SubjectRequests
-from swarm_consensus.core.runtime_types.events import Output, StatusReport
-from swarm_consensus.core.subjects.messages import (
+from swarm_consensus.core.decide.beliefs.messages import (
     DecisionMade,
     DecisionReadRequest,
     DecisionRepeated,
     DecisionsRestored,
 )
+from swarm_consensus.core.decide.runtime.subject_requests import SubjectRequests
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.events import Output, StatusReport
 from swarm_consensus.features.controls.runtime import ControlFeature
 from swarm_consensus.features.keyvalue.protocol.operations import prefix_end
 from swarm_consensus.features.missions.messages import (

@@ -10,8 +10,8 @@ import importlib
 import os
 import sys
 
-from swarm_consensus.core.processes.domains import graph_domain, link_domain
-from swarm_consensus.core.processes.parameter_file import lasting_tool_environment
+from swarm_consensus.core.ros.processes.domains import graph_domain, link_domain
+from swarm_consensus.core.ros.processes.parameter_file import lasting_tool_environment
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm_file import load_swarm
 

@@ -18,9 +18,9 @@ import msgspec
 
 from swarm_consensus.cli._support.console import Console, DemoConsole, JsonConsole, Level
 from swarm_consensus.cli._support.run_plan import READINESS, STATE_PREFIX, ReadinessState, RunPlan
-from swarm_consensus.core.processes.log_file import LogFile
-from swarm_consensus.core.processes.notify import ServiceManager
-from swarm_consensus.core.processes.supervision import (
+from swarm_consensus.core.ros.processes.log_file import LogFile
+from swarm_consensus.core.ros.processes.notify import ServiceManager
+from swarm_consensus.core.ros.processes.supervision import (
     EXIT_CONFIGURATION,
     FINAL_EVENTS,
     Patience,
@@ -28,7 +28,7 @@ from swarm_consensus.core.processes.supervision import (
     ProcessEventKind,
     Respawn,
 )
-from swarm_consensus.core.processes.supervisor import Supervisor
+from swarm_consensus.core.ros.processes.supervisor import Supervisor
 
 READY_TIMEOUT_S = 30.0
 STOP_TIMEOUT_S = Patience().before_kill

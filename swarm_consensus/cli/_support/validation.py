@@ -8,13 +8,13 @@ import os
 import re
 import sys
 
+from swarm_consensus.core.base.graph.name import CONSENSUS_NODE
+from swarm_consensus.core.base.graph.topic_names import resolve_topic
 from swarm_consensus.core.base.node_spec import NodeSpec
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.graph.name import CONSENSUS_NODE
-from swarm_consensus.core.graph.topic_names import resolve_topic
 from swarm_consensus.core.manifest import executables
-from swarm_consensus.core.node.consensus_validation import enabled_parts, validate_consensus
-from swarm_consensus.core.settings.compose import PACKAGE
+from swarm_consensus.core.ros.node.consensus_validation import enabled_parts, validate_consensus
+from swarm_consensus.core.ros.processes.compose import PACKAGE
 from swarm_consensus.core.settings.consensus_parameters import with_defaults
 from swarm_consensus.core.settings.draft import Settings, SwarmDraft, text
 from swarm_consensus.core.settings.exposure import missing_keys

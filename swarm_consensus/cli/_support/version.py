@@ -7,8 +7,8 @@ from importlib.metadata import version
 import os
 
 from swarm_consensus.core.base.commit import commit
+from swarm_consensus.core.radio.wire import frame
 from swarm_consensus.core.settings.version import package_version
-from swarm_consensus.core.transport import frame
 
 # The ROS wheels do not set ROS_DISTRO; the major version of rclpy identifies them.
 _WHEEL_DISTRIBUTIONS = {'7': 'jazzy', '9': 'kilted'}

@@ -16,11 +16,11 @@ from swarm_consensus.core.base.values import value
 # survives reboots until it is removed, ideally in the same batch that writes its replacement. It
 # may also be set for a robot that restarts with an empty disk.
 RECORDS_LOST_KEY = 'records_lost'
-# Key of the generation of a recovered or restored swarm (core/recovery/generation.py).
+# Key of the generation of a recovered or restored swarm (core/storage/generation.py).
 GENERATION_KEY = 'generation'
 # Key of the number of the boot that began this storage's log, as decimal digits.
 FIRST_BOOT_KEY = 'first_boot'
-# Key of the peers that are known to have another log (core/loop/differing_logs.py).
+# Key of the peers that are known to have another log (core/log/runtime/differing_logs.py).
 DIFFERING_LOGS_KEY = 'differing_logs'
 # The old generation may have used later indexes as fencing tokens. The new one starts this far
 # above them, like `etcdutl snapshot restore --bump-revision`.

@@ -1,1 +1,1 @@
-"""Connection, calls and watches that the client methods of all features build on."""
+"""How programs reach a robot: the connection, calls and watches that all client methods use."""

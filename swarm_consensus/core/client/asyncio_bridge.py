@@ -29,11 +29,11 @@ from swarm_consensus.core.client.watches import (
     overrun_error,
     pop_value,
 )
-from swarm_consensus.core.patches.participant import destroy_last_node
-from swarm_consensus.core.patches.polling_future import PollingFuture
+from swarm_consensus.core.loop.values.client_errors import ClientClosedError, forked_client_error
 from swarm_consensus.core.ros.context import SPIN_PERIOD, make_context, make_executor
 from swarm_consensus.core.ros.ordered_tasks import OrderedTasks
-from swarm_consensus.core.runtime_types.client_errors import ClientClosedError, forked_client_error
+from swarm_consensus.core.ros.patches.participant import destroy_last_node
+from swarm_consensus.core.ros.patches.polling_future import PollingFuture
 
 T = TypeVar('T')
 

@@ -16,7 +16,7 @@ from enum import Enum
 from typing import Any, Generic, TypeVar
 
 from swarm_consensus.core.base.reasons import EXPIRED, OTHER_REVISION
-from swarm_consensus.core.decisions.types import Level, Status
+from swarm_consensus.core.decide.values.types import Level, Status
 
 T = TypeVar('T')
 

@@ -17,8 +17,8 @@ from rclpy.action.client import ClientGoalHandle
 from rclpy.task import Future
 
 from swarm_consensus.core.base.backoff import Backoff
-from swarm_consensus.core.patches.polling_future import PollingFuture
-from swarm_consensus.core.runtime_types.client_errors import RobotNotFoundError
+from swarm_consensus.core.loop.values.client_errors import RobotNotFoundError
+from swarm_consensus.core.ros.patches.polling_future import PollingFuture
 
 T = TypeVar('T')
 

@@ -7,7 +7,7 @@ from collections.abc import Callable
 import socket
 
 from swarm_consensus.core.base.calls import HELD_BYTES_MAX, ITEM_BYTES_MAX, CallStatus
-from swarm_consensus.core.channel.wire import (
+from swarm_consensus.core.client.channel.wire import (
     LARGE_REQUEST_BYTES_MAX,
     PACKET_BYTES_MAX,
     REQUEST_BYTES_MAX,
@@ -15,7 +15,7 @@ from swarm_consensus.core.channel.wire import (
     UnitReader,
     UnitWriter,
 )
-from swarm_consensus.core.transport.chunks import OPENING, UnitKind, end_unit
+from swarm_consensus.core.radio.wire.chunks import OPENING, UnitKind, end_unit
 
 # Calls in one write at most, so that the robot starts on a burst while the rest is encoded.
 _CALLS_TOGETHER = 64

@@ -25,11 +25,11 @@ from rclpy.node import Node
 from rclpy.subscription import Subscription
 from std_msgs.msg import String
 
-from swarm_consensus.core.channel.wire import OFFER_TOPIC, ChannelOffer
+from swarm_consensus.core.client.channel.wire import OFFER_TOPIC, ChannelOffer
 from swarm_consensus.core.client.channel_socket import ChannelSocket
 from swarm_consensus.core.client.robot_topics import RobotTopics
-from swarm_consensus.core.transport.chunks import UnitKind
-from swarm_consensus.core.transport.errors import MalformedError
+from swarm_consensus.core.radio.wire.chunks import UnitKind
+from swarm_consensus.core.radio.wire.errors import MalformedError
 
 RECONNECT_S = 1.0
 # Reads of one socket in one tick; the robot holds the rest.

@@ -22,9 +22,9 @@ from rclpy.qos import QoSProfile, ReliabilityPolicy
 from rclpy.subscription import Subscription
 
 from swarm_consensus.core.base.requester import REQUESTER, as_requester, checked_requester
-from swarm_consensus.core.channel.endpoint import channel_endpoints
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.calls import DiscoveryCall, FirstMessageCall, GoalCall
+from swarm_consensus.core.client.channel.endpoint import channel_endpoints
 from swarm_consensus.core.client.channels import Channels
 from swarm_consensus.core.client.discovery import not_found_error, vendor_mismatch
 from swarm_consensus.core.client.failover import RobotFailover, watch_robots
@@ -35,12 +35,12 @@ from swarm_consensus.core.client.open_calls import OpenCalls
 from swarm_consensus.core.client.robot_topics import RobotTopics, errors_to
 from swarm_consensus.core.client.service_calls import ServiceCall, ServiceRoutes
 from swarm_consensus.core.client.watches import Perishable, Watch, WatchIterator
+from swarm_consensus.core.loop.values.client_errors import RobotNotFoundError
 from swarm_consensus.core.manifest import requester_services
-from swarm_consensus.core.patches.action_client import ActionClient
-from swarm_consensus.core.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.message_fields import fit
+from swarm_consensus.core.ros.patches.action_client import ActionClient
+from swarm_consensus.core.ros.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.qos import REQUESTS
-from swarm_consensus.core.runtime_types.client_errors import RobotNotFoundError
 from swarm_consensus.msg import SwarmStatus
 from swarm_consensus.srv import Read
 
@@ -114,7 +114,7 @@ class RobotConnection:
 
     def request_id(self, given: str = '') -> str:
         """Return the given id, or a new unique one if it is empty."""
-        # The mark keeps these ids from evicting those of programs (core/state/seen_ids.py).
+        # The mark keeps these ids from evicting those of programs (core/log/state/seen_ids.py).
         return given or f'~{next(self._request_ids):032x}'
 
     def ask(

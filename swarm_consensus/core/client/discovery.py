@@ -7,8 +7,8 @@ from collections.abc import Sequence
 from rclpy.node import Node, NodeNameNonExistentError
 from rclpy.utilities import get_rmw_implementation_identifier
 
-from swarm_consensus.core.processes import cyclone
-from swarm_consensus.core.runtime_types.client_errors import RobotNotFoundError
+from swarm_consensus.core.loop.values.client_errors import RobotNotFoundError
+from swarm_consensus.core.ros.processes import cyclone
 
 # OMG vendor ids, with which every participant's GUID starts (RTPS 2.5, 9.3.1.5).
 _VENDORS = {

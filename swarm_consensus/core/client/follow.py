@@ -16,7 +16,7 @@ from rclpy.callback_groups import CallbackGroup
 from swarm_consensus.core.client.connection import RobotConnection
 from swarm_consensus.core.client.loops import Deadline, Job, Loop
 from swarm_consensus.core.client.watches import Watch, WatchIterator
-from swarm_consensus.core.runtime_types.client_errors import RobotNotFoundError
+from swarm_consensus.core.loop.values.client_errors import RobotNotFoundError
 from swarm_consensus.msg import SwarmStatus
 
 T = TypeVar('T')

@@ -13,7 +13,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
-from swarm_consensus.core.decisions.types import Level, Status
+from swarm_consensus.core.decide.values.types import Level, Status
 from swarm_consensus.core.settings.size_limits import SizeLimit
 from swarm_consensus.srv import Propose
 

@@ -20,8 +20,8 @@ from rclpy.task import Future
 
 from swarm_consensus.core.client.calls import TICK_S
 from swarm_consensus.core.client.open_calls import OpenCalls
-from swarm_consensus.core.patches.polling_future import PollingFuture
-from swarm_consensus.core.runtime_types.client_errors import ClientClosedError
+from swarm_consensus.core.loop.values.client_errors import ClientClosedError
+from swarm_consensus.core.ros.patches.polling_future import PollingFuture
 
 T = TypeVar('T')
 T_co = TypeVar('T_co', covariant=True)

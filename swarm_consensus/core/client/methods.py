@@ -7,7 +7,7 @@ from typing import Any, Concatenate, ParamSpec, TypeVar
 
 from swarm_consensus.core.client.connection import RobotConnection
 from swarm_consensus.core.client.loops import Loop
-from swarm_consensus.core.patches.polling_future import PollingFuture
+from swarm_consensus.core.ros.patches.polling_future import PollingFuture
 
 P = ParamSpec('P')
 T = TypeVar('T')

@@ -18,12 +18,12 @@ from rclpy.clock import Clock, ClockType
 from rclpy.node import Node
 
 from swarm_consensus.core.client.calls import TICK_S, Call
-from swarm_consensus.core.patches.polling_future import PollingFuture
-from swarm_consensus.core.runtime_types.client_errors import (
+from swarm_consensus.core.loop.values.client_errors import (
     ClientClosedError,
     RobotNotFoundError,
     forked_client_error,
 )
+from swarm_consensus.core.ros.patches.polling_future import PollingFuture
 
 T = TypeVar('T')
 

@@ -14,8 +14,8 @@ from rclpy.callback_groups import CallbackGroup
 from rclpy.node import Node
 from rclpy.subscription import Subscription
 
+from swarm_consensus.core.loop.values.client_errors import TopicRefusedError
 from swarm_consensus.core.ros.qos import NO_EVENTS, reliable_qos
-from swarm_consensus.core.runtime_types.client_errors import TopicRefusedError
 
 REFUSALS_TOPIC = '/swarm/refused_topics'
 

@@ -18,15 +18,15 @@ from rclpy.task import Future
 
 from swarm_consensus.core.base.calls import CallStatus, duration_ns
 from swarm_consensus.core.base.reasons import INTERRUPTED
-from swarm_consensus.core.channel.endpoint import ChannelEndpoint
 from swarm_consensus.core.client.attempts import Attempts, Resend, UnknownIds
 from swarm_consensus.core.client.calls import GRACE_S, Call
+from swarm_consensus.core.client.channel.endpoint import ChannelEndpoint
 from swarm_consensus.core.client.channels import Channels, RobotChannel, Step
 from swarm_consensus.core.client.failover import RobotFailover
 from swarm_consensus.core.client.given import message_builder
 from swarm_consensus.core.client.limits import Measure, size_refusal
-from swarm_consensus.core.runtime_types.client_errors import RobotNotFoundError
-from swarm_consensus.core.transport.errors import EncodeError, MalformedError
+from swarm_consensus.core.loop.values.client_errors import RobotNotFoundError
+from swarm_consensus.core.radio.wire.errors import EncodeError, MalformedError
 
 T = TypeVar('T')
 

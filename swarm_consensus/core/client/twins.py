@@ -19,7 +19,7 @@ from typing import Any, Concatenate, ParamSpec, TypeVar, get_args
 from swarm_consensus.core.client.asyncio_bridge import Bridge
 from swarm_consensus.core.client.loops import AsyncioLoop, Loop
 from swarm_consensus.core.client.watches import WatchIterator
-from swarm_consensus.core.patches.polling_future import PollingFuture
+from swarm_consensus.core.ros.patches.polling_future import PollingFuture
 
 OriginT = TypeVar('OriginT')
 P = ParamSpec('P')

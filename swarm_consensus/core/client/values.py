@@ -5,15 +5,15 @@ from __future__ import annotations
 from dataclasses import fields
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions import types
-from swarm_consensus.core.decisions.estimates import NumberEstimate, parse_estimates
-from swarm_consensus.core.decisions.revisions import revision_choice
-from swarm_consensus.core.decisions.types import Status, is_proposed
+from swarm_consensus.core.decide.beliefs.messages import StampedReading
+from swarm_consensus.core.decide.values import types
+from swarm_consensus.core.decide.values.estimates import NumberEstimate, parse_estimates
+from swarm_consensus.core.decide.values.revisions import revision_choice
+from swarm_consensus.core.decide.values.types import Status, is_proposed
+from swarm_consensus.core.loop.values.answers import Answer, content
+from swarm_consensus.core.loop.values.client_errors import NoAnswerError
 from swarm_consensus.core.ros.convert import decision_from_message, stamp_to_ns
 from swarm_consensus.core.ros.same_fields import from_message
-from swarm_consensus.core.runtime_types.answers import Answer, content
-from swarm_consensus.core.runtime_types.client_errors import NoAnswerError
-from swarm_consensus.core.subjects.messages import StampedReading
 from swarm_consensus.msg import Decision as DecisionMessage
 from swarm_consensus.srv import Read
 

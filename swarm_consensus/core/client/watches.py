@@ -12,8 +12,8 @@ from typing import Any, Generic, TypeVar
 from rclpy.node import Node
 from rclpy.task import Future
 
-from swarm_consensus.core.patches.polling_future import PollingFuture
-from swarm_consensus.core.runtime_types.client_errors import OverrunError
+from swarm_consensus.core.loop.values.client_errors import OverrunError
+from swarm_consensus.core.ros.patches.polling_future import PollingFuture
 
 T = TypeVar('T')
 

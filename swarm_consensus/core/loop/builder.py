@@ -7,51 +7,51 @@ from dataclasses import dataclass
 from random import Random
 from typing import Any
 
-from swarm_consensus.core.comparison.exchange import ProfileExchange
-from swarm_consensus.core.comparison.releases import OtherReleases
-from swarm_consensus.core.decisions.belief_flow import BeliefFlow
-from swarm_consensus.core.fusion.evidence_exchange import EvidenceExchange
-from swarm_consensus.core.leadership.failure_detector import LeaderFailureDetector
-from swarm_consensus.core.leadership.placement import LeaderPlacement
-from swarm_consensus.core.loop.announcer import Announcer
+from swarm_consensus.core.decide.beliefs.belief_flow import BeliefFlow
+from swarm_consensus.core.decide.exchange.evidence_exchange import EvidenceExchange
+from swarm_consensus.core.decide.runtime.answer_repeater import AnswerRepeater
+from swarm_consensus.core.decide.runtime.forgetting import Forgetting
+from swarm_consensus.core.decide.runtime.subject_requests import SubjectRequests
+from swarm_consensus.core.log.runtime.differing_logs import DifferingLogs
+from swarm_consensus.core.log.runtime.log_applier import LogApplier
+from swarm_consensus.core.log.runtime.log_results import LogResults
+from swarm_consensus.core.log.runtime.raft_driver import RaftDriver
+from swarm_consensus.core.log.runtime.snapshot_taker import SnapshotTaker
 from swarm_consensus.core.loop.core_builder import BootOptions, CoreBuilder
-from swarm_consensus.core.loop.departures import Departures
-from swarm_consensus.core.loop.differing_logs import DifferingLogs
 from swarm_consensus.core.loop.disk_wait import WatchedStorage
-from swarm_consensus.core.loop.feature_loader import FeatureSet, request_types
-from swarm_consensus.core.loop.forgetting import Forgetting
 from swarm_consensus.core.loop.frame_receiver import FrameReceiver
-from swarm_consensus.core.loop.freshness.answer_repeater import AnswerRepeater
-from swarm_consensus.core.loop.leadership_transfers import LeadershipTransfers
-from swarm_consensus.core.loop.log_applier import LogApplier
-from swarm_consensus.core.loop.log_results import LogResults
-from swarm_consensus.core.loop.quorum_advice import QuorumAdvice
-from swarm_consensus.core.loop.raft_driver import RaftDriver
+from swarm_consensus.core.loop.interface.agreed_level import AgreedLevel
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.feature_loader import FeatureSet, request_types
+from swarm_consensus.core.loop.interface.features import Feature
 from swarm_consensus.core.loop.reporting import Reporter
 from swarm_consensus.core.loop.request_dispatcher import Handler, RequestDispatcher
-from swarm_consensus.core.loop.roaming import Roaming
-from swarm_consensus.core.loop.snapshot_taker import SnapshotTaker
-from swarm_consensus.core.loop.subject_requests import SubjectRequests
 from swarm_consensus.core.loop.timer import LoopTimer
-from swarm_consensus.core.loop.usual_voters import UsualVoters
-from swarm_consensus.core.loop.voter_changes import VoterChanges
-from swarm_consensus.core.manifest import manifests
-from swarm_consensus.core.membership.past import BootHistory, LossNotices
-from swarm_consensus.core.membership.reach import LeaderReachability
-from swarm_consensus.core.runtime.agreed_level import AgreedLevel
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.features import Feature
-from swarm_consensus.core.runtime.membership_service import MembershipService
-from swarm_consensus.core.runtime.ports import Clock
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.runtime_types.events import (
+from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.loop.values.events import (
     FrameArrived,
     FramesOutOfReach,
     FrameUnreadable,
     Output,
     Tuned,
 )
-from swarm_consensus.core.transport.allowances import Allowances
+from swarm_consensus.core.loop.values.ports import Clock
+from swarm_consensus.core.manifest import manifests
+from swarm_consensus.core.members.comparison.exchange import ProfileExchange
+from swarm_consensus.core.members.comparison.releases import OtherReleases
+from swarm_consensus.core.members.leader.failure_detector import LeaderFailureDetector
+from swarm_consensus.core.members.leader.leadership_transfers import LeadershipTransfers
+from swarm_consensus.core.members.leader.placement import LeaderPlacement
+from swarm_consensus.core.members.leader.reach import LeaderReachability
+from swarm_consensus.core.members.past import BootHistory, LossNotices
+from swarm_consensus.core.members.runtime.announcer import Announcer
+from swarm_consensus.core.members.runtime.departures import Departures
+from swarm_consensus.core.members.runtime.membership_service import MembershipService
+from swarm_consensus.core.members.runtime.quorum_advice import QuorumAdvice
+from swarm_consensus.core.members.runtime.roaming import Roaming
+from swarm_consensus.core.members.runtime.usual_voters import UsualVoters
+from swarm_consensus.core.members.runtime.voter_changes import VoterChanges
+from swarm_consensus.core.radio.pacing.allowances import Allowances
 
 # Places of the core's own features in the step order (`RuntimePart.order`).
 SUBJECTS_ORDER = 0

@@ -9,43 +9,43 @@ from random import Random
 from typing import TYPE_CHECKING, Any
 
 from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record, has_generation
+from swarm_consensus.core.decide.coordinator import DecisionCoordinator
+from swarm_consensus.core.log.lease_clock import LeaseClock
+from swarm_consensus.core.log.log_writer import DISK_FULL, LogWriter
+from swarm_consensus.core.log.proposals import Proposals
+from swarm_consensus.core.log.raft.entry import LOG_ID_MAX, UNNAMED_LOG_ID, Restored
+from swarm_consensus.core.log.raft.raft import Raft
+from swarm_consensus.core.log.raft.state import RaftHost
+from swarm_consensus.core.log.raft_settings import raft_config
+from swarm_consensus.core.log.request_ids import RequestIds
+from swarm_consensus.core.log.runtime.log_applier import LogDecoder
+from swarm_consensus.core.log.runtime.state_limits import StateLimits
+from swarm_consensus.core.log.state.commands import COMMANDS, AnyCommand, format_command
+from swarm_consensus.core.log.state.replicated import new_state
+from swarm_consensus.core.log.state.snapshots import restore_state
+from swarm_consensus.core.log.state.storage_format import STORAGE_FORMAT
 from swarm_consensus.core.loop.disk_wait import WatchedStorage
-from swarm_consensus.core.loop.log_applier import LogDecoder
-from swarm_consensus.core.loop.state_limits import StateLimits
-from swarm_consensus.core.loop.voter_changes import initialize_log
-from swarm_consensus.core.membership.admission import Admission
-from swarm_consensus.core.membership.log_members import LogMembers
-from swarm_consensus.core.membership.peer_tracker import PeerTracker
-from swarm_consensus.core.raft.entry import LOG_ID_MAX, UNNAMED_LOG_ID, Restored
-from swarm_consensus.core.raft.raft import Raft
-from swarm_consensus.core.raft.state import RaftHost
-from swarm_consensus.core.runtime.core import BootInfo, Core, RobotCredentials
-from swarm_consensus.core.runtime.lease_clock import LeaseClock
-from swarm_consensus.core.runtime.log_writer import DISK_FULL, LogWriter
-from swarm_consensus.core.runtime.ports import Clock, Transport
-from swarm_consensus.core.runtime.proposals import Proposals
-from swarm_consensus.core.runtime.raft_settings import raft_config
-from swarm_consensus.core.runtime.sender import Sender
-from swarm_consensus.core.runtime.wire import MESSAGES
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.runtime_types.request_ids import RequestIds
-from swarm_consensus.core.state.commands import COMMANDS, AnyCommand, format_command
-from swarm_consensus.core.state.replicated import new_state
-from swarm_consensus.core.state.snapshots import restore_state
-from swarm_consensus.core.state.storage_format import STORAGE_FORMAT
+from swarm_consensus.core.loop.interface.core import BootInfo, Core, RobotCredentials
+from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.loop.values.ports import Clock, Transport
+from swarm_consensus.core.members.admission import Admission
+from swarm_consensus.core.members.log_members import LogMembers
+from swarm_consensus.core.members.peer_tracker import PeerTracker
+from swarm_consensus.core.members.runtime.voter_changes import initialize_log
+from swarm_consensus.core.radio.guard import Guard
+from swarm_consensus.core.radio.pacing.allowances import Allowances
+from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
+from swarm_consensus.core.radio.runtime.sender import Sender
+from swarm_consensus.core.radio.wire.codec import Codec
+from swarm_consensus.core.radio.wire.frame import FrameCounters, TrafficClass
+from swarm_consensus.core.radio.wire.hashes import swarm_hash
 from swarm_consensus.core.storage.port import Storage
-from swarm_consensus.core.subjects.coordinator import DecisionCoordinator
-from swarm_consensus.core.transport.allowances import Allowances
-from swarm_consensus.core.transport.codec import Codec
-from swarm_consensus.core.transport.frame import FrameCounters, TrafficClass
-from swarm_consensus.core.transport.guard import Guard
-from swarm_consensus.core.transport.hashes import swarm_hash
 
 if TYPE_CHECKING:
-    from swarm_consensus.core.recovery.generation import GenerationRecord
-    from swarm_consensus.core.transport.encryption.key_requests import Decryptor
-    from swarm_consensus.core.transport.keyring import Keyring
-    from swarm_consensus.core.transport.keys import Keys
+    from swarm_consensus.core.radio.keys.key_requests import Decryptor
+    from swarm_consensus.core.radio.keys.keyring import Keyring
+    from swarm_consensus.core.radio.keys.keys import Keys
+    from swarm_consensus.core.storage.generation import GenerationRecord
 
 # Enum member lookup is slow, and this one is needed for every request.
 _LOG = TrafficClass.LOG
@@ -249,7 +249,7 @@ class CoreBuilder:
         if cipher is None:
             return None
         # Imported late, because robots without keys need no cryptography.
-        from swarm_consensus.core.transport.encryption.key_requests import Decryptor
+        from swarm_consensus.core.radio.keys.key_requests import Decryptor
 
         return Decryptor(cipher, sender.send_key_frame, self.guard.counters)
 
@@ -284,7 +284,7 @@ def _load_generation(records: Sequence[Record]) -> GenerationRecord | None:
     if not has_generation(records):
         return None
     # Only a swarm that was recovered or restored needs this module.
-    from swarm_consensus.core.recovery.generation import stored_generation
+    from swarm_consensus.core.storage.generation import stored_generation
 
     return stored_generation(records)
 

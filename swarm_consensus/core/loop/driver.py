@@ -16,11 +16,11 @@ import time
 from typing import Protocol
 
 from swarm_consensus.core.base.backlog import Backlog
+from swarm_consensus.core.decide.runtime.waited_inputs import input_after_wait
 from swarm_consensus.core.loop.disk_wait import WatchedStorage
-from swarm_consensus.core.loop.freshness.waited_inputs import input_after_wait
-from swarm_consensus.core.processes.progress import PROGRESS
-from swarm_consensus.core.runtime.ports import Clock, Inbox
-from swarm_consensus.core.runtime_types.events import Input, Notice, Output
+from swarm_consensus.core.loop.values.events import Input, Notice, Output
+from swarm_consensus.core.loop.values.ports import Clock, Inbox
+from swarm_consensus.core.ros.processes.progress import PROGRESS
 
 # Maximum inputs per step, so that a flood does not starve timers and disk writes.
 STEP_INPUTS_MAX = 256

@@ -11,22 +11,14 @@ from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.records import has_generation
-from swarm_consensus.core.comparison.exchange import ProfileExchange
-from swarm_consensus.core.comparison.releases import OtherReleases
-from swarm_consensus.core.fusion.protocol.messages import Items
-from swarm_consensus.core.loop.feature_loader import FeatureSet
-from swarm_consensus.core.loop.freshness.waited_inputs import message_after_wait
+from swarm_consensus.core.decide.protocol.messages import Items
+from swarm_consensus.core.decide.runtime.waited_inputs import message_after_wait
+from swarm_consensus.core.log.raft.messages import AppendReply, HeartbeatReply
+from swarm_consensus.core.loop.interface.agreed_level import AgreedLevel
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.feature_loader import FeatureSet
 from swarm_consensus.core.loop.message_dispatcher import MessageDispatcher
-from swarm_consensus.core.loop.roaming import Roaming
-from swarm_consensus.core.membership.admission import Admission
-from swarm_consensus.core.membership.name_claim import NameInUse, Presence
-from swarm_consensus.core.membership.past import BootHistory, history_report
-from swarm_consensus.core.membership.reach import LeaderReachability
-from swarm_consensus.core.raft.messages import AppendReply, HeartbeatReply
-from swarm_consensus.core.runtime.agreed_level import AgreedLevel
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.membership_service import MembershipService
-from swarm_consensus.core.runtime_types.events import (
+from swarm_consensus.core.loop.values.events import (
     FrameArrived,
     FramesOutOfReach,
     FrameUnreadable,
@@ -34,21 +26,29 @@ from swarm_consensus.core.runtime_types.events import (
     Notice,
     Output,
 )
-from swarm_consensus.core.transport.errors import MalformedError
-from swarm_consensus.core.transport.frame import VERSION, Frame, FrameHeader, TrafficClass
-from swarm_consensus.core.transport.guard import (
+from swarm_consensus.core.members.admission import Admission
+from swarm_consensus.core.members.comparison.exchange import ProfileExchange
+from swarm_consensus.core.members.comparison.releases import OtherReleases
+from swarm_consensus.core.members.leader.reach import LeaderReachability
+from swarm_consensus.core.members.name_claim import NameInUse, Presence
+from swarm_consensus.core.members.past import BootHistory, history_report
+from swarm_consensus.core.members.runtime.membership_service import MembershipService
+from swarm_consensus.core.members.runtime.roaming import Roaming
+from swarm_consensus.core.radio.guard import (
     NAME_CHARACTERS_MAX,
     Contact,
     FrameVerdict,
     Guard,
     Receipt,
 )
-from swarm_consensus.core.transport.hashes import recovery_hash, same_swarm
-from swarm_consensus.core.transport.link_meter import LinkReport
+from swarm_consensus.core.radio.link_meter import LinkReport
+from swarm_consensus.core.radio.wire.errors import MalformedError
+from swarm_consensus.core.radio.wire.frame import VERSION, Frame, FrameHeader, TrafficClass
+from swarm_consensus.core.radio.wire.hashes import recovery_hash, same_swarm
 
 if TYPE_CHECKING:
-    from swarm_consensus.core.recovery.fence import Fence
-    from swarm_consensus.core.transport.encryption.key_requests import Decryptor
+    from swarm_consensus.core.log.runtime.fence import Fence
+    from swarm_consensus.core.radio.keys.key_requests import Decryptor
 
 # Enum member lookup is slow, and this code runs for every frame.
 _ACCEPTED = FrameVerdict.ACCEPTED
@@ -242,7 +242,7 @@ class FrameReceiver:
         return True
 
     def _load_fence(self) -> Fence:
-        from swarm_consensus.core.recovery.fence import Fence
+        from swarm_consensus.core.log.runtime.fence import Fence
 
         agreed = self._features.loaded(AgreedLevel)
         liars = agreed.tolerated_liars if agreed else 0

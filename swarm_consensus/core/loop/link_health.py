@@ -8,9 +8,9 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.health.finding_kinds import RADIO_CONGESTED
 from swarm_consensus.core.health.impairment import Impairment
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime_types.events import Notice, Output, PeerLink, RadioStatus
-from swarm_consensus.core.transport.link_meter import LOSSY, outage_ns
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.values.events import Notice, Output, PeerLink, RadioStatus
+from swarm_consensus.core.radio.link_meter import LOSSY, outage_ns
 
 # Minimum duration of a reported congestion.
 CONGESTION_REPORT_NS = 20 * SECOND

@@ -5,20 +5,20 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from swarm_consensus.core.loop.feature_loader import FeatureSet
-from swarm_consensus.core.membership.admission import Admission, NotNamed
-from swarm_consensus.core.membership.name_claim import NameInUse, Presence
-from swarm_consensus.core.membership.overlay import Reachability
-from swarm_consensus.core.membership.reach import LeaderReachability
-from swarm_consensus.core.raft.messages import MESSAGE_TYPES
-from swarm_consensus.core.runtime.agreed_level import AgreedLevel
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.membership_service import SWIM_TYPES, MembershipService
-from swarm_consensus.core.runtime.wire import KINDS
-from swarm_consensus.core.runtime_types.events import Output
-from swarm_consensus.core.subjects.belief_health import NoEvidence
-from swarm_consensus.core.transport.codec import Unknown
-from swarm_consensus.core.transport.guard import Receipt
+from swarm_consensus.core.decide.beliefs.belief_health import NoEvidence
+from swarm_consensus.core.log.raft.messages import MESSAGE_TYPES
+from swarm_consensus.core.loop.interface.agreed_level import AgreedLevel
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.feature_loader import FeatureSet
+from swarm_consensus.core.loop.values.events import Output
+from swarm_consensus.core.members.admission import Admission, NotNamed
+from swarm_consensus.core.members.leader.reach import LeaderReachability
+from swarm_consensus.core.members.name_claim import NameInUse, Presence
+from swarm_consensus.core.members.overlay import Reachability
+from swarm_consensus.core.members.runtime.membership_service import SWIM_TYPES, MembershipService
+from swarm_consensus.core.radio.guard import Receipt
+from swarm_consensus.core.radio.runtime.message_kinds import KINDS
+from swarm_consensus.core.radio.wire.codec import Unknown
 
 # Arguments: the guard's receipt for the frame, the message, the time in ns, the outputs.
 Handler = Callable[[Receipt[object], Any, int, list[Output]], None]

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from swarm_consensus.core.raft.entry import Membership
-from swarm_consensus.core.raft.status import RaftStatus
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime_types.events import Notice, Output
-from swarm_consensus.core.subjects.coordinator import SUBJECT_CHARACTERS_MAX
-from swarm_consensus.core.transport.allowances import Allowances
-from swarm_consensus.core.transport.frame import LimitedSender
+from swarm_consensus.core.decide.coordinator import SUBJECT_CHARACTERS_MAX
+from swarm_consensus.core.log.raft.entry import Membership
+from swarm_consensus.core.log.raft.status import RaftStatus
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.values.events import Notice, Output
+from swarm_consensus.core.radio.pacing.allowances import Allowances
+from swarm_consensus.core.radio.wire.frame import LimitedSender
 
 
 class RaftNotices:

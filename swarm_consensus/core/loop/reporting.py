@@ -4,28 +4,28 @@ from __future__ import annotations
 
 from typing import Any
 
-from swarm_consensus.core.decisions.belief_flow import BeliefFlow
-from swarm_consensus.core.fusion.pace import EvidencePace
-from swarm_consensus.core.loop.feature_loader import FeatureSet
+from swarm_consensus.core.decide.beliefs.belief_flow import BeliefFlow
+from swarm_consensus.core.decide.exchange.pace import EvidencePace
+from swarm_consensus.core.log.raft.entry import Membership
+from swarm_consensus.core.log.raft.status import RaftStatus
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.feature_loader import FeatureSet
+from swarm_consensus.core.loop.interface.findings import FeatureFindings
 from swarm_consensus.core.loop.link_health import LinkHealth
 from swarm_consensus.core.loop.notices import DropNotices, RaftNotices
-from swarm_consensus.core.membership.admission import Admission
-from swarm_consensus.core.membership.handover import HandoverWatch
-from swarm_consensus.core.membership.protocol.swim import MemberView
-from swarm_consensus.core.raft.entry import Membership
-from swarm_consensus.core.raft.status import RaftStatus
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.findings import FeatureFindings
-from swarm_consensus.core.runtime.membership_service import MembershipService
-from swarm_consensus.core.runtime_types.events import (
+from swarm_consensus.core.loop.values.events import (
     FlowNotification,
     Output,
     Peer,
     RobotStatus,
     StatusReport,
 )
-from swarm_consensus.core.transport.allowances import Allowances
-from swarm_consensus.core.transport.frame import FrameCounters, TrafficClass
+from swarm_consensus.core.members.admission import Admission
+from swarm_consensus.core.members.handover import HandoverWatch
+from swarm_consensus.core.members.protocol.swim import MemberView
+from swarm_consensus.core.members.runtime.membership_service import MembershipService
+from swarm_consensus.core.radio.pacing.allowances import Allowances
+from swarm_consensus.core.radio.wire.frame import FrameCounters, TrafficClass
 
 
 class Reporter:

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from swarm_consensus.core.loop.feature_loader import FeatureSet
-from swarm_consensus.core.membership.admission import Admission
-from swarm_consensus.core.membership.peer_tracker import PeerTracker
-from swarm_consensus.core.runtime_types.events import Input, Output
-from swarm_consensus.core.runtime_types.feature_values import FeatureInput
+from swarm_consensus.core.loop.interface.feature_loader import FeatureSet
+from swarm_consensus.core.loop.values.events import Input, Output
+from swarm_consensus.core.loop.values.feature_values import FeatureInput
+from swarm_consensus.core.members.admission import Admission
+from swarm_consensus.core.members.peer_tracker import PeerTracker
 
 # Arguments: the request, the time in ns, and the list for immediate outputs.
 Handler = Callable[[Any, int, list[Output]], None]

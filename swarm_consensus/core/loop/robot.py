@@ -1,8 +1,8 @@
 """
 The loop of one robot: frames, beliefs and requests in; frames, log writes and decisions out.
 
-The runtime has no thread, and does its I/O through the ports of core/runtime/ports.py. Its caller,
-which is driver.py or the simulation, runs it like this::
+The runtime has no thread, and does its I/O through the ports of core/loop/values/ports.py. Its
+caller, which is driver.py or the simulation, runs it like this::
 
     while running:
         publish(runtime.step(inputs))
@@ -20,23 +20,23 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import Level
+from swarm_consensus.core.decide.runtime.late_outputs import WITH_AGE, add_lateness
+from swarm_consensus.core.decide.values.types import Level
+from swarm_consensus.core.log.state.replicated import ReplicatedState
 from swarm_consensus.core.loop.builder import build_robot
 from swarm_consensus.core.loop.core_builder import BootOptions
-from swarm_consensus.core.loop.freshness.late_outputs import WITH_AGE, add_lateness
-from swarm_consensus.core.runtime.features import Feature
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.runtime_types.events import (
+from swarm_consensus.core.loop.interface.features import Feature
+from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.loop.values.events import (
     FrameArrived,
     Input,
     Outdated,
     Output,
     RestartRequired,
 )
-from swarm_consensus.core.state.replicated import ReplicatedState
 
 if TYPE_CHECKING:
-    from swarm_consensus.core.transport.keyring import Keyring
+    from swarm_consensus.core.radio.keys.keyring import Keyring
 
 FeatureT = TypeVar('FeatureT', bound=Feature)
 
@@ -151,7 +151,7 @@ class RobotRuntime:
         parts.evidence.send_pending(sender, now_ns)
         parts.subjects.evaluate_due(ticked, now_ns, outputs)
 
-        # Persist, send and apply, in the order that core/raft/effects.py requires.
+        # Persist, send and apply, in the order that core/log/raft/effects.py requires.
         parts.raft_driver.process_effects(now_ns, outputs)
         if reason := parts.raft_driver.decoder.outdated_reason:
             self._stop(Outdated(reason), outputs)

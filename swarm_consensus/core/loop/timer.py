@@ -7,13 +7,13 @@ passes on all elapsed ticks at once.
 
 from __future__ import annotations
 
-from swarm_consensus.core.fusion.evidence_exchange import EvidenceExchange
-from swarm_consensus.core.loop.feature_loader import FeatureSet
-from swarm_consensus.core.loop.raft_driver import RaftDriver
+from swarm_consensus.core.decide.exchange.evidence_exchange import EvidenceExchange
+from swarm_consensus.core.log.runtime.raft_driver import RaftDriver
+from swarm_consensus.core.loop.interface.agreed_level import AgreedLevel
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.feature_loader import FeatureSet
 from swarm_consensus.core.loop.reporting import Reporter
-from swarm_consensus.core.runtime.agreed_level import AgreedLevel
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.membership_service import MembershipService
+from swarm_consensus.core.members.runtime.membership_service import MembershipService
 
 
 class LoopTimer:

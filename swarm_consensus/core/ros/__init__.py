@@ -1,1 +1,1 @@
-"""Helpers on top of rclpy, shared by all nodes and the client."""
+"""The ROS side of a robot: helpers on top of rclpy, `consensus_node`, and the node processes."""

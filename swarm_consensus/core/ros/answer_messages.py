@@ -8,10 +8,10 @@ import math
 from builtin_interfaces.msg import Time
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.policy import Policies
-from swarm_consensus.core.decisions.types import Decision
+from swarm_consensus.core.decide.answers.present_answers import AnswersRepeated, PresentAnswer
+from swarm_consensus.core.decide.policy.policy import Policies
+from swarm_consensus.core.decide.values.types import Decision
 from swarm_consensus.core.ros.convert import decision_to_message, estimate_to_message
-from swarm_consensus.core.subjects.present_answers import AnswersRepeated, PresentAnswer
 from swarm_consensus.msg import Decision as DecisionMessage
 from swarm_consensus.msg import PresentAnswer as PresentAnswerMessage
 from swarm_consensus.msg import PresentAnswers

@@ -9,13 +9,16 @@ from rclpy.context import Context
 from rclpy.impl.implementation_singleton import rclpy_implementation
 from rclpy.signals import SignalHandlerOptions
 
-from swarm_consensus.core.patches.catalog import COROUTINE_PARKING, check_patch_names
-from swarm_consensus.core.patches.loopback_sockets import bind_sockets_of_new_nodes
-from swarm_consensus.core.patches.parking import parking_events_executor, parking_single_executor
-from swarm_consensus.core.processes import cyclone, standalone
-from swarm_consensus.core.processes.named_peers import resolved_peers
-from swarm_consensus.core.processes.ros_home import NoLogFolderError, use_home
 from swarm_consensus.core.ros.host_addresses import distinguish_host
+from swarm_consensus.core.ros.patches.catalog import COROUTINE_PARKING, check_patch_names
+from swarm_consensus.core.ros.patches.loopback_sockets import bind_sockets_of_new_nodes
+from swarm_consensus.core.ros.patches.parking import (
+    parking_events_executor,
+    parking_single_executor,
+)
+from swarm_consensus.core.ros.processes import cyclone, standalone
+from swarm_consensus.core.ros.processes.named_peers import resolved_peers
+from swarm_consensus.core.ros.processes.ros_home import NoLogFolderError, use_home
 from swarm_consensus.core.settings.version import KILTED_RCLPY, rclpy_major
 
 if TYPE_CHECKING:
@@ -31,7 +34,7 @@ def init_ros(*, is_node: bool = False, **options: Any) -> None:
     Prepare the environment and call rclpy.init with these options.
 
     :param is_node: whether to reach as far as any ROS node in this shell. A client prefers
-        loopback (core/processes/standalone.py).
+        loopback (core/ros/processes/standalone.py).
     :raises NoLogFolderError: there is no log directory; the message says what to set.
     :raises UnknownPatchError: the environment switches an unknown patch off.
     """

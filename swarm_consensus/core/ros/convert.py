@@ -13,12 +13,10 @@ import math
 
 from builtin_interfaces.msg import Time
 
-from swarm_consensus.core.decisions.estimates import Quantity, estimates_for
-from swarm_consensus.core.decisions.types import Decision, Level, Status, is_proposed
-from swarm_consensus.core.membership.protocol.messages import MemberState
-from swarm_consensus.core.raft.status import Role
-from swarm_consensus.core.ros.same_fields import from_message, to_message
-from swarm_consensus.core.runtime_types.events import (
+from swarm_consensus.core.decide.values.estimates import Quantity, estimates_for
+from swarm_consensus.core.decide.values.types import Decision, Level, Status, is_proposed
+from swarm_consensus.core.log.raft.status import Role
+from swarm_consensus.core.loop.values.events import (
     FlowNotification,
     FrameArrived,
     Peer,
@@ -26,7 +24,9 @@ from swarm_consensus.core.runtime_types.events import (
     RadioStatus,
     RobotStatus,
 )
-from swarm_consensus.core.transport.frame import FrameHeader, TrafficClass
+from swarm_consensus.core.members.protocol.messages import MemberState
+from swarm_consensus.core.radio.wire.frame import FrameHeader, TrafficClass
+from swarm_consensus.core.ros.same_fields import from_message, to_message
 from swarm_consensus.msg import ClassTraffic as ClassTrafficMessage
 from swarm_consensus.msg import Decision as DecisionMessage
 from swarm_consensus.msg import Estimate as EstimateMessage

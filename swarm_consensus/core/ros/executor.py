@@ -28,21 +28,21 @@ from rclpy.signals import SignalHandlerOptions
 from swarm_consensus.core.base.descriptors import open_descriptors
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
 from swarm_consensus.core.base.parameter import Parameter
-from swarm_consensus.core.patches.catalog import UnknownPatchError
-from swarm_consensus.core.patches.interface_imports import import_type_support_alone
-from swarm_consensus.core.patches.participant import destroy_last_node
-from swarm_consensus.core.processes.installation import warn_of_hidden_numpy
-from swarm_consensus.core.processes.progress import PROGRESS
-from swarm_consensus.core.processes.receive_watch import ReceiveWatch
-from swarm_consensus.core.processes.ros_home import NoLogFolderError
-from swarm_consensus.core.processes.shared_memory import SegmentWatch, resume_udp
-from swarm_consensus.core.processes.stacks import save_stacks
-from swarm_consensus.core.processes.supervision import RESTART_SIGNAL
-from swarm_consensus.core.processes.watchdog_timer import Watchdog, WatchdogTimer
 from swarm_consensus.core.ros.context import SPIN_PERIOD, init_ros, make_executor
 from swarm_consensus.core.ros.exit_deadline import ExitDeadline, skip_cleanup
 from swarm_consensus.core.ros.host_addresses import cyclone_with_loopback
 from swarm_consensus.core.ros.managed import EXIT_CONFIGURATION, ManagedNode, StartError
+from swarm_consensus.core.ros.patches.catalog import UnknownPatchError
+from swarm_consensus.core.ros.patches.interface_imports import import_type_support_alone
+from swarm_consensus.core.ros.patches.participant import destroy_last_node
+from swarm_consensus.core.ros.processes.installation import warn_of_hidden_numpy
+from swarm_consensus.core.ros.processes.progress import PROGRESS
+from swarm_consensus.core.ros.processes.receive_watch import ReceiveWatch
+from swarm_consensus.core.ros.processes.ros_home import NoLogFolderError
+from swarm_consensus.core.ros.processes.shared_memory import SegmentWatch, resume_udp
+from swarm_consensus.core.ros.processes.stacks import save_stacks
+from swarm_consensus.core.ros.processes.supervision import RESTART_SIGNAL
+from swarm_consensus.core.ros.processes.watchdog_timer import Watchdog, WatchdogTimer
 from swarm_consensus.core.ros.stall_watch import StallWatch
 from swarm_consensus.core.settings.given_parameters import why_unreadable
 

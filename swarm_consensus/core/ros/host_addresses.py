@@ -19,9 +19,9 @@ from typing import Protocol
 from rclpy.clock import Clock, ClockType
 from rclpy.timer import Timer
 
-from swarm_consensus.core.patches.machine_id import replace_machine_id
-from swarm_consensus.core.processes import cyclone, middleware
-from swarm_consensus.core.processes.middleware import names_interface
+from swarm_consensus.core.ros.patches.machine_id import replace_machine_id
+from swarm_consensus.core.ros.processes import cyclone, middleware
+from swarm_consensus.core.ros.processes.middleware import names_interface
 
 LOOK_S = 2.0
 # Consecutive checks that must find a new address and no peers: a DHCP client may still change the

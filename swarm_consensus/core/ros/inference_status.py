@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from diagnostic_msgs.msg import DiagnosticStatus
 
-from swarm_consensus.core.subjects.messages import InferenceUpdate
+from swarm_consensus.core.decide.beliefs.messages import InferenceUpdate
 
 # Levels at which a node publishes no beliefs.
 BLIND = (DiagnosticStatus.ERROR, DiagnosticStatus.STALE)

@@ -21,15 +21,15 @@ from rclpy.subscription import Subscription
 from rosgraph_msgs.msg import Clock
 
 from swarm_consensus.core.base.garbage import release_free_memory
-from swarm_consensus.core.patches.dds_writes import retry_writes
-from swarm_consensus.core.patches.node_internals import filter_clock
-from swarm_consensus.core.patches.parking import park_service
-from swarm_consensus.core.processes.progress import PROGRESS
 from swarm_consensus.core.ros.host_addresses import (
     AddressWatch,
     host_addresses,
     reaches_other_hosts,
 )
+from swarm_consensus.core.ros.patches.dds_writes import retry_writes
+from swarm_consensus.core.ros.patches.node_internals import filter_clock
+from swarm_consensus.core.ros.patches.parking import park_service
+from swarm_consensus.core.ros.processes.progress import PROGRESS
 from swarm_consensus.core.ros.qos import REQUESTS
 from swarm_consensus.core.ros.topic_mismatches import TopicMismatches
 

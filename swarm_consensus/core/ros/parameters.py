@@ -23,8 +23,8 @@ from rclpy.node import Node
 from rclpy.parameter import Parameter as RosParameter
 
 from swarm_consensus.core.base.parameter import Parameter, Value
-from swarm_consensus.core.patches.node_internals import set_empty_list
 from swarm_consensus.core.ros.managed import StartError
+from swarm_consensus.core.ros.patches.node_internals import set_empty_list
 from swarm_consensus.core.settings.given_parameters import GivenParameters
 from swarm_consensus.core.settings.value_check import check_value, describe_range, element_type
 

@@ -14,8 +14,12 @@ from __future__ import annotations
 from functools import lru_cache
 import struct
 
-from swarm_consensus.core.decisions.estimates import measurement_row
-from swarm_consensus.core.decisions.policy import Policies
+from swarm_consensus.core.decide.beliefs.messages import BeliefSeen, BeliefUnreadable
+from swarm_consensus.core.decide.policy.policy import Policies
+from swarm_consensus.core.decide.values.estimates import measurement_row
+from swarm_consensus.core.loop.values.events import FrameArrived, FrameUnreadable
+from swarm_consensus.core.radio.wire.frame import FrameHeader
+from swarm_consensus.core.radio.wire.hashes import labels_hash, numbers_hash
 from swarm_consensus.core.ros.cdr import (
     ENCAPSULATION,
     ORDERS,
@@ -24,10 +28,6 @@ from swarm_consensus.core.ros.cdr import (
     CdrReader,
     read_text,
 )
-from swarm_consensus.core.runtime_types.events import FrameArrived, FrameUnreadable
-from swarm_consensus.core.subjects.messages import BeliefSeen, BeliefUnreadable
-from swarm_consensus.core.transport.frame import FrameHeader
-from swarm_consensus.core.transport.hashes import labels_hash, numbers_hash
 
 
 class _Layout:

@@ -13,8 +13,8 @@ from rclpy.clock import Clock as RosClock
 from rclpy.clock import JumpThreshold, TimeJump
 from rclpy.duration import Duration
 
-from swarm_consensus.core.runtime.ports import Inbox
-from swarm_consensus.core.runtime_types.events import Arrival
+from swarm_consensus.core.loop.values.events import Arrival
+from swarm_consensus.core.loop.values.ports import Inbox
 
 # Maximum wall-clock sleep between checks.
 SLEEP_S_MAX = 1.0

@@ -15,11 +15,11 @@ from typing import Any
 
 from rclpy.qos import DurabilityPolicy, HistoryPolicy, QoSProfile, ReliabilityPolicy
 
+from swarm_consensus.core.base.geometry.rigid import Quaternion
+from swarm_consensus.core.base.geometry.transforms import TransformBuffer
+from swarm_consensus.core.base.geometry.types import Vector
 from swarm_consensus.core.base.problems import PerceptionError, Problems
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.rigid import Quaternion
-from swarm_consensus.core.geometry.transforms import TransformBuffer
-from swarm_consensus.core.geometry.types import Vector
 from swarm_consensus.core.ros.cdr import open_reader
 
 TF = '/tf'

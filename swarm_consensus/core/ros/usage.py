@@ -6,7 +6,7 @@ from collections.abc import Iterable
 import textwrap
 
 from swarm_consensus.core.base.parameter import Parameter
-from swarm_consensus.core.processes.parameter_file import yaml_value
+from swarm_consensus.core.ros.processes.parameter_file import yaml_value
 from swarm_consensus.core.settings.value_check import describe_range
 
 WIDTH = 100

@@ -1,1 +1,1 @@
-"""Reads and validates swarm.yaml, and composes the nodes of a swarm from it."""
+"""Reads and validates swarm.yaml."""

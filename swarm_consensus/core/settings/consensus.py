@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, Self
 
 from swarm_consensus.core.base.parameter import DERIVED, Option, SettingsGroup
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.settings import SubjectSettings
+from swarm_consensus.core.decide.policy.policy import Policy
+from swarm_consensus.core.decide.policy.settings import SubjectSettings
 from swarm_consensus.core.manifest import manifests
-from swarm_consensus.core.transport.member_parameters import MemberSettings, RoleSettings
+from swarm_consensus.core.radio.keys.member_parameters import MemberSettings, RoleSettings
 
 if TYPE_CHECKING:
-    from swarm_consensus.core.transport.keys import Keys
+    from swarm_consensus.core.radio.keys.keys import Keys
 
 
 class ConsensusSettings(SettingsGroup):

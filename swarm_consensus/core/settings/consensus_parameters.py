@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import Any
 
 from swarm_consensus.core.base.parameter import Parameter, Value
-from swarm_consensus.core.decisions.settings import (
+from swarm_consensus.core.decide.policy.settings import (
     dependent_defaults,
     subject_keys,
     subject_parameter_name,

@@ -12,19 +12,19 @@ from dataclasses import dataclass, field, replace
 from functools import cache
 from typing import Any, TypeVar
 
+from swarm_consensus.core.base.graph.name import CONSENSUS_NODE, LAST
+from swarm_consensus.core.base.graph.name_rules import NameKind
 from swarm_consensus.core.base.parameter import Parameter, Value
-from swarm_consensus.core.decisions.settings import (
+from swarm_consensus.core.decide.policy.settings import (
     LABELS_FILE,
     QUESTION_PARAMETERS,
     SUBJECT_PARAMETERS,
     subject_parameter_name,
 )
-from swarm_consensus.core.graph.name import CONSENSUS_NODE, LAST
-from swarm_consensus.core.graph.name_rules import NameKind
-from swarm_consensus.core.graph.renaming import TOPIC_PARAMETERS
 from swarm_consensus.core.manifest import all_manifests
 from swarm_consensus.core.settings.consensus_parameters import CONSENSUS_PARAMETERS
 from swarm_consensus.core.settings.draft import ReadingState, SwarmDraft
+from swarm_consensus.core.settings.names.renaming import TOPIC_PARAMETERS
 from swarm_consensus.core.settings.network_parameters import (
     KEYS_PARAMETERS,
     LINK_PARAMETERS,

@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from swarm_consensus.core.base.parameter import Value
-from swarm_consensus.core.decisions.settings import (
+from swarm_consensus.core.decide.policy.settings import (
     EVIDENCE_AGE_MAX_S,
     TIME_LIMIT_S_MAX,
     default_revise,

@@ -9,12 +9,12 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from pathlib import Path
 
-from swarm_consensus.core.decisions.estimates import quantities_of
-from swarm_consensus.core.decisions.gossip import gossip_problem, liars_problem
-from swarm_consensus.core.decisions.policy import expiry_problem, kind_problem, quorum_of
-from swarm_consensus.core.decisions.settings import SubjectSettings
-from swarm_consensus.core.decisions.types import Gossip, Level
-from swarm_consensus.core.graph.name import CONSENSUS_NODE
+from swarm_consensus.core.base.graph.name import CONSENSUS_NODE
+from swarm_consensus.core.decide.fusion.gossip import gossip_problem, liars_problem
+from swarm_consensus.core.decide.policy.policy import expiry_problem, kind_problem, quorum_of
+from swarm_consensus.core.decide.policy.settings import SubjectSettings
+from swarm_consensus.core.decide.values.estimates import quantities_of
+from swarm_consensus.core.decide.values.types import Gossip, Level
 from swarm_consensus.core.settings.draft import (
     EntryDraft,
     RobotDraft,

@@ -12,8 +12,8 @@ import os
 from pathlib import Path
 from typing import Any
 
+from swarm_consensus.core.base.graph.name_rules import NameKind, name_problem
 from swarm_consensus.core.base.parameter import Value
-from swarm_consensus.core.graph.name_rules import NameKind, name_problem
 from swarm_consensus.core.settings.draft import RobotDraft, SwarmDraft, plain_values, text
 from swarm_consensus.core.settings.exposure import with_closed_defaults
 from swarm_consensus.core.settings.network_parameters import NetworkSettings

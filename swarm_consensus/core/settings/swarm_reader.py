@@ -6,10 +6,9 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 import re
 
+from swarm_consensus.core.base.graph.name_rules import NameKind, name_problem
 from swarm_consensus.core.base.parameter import Parameter
-from swarm_consensus.core.decisions.policy import labels_max
-from swarm_consensus.core.graph.name_rules import NameKind, name_problem
-from swarm_consensus.core.graph.topics import NAMES
+from swarm_consensus.core.decide.policy.policy import labels_max
 from swarm_consensus.core.settings.draft import (
     EntryDraft,
     ReadingState,
@@ -20,6 +19,7 @@ from swarm_consensus.core.settings.draft import (
     text,
     value_of,
 )
+from swarm_consensus.core.settings.names.topics import NAMES
 from swarm_consensus.core.settings.problems import REMOVED_SETTINGS, did_you_mean, listed
 from swarm_consensus.core.settings.scalars import read_value
 from swarm_consensus.core.settings.schema import (

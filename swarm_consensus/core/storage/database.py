@@ -9,7 +9,7 @@ from pathlib import Path
 import sqlite3
 
 from swarm_consensus.core.base.records import Record
-from swarm_consensus.core.raft.entry import HardState
+from swarm_consensus.core.log.raft.entry import HardState
 from swarm_consensus.core.storage.errors import (
     StorageDamaged,
     StorageError,

@@ -14,8 +14,8 @@ from pathlib import Path
 
 from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.raft.effects import Persist
-from swarm_consensus.core.raft.entry import Entry, HardState, Snapshot, SnapshotMark
+from swarm_consensus.core.log.raft.effects import Persist
+from swarm_consensus.core.log.raft.entry import Entry, HardState, Snapshot, SnapshotMark
 from swarm_consensus.core.storage.errors import StorageDamaged, StorageError, StorageFull
 from swarm_consensus.core.storage.port import RecordsCopy, Recovered, require_contiguous
 

@@ -7,9 +7,9 @@ from typing import Protocol
 
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.raft.effects import Persist
-from swarm_consensus.core.raft.entry import Entry, HardState, Restored, Snapshot, SnapshotMark
-from swarm_consensus.core.raft.errors import InvariantError
+from swarm_consensus.core.log.raft.effects import Persist
+from swarm_consensus.core.log.raft.entry import Entry, HardState, Restored, Snapshot, SnapshotMark
+from swarm_consensus.core.log.raft.errors import InvariantError
 
 # Returns records as in `Recovered`, or raises StorageDamaged. Any thread may call it.
 RecordsCopy = Callable[[], tuple[Record, ...]]

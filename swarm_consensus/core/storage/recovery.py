@@ -17,7 +17,7 @@ from typing import Protocol
 
 from swarm_consensus.core.base.records import Record, has_generation
 from swarm_consensus.core.base.values import replace, value
-from swarm_consensus.core.raft.entry import Restored
+from swarm_consensus.core.log.raft.entry import Restored
 from swarm_consensus.core.storage.errors import StorageDamaged
 from swarm_consensus.core.storage.port import Recovered, Storage
 from swarm_consensus.core.storage.set_aside import (
@@ -210,7 +210,7 @@ def _begin(place: StorageLocation, now_ms: int) -> tuple[Storage, Recovered, int
         recovered = storage.load()
         if not has_generation(recovered.records):
             return storage, recovered, before
-        from swarm_consensus.core.recovery.following import records_to_follow
+        from swarm_consensus.core.storage.following import records_to_follow
 
         if not (records := records_to_follow(recovered)):
             return storage, recovered, before

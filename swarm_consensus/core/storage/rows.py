@@ -15,7 +15,7 @@ import struct
 import zlib
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.raft.entry import Entry, HardState, Membership, Snapshot, SnapshotMark
+from swarm_consensus.core.log.raft.entry import Entry, HardState, Membership, Snapshot, SnapshotMark
 
 CHAIN_START = 0
 _ENTRY = struct.Struct('<QQBI')

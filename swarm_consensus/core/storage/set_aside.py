@@ -6,7 +6,7 @@ The order of the steps makes this atomic. The new database is first completed as
 afterwards every open completes the remaining steps (`finish_replacing`). The damaged files move to
 `damaged-<boot>/`, then the new database is renamed. Nothing is ever deleted.
 
-The storage of an earlier generation (core/recovery) is replaced in the same way, by way of
+The storage of an earlier generation (core/log/generations) is replaced in the same way, by way of
 `log.sqlite.next-<boot>`, and moves to `before-recovery-<boot>/`.
 """
 

@@ -13,7 +13,7 @@ import struct
 import zlib
 
 from swarm_consensus.core.base.values import replace, value
-from swarm_consensus.core.raft.entry import Snapshot, SnapshotPart
+from swarm_consensus.core.log.raft.entry import Snapshot, SnapshotPart
 from swarm_consensus.core.storage.rows import RowError
 
 _TABLE = """

@@ -29,8 +29,8 @@ import struct
 
 from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.raft.effects import Persist
-from swarm_consensus.core.raft.entry import Entry, EntryKind, Snapshot, SnapshotMark
+from swarm_consensus.core.log.raft.effects import Persist
+from swarm_consensus.core.log.raft.entry import Entry, EntryKind, Snapshot, SnapshotMark
 from swarm_consensus.core.storage.commit_file import CommitFile
 from swarm_consensus.core.storage.database import (
     DATABASE_FILE,

@@ -13,7 +13,7 @@ from pathlib import Path
 import sqlite3
 import struct
 
-from swarm_consensus.core.raft.entry import Entry, EntryKind
+from swarm_consensus.core.log.raft.entry import Entry, EntryKind
 from swarm_consensus.core.storage.database import TAIL_SUFFIX, companion
 from swarm_consensus.core.storage.errors import StorageDamaged
 from swarm_consensus.core.storage.journal import BLOCK_BYTES, Journal, read_journal

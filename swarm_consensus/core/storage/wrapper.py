@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from typing import TypeVarTuple
 
 from swarm_consensus.core.base.records import Record
-from swarm_consensus.core.raft.effects import Persist
+from swarm_consensus.core.log.raft.effects import Persist
 from swarm_consensus.core.storage.port import RecordsCopy, Recovered, Storage
 
 Arguments = TypeVarTuple('Arguments')

@@ -16,7 +16,7 @@ from typing import Protocol
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.core.decisions.types import Decision, Status
+from swarm_consensus.core.decide.values.types import Decision, Status
 from swarm_consensus.examples.demo.digits import LABELS, TrainedModel
 from swarm_consensus.examples.demo.views import CameraDefects, Image, look, scene_of
 

@@ -19,14 +19,14 @@ from typing import Any
 import numpy as np
 import yaml
 
+from swarm_consensus.core.base.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import Decision, Status
-from swarm_consensus.core.graph.name import CONSENSUS_NODE
-from swarm_consensus.core.processes.child_process import ProcessCommand
-from swarm_consensus.core.processes.domains import reserve_domain_id
-from swarm_consensus.core.processes.node_commands import node_commands
-from swarm_consensus.core.processes.supervisor import Supervisor
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.decide.values.types import Decision, Status
+from swarm_consensus.core.ros.processes.child_process import ProcessCommand
+from swarm_consensus.core.ros.processes.compose import compose
+from swarm_consensus.core.ros.processes.domains import reserve_domain_id
+from swarm_consensus.core.ros.processes.node_commands import node_commands
+from swarm_consensus.core.ros.processes.supervisor import Supervisor
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.examples.demo.digits import LABELS, TrainedModel, train
 from swarm_consensus.examples.demo.live import (

@@ -18,10 +18,10 @@ from rclpy.node import Node
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from sensor_msgs.msg import Image as ImageMessage
 
-from swarm_consensus.core.decisions.types import Decision, Status
-from swarm_consensus.core.patches.participant import destroy_last_node
+from swarm_consensus.core.decide.values.types import Decision, Status
 from swarm_consensus.core.ros.context import make_context, make_executor
 from swarm_consensus.core.ros.convert import decision_from_message
+from swarm_consensus.core.ros.patches.participant import destroy_last_node
 from swarm_consensus.examples.demo.live import SUBJECT, TOPIC
 from swarm_consensus.examples.demo.views import Image
 from swarm_consensus.msg import Belief, SwarmStatus

@@ -4,14 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from swarm_consensus.core.settings.draft import ReadingState, SwarmDraft, text, texts
-from swarm_consensus.core.settings.problems import Problem, did_you_mean, listed
-from swarm_consensus.core.settings.schema import NamedSection, ParameterTable, YamlSchema
-from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.core.settings.yaml_tree import Fields, YamlField, YamlList
-from swarm_consensus.core.transport.keyring import Keyring
-from swarm_consensus.core.transport.member_parameters import MemberSettings, RoleSettings
-from swarm_consensus.core.transport.rights import (
+from swarm_consensus.core.radio.keys.keyring import Keyring
+from swarm_consensus.core.radio.keys.member_parameters import MemberSettings, RoleSettings
+from swarm_consensus.core.radio.keys.rights import (
     BUILT_IN_ROLES,
     MANAGE_KEYS,
     RIGHTS,
@@ -20,6 +15,11 @@ from swarm_consensus.core.transport.rights import (
     misspelling,
     reserved_in_use,
 )
+from swarm_consensus.core.settings.draft import ReadingState, SwarmDraft, text, texts
+from swarm_consensus.core.settings.problems import Problem, did_you_mean, listed
+from swarm_consensus.core.settings.schema import NamedSection, ParameterTable, YamlSchema
+from swarm_consensus.core.settings.swarm import Swarm
+from swarm_consensus.core.settings.yaml_tree import Fields, YamlField, YamlList
 
 MEMBER = NamedSection(
     'members',
@@ -116,7 +116,7 @@ def _keys_are_valid(draft: SwarmDraft) -> Iterator[Problem]:
     if not draft.named[MEMBER.key]:
         return
     # Imported late, because swarms without keys need no cryptography.
-    from swarm_consensus.core.transport.key_files import public_key_from
+    from swarm_consensus.core.radio.keys.key_files import public_key_from
 
     owners: dict[bytes, str] = {}
     for member in draft.named[MEMBER.key]:

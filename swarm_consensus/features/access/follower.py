@@ -5,8 +5,8 @@ from __future__ import annotations
 from functools import partial
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.runtime_types.events import FrameArrived, Notice, Output
-from swarm_consensus.core.transport.keyring import Keyring
+from swarm_consensus.core.loop.values.events import FrameArrived, Notice, Output
+from swarm_consensus.core.radio.keys.keyring import Keyring
 from swarm_consensus.features.access.history.gossip import KeyGossip
 from swarm_consensus.features.access.history.key_history import KeyHistory
 from swarm_consensus.features.access.history.messages import KeyNews

@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 from pathlib import Path
 
+from swarm_consensus.core.radio.keys.key_files import key_file, key_holder, load_keys, own_key_names
+from swarm_consensus.core.radio.keys.keyring import KeyHolder
+from swarm_consensus.core.radio.keys.keys import Keys
+from swarm_consensus.core.radio.keys.member_parameters import MemberSettings, RoleSettings
+from swarm_consensus.core.radio.keys.rights import OPERATOR, ROBOT
+from swarm_consensus.core.radio.wire.errors import KeysError
 from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.core.transport.errors import KeysError
-from swarm_consensus.core.transport.key_files import key_file, key_holder, load_keys, own_key_names
-from swarm_consensus.core.transport.keyring import KeyHolder
-from swarm_consensus.core.transport.keys import Keys
-from swarm_consensus.core.transport.member_parameters import MemberSettings, RoleSettings
-from swarm_consensus.core.transport.rights import OPERATOR, ROBOT
 from swarm_consensus.features.access.stored_changes import CHANGES_FILE, read_changes_file
 
 

@@ -1,8 +1,8 @@
 """Manifest of roles and key management."""
 
-from swarm_consensus.core.graph.access import READ_STATUS, NameSpace, Right, Use, offer
-from swarm_consensus.core.graph.name import ChannelValues, service
-from swarm_consensus.core.graph.reserved import ReservedName
+from swarm_consensus.core.base.graph.access import READ_STATUS, NameSpace, Right, Use, offer
+from swarm_consensus.core.base.graph.name import ChannelValues, service
+from swarm_consensus.core.base.graph.reserved import ReservedName
 from swarm_consensus.core.manifest import (
     ClientAttribute,
     Diagnostic,
@@ -12,7 +12,7 @@ from swarm_consensus.core.manifest import (
     RecordKind,
     RuntimePart,
 )
-from swarm_consensus.core.transport.frame import TrafficClass
+from swarm_consensus.core.radio.wire.frame import TrafficClass
 
 KEY_NEWS = 82
 RECORD_PREFIX = 'keys/'

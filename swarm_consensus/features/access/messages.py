@@ -6,10 +6,10 @@ from typing import Annotated
 
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
-from swarm_consensus.core.transport.codec import Codec
-from swarm_consensus.core.transport.keyring import KeyHolder
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.feature_values import FeatureInput, FeatureOutput
+from swarm_consensus.core.radio.keys.keyring import KeyHolder
+from swarm_consensus.core.radio.wire.codec import Codec
 from swarm_consensus.features.access.history.messages import CHANGES_MAX, KeyringChange, KeyStanding
 
 # The `key` with which `list_keys` reports more than the changes.

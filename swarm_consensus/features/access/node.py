@@ -12,11 +12,11 @@ from functools import partial
 from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.base.records import Record
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.radio.wire.errors import KeysError, MalformedError
 from swarm_consensus.core.ros.managed import StartError
+from swarm_consensus.core.ros.node.node_part import NodePart, PartContext
 from swarm_consensus.core.settings.swarm_paths import expanded
-from swarm_consensus.core.transport.errors import KeysError, MalformedError
 from swarm_consensus.features.access.history.changes import CHANGES
 from swarm_consensus.features.access.history.merging import merge_histories
 from swarm_consensus.features.access.messages import (

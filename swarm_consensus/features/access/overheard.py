@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from swarm_consensus.core.runtime_types.events import FrameArrived
-from swarm_consensus.core.transport.codec import Codec
-from swarm_consensus.core.transport.compression import MARK, Decompressor
-from swarm_consensus.core.transport.errors import MalformedError
-from swarm_consensus.core.transport.frame import is_encrypted
-from swarm_consensus.core.transport.keyring import Keyring
-from swarm_consensus.core.transport.links import PACKET_BYTES
-from swarm_consensus.core.transport.signing import Verifier
+from swarm_consensus.core.loop.values.events import FrameArrived
+from swarm_consensus.core.radio.keys.keyring import Keyring
+from swarm_consensus.core.radio.keys.signing import Verifier
+from swarm_consensus.core.radio.links import PACKET_BYTES
+from swarm_consensus.core.radio.wire.codec import Codec
+from swarm_consensus.core.radio.wire.compression import MARK, Decompressor
+from swarm_consensus.core.radio.wire.errors import MalformedError
+from swarm_consensus.core.radio.wire.frame import is_encrypted
 from swarm_consensus.features.access.history.messages import KeyNews
 from swarm_consensus.features.access.manifest import KEY_NEWS
 

@@ -14,18 +14,18 @@ from functools import partial
 from typing import Any
 
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.raft.quorum import majority
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.features import Feature, ticks_until
-from swarm_consensus.core.runtime_types.events import FrameArrived, Notice, Output
-from swarm_consensus.core.state.commands import keyvalue_command
-from swarm_consensus.core.state.replicated import Event, Outcome
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.log.raft.quorum import majority
+from swarm_consensus.core.log.state.commands import keyvalue_command
+from swarm_consensus.core.log.state.replicated import Event, Outcome
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.features import Feature, ticks_until
+from swarm_consensus.core.loop.values.events import FrameArrived, Notice, Output
+from swarm_consensus.core.radio.guard import Receipt
+from swarm_consensus.core.radio.keys.keyring import KeyHolder, Keyring
+from swarm_consensus.core.radio.wire.errors import MalformedError
+from swarm_consensus.core.radio.wire.frame import FrameHeader
 from swarm_consensus.core.storage.errors import StorageFull
-from swarm_consensus.core.transport.errors import MalformedError
-from swarm_consensus.core.transport.frame import FrameHeader
-from swarm_consensus.core.transport.guard import Receipt
-from swarm_consensus.core.transport.keyring import KeyHolder, Keyring
 from swarm_consensus.features.access.history.changes import CHANGES, attestation, describe, digest
 from swarm_consensus.features.access.history.gossip import ROUND_CHANGES, KeyGossip
 from swarm_consensus.features.access.history.key_history import OVERTAKEN, KeyHistory

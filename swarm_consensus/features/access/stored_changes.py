@@ -16,9 +16,9 @@ import yaml
 
 from swarm_consensus.core.base.owners import chown_to_directory_owner
 from swarm_consensus.core.base.records import Record
+from swarm_consensus.core.radio.keys.keyring import Keyring
+from swarm_consensus.core.radio.wire.errors import KeysError, MalformedError
 from swarm_consensus.core.storage.files import atomic_write
-from swarm_consensus.core.transport.errors import KeysError, MalformedError
-from swarm_consensus.core.transport.keyring import Keyring
 from swarm_consensus.features.access.history.changes import CHANGES, describe, digest
 from swarm_consensus.features.access.history.key_history import KeyHistory
 from swarm_consensus.features.access.history.messages import KeyringChange

@@ -14,15 +14,15 @@ from sensor_msgs.msg import CompressedImage, Image
 
 from swarm_consensus.core.base.problems import Problems
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.client.asyncio_base_client import AsyncioBaseClient
+from swarm_consensus.core.client.api.asyncio_base_client import AsyncioBaseClient
 from swarm_consensus.core.client.discovery import discovered_namespaces
 from swarm_consensus.core.client.loops import Loop
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.twins import Twin, awaited
-from swarm_consensus.core.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.cdr import ORDERS, CdrReader
 from swarm_consensus.core.ros.definitions import type_name
 from swarm_consensus.core.ros.matched_subscription import MatchedSubscription
+from swarm_consensus.core.ros.patches.polling_future import PollingFuture
 from swarm_consensus.features.agents.images import jpeg
 from swarm_consensus.inference.errors import FrameError
 from swarm_consensus.inference.node.image_messages import pixels_from_serialized

@@ -5,17 +5,17 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
-from swarm_consensus.core.settings.draft import SwarmDraft, texts
-from swarm_consensus.core.settings.problems import Problem, did_you_mean, listed, similar
-from swarm_consensus.core.settings.schema import ParameterTable, Section, YamlSchema
-from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.core.transport.rights import (
+from swarm_consensus.core.radio.keys.rights import (
     DECLARED_RIGHTS,
     RESERVED_NAMES,
     RIGHTS,
     missing_right_warning,
     misspelling,
 )
+from swarm_consensus.core.settings.draft import SwarmDraft, texts
+from swarm_consensus.core.settings.problems import Problem, did_you_mean, listed, similar
+from swarm_consensus.core.settings.schema import ParameterTable, Section, YamlSchema
+from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.features.agents.judge.checks import JUDGE, JUDGE_CHECKS
 from swarm_consensus.features.agents.settings import AGENT_PARAMETERS, CHANGES
 from swarm_consensus.features.recall.checks import BUILT_IN_KINDS

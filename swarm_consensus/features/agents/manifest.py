@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from swarm_consensus.core.graph.access import Right, Use
+from swarm_consensus.core.base.graph.access import Right, Use
 from swarm_consensus.core.manifest import Executable, Manifest, Verb
 
 AGENT_NODE = 'agent_node'

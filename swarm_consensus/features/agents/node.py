@@ -27,9 +27,11 @@ from sensor_msgs.msg import CompressedImage, Image
 
 from swarm_consensus.core.base.confidence import format_confidence
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.client.api.base_client import BaseClient
 from swarm_consensus.core.client.attributes import methods_of
-from swarm_consensus.core.client.base_client import BaseClient
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.beliefs.belief_problems import seconds
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.radio.wire.hashes import labels_hash
 from swarm_consensus.core.ros.convert import stamp_to_ns
 from swarm_consensus.core.ros.executor import node_main
 from swarm_consensus.core.ros.inference_status import inference_status
@@ -37,8 +39,6 @@ from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.core.ros.sensor_subscription import SensorSubscription
 from swarm_consensus.core.ros.silent_topics import SilentTopics, findings_value
-from swarm_consensus.core.subjects.belief_problems import seconds
-from swarm_consensus.core.transport.hashes import labels_hash
 from swarm_consensus.features.agents.judge.endpoint import ChatEndpoint
 from swarm_consensus.features.agents.judge.judge import EndpointError, Judge
 from swarm_consensus.features.agents.judge.learner import CalibratedJudge, UselessAnswersError

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from swarm_consensus.core.decisions.rule_names import (
+from swarm_consensus.core.decide.policy.tolerance import swarm_size_problem, tolerance
+from swarm_consensus.core.decide.values.rule_names import (
     AGREED_RULES,
     FUSION_RULES,
     POOLS,
     is_entry_point,
     rule_problem,
 )
-from swarm_consensus.core.decisions.tolerance import swarm_size_problem, tolerance
-from swarm_consensus.core.decisions.types import Level
+from swarm_consensus.core.decide.values.types import Level
 from swarm_consensus.core.settings.draft import EntryDraft, SwarmDraft, text, texts
 from swarm_consensus.core.settings.problems import Problem, did_you_mean
 from swarm_consensus.core.settings.schema import YamlSchema

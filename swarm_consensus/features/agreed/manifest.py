@@ -10,7 +10,7 @@ from swarm_consensus.core.manifest import (
     RecordKind,
     RuntimePart,
 )
-from swarm_consensus.core.transport.frame import TrafficClass
+from swarm_consensus.core.radio.wire.frame import TrafficClass
 
 # Frames of the class AGREEMENT are small enough for a proof to hold two; catching up is not urgent.
 _vote = partial(MessageKind, traffic_class=TrafficClass.AGREEMENT, named_only=True)

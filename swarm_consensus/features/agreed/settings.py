@@ -8,17 +8,17 @@ from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, Self
 
 from swarm_consensus.core.base.parameter import DERIVED, Option
 from swarm_consensus.core.base.units import MILLISECOND
-from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.tolerance import (
+from swarm_consensus.core.decide.policy.policy import Policy
+from swarm_consensus.core.decide.policy.tolerance import (
     swarm_size_problem,
     tolerance,
     tolerance_problem,
 )
-from swarm_consensus.core.decisions.types import Level
+from swarm_consensus.core.decide.values.types import Level
 from swarm_consensus.core.settings.consensus import ConsensusSettings, FeatureSettings
 
 if TYPE_CHECKING:
-    from swarm_consensus.core.transport.keys import Keys
+    from swarm_consensus.core.radio.keys.keys import Keys
 
 
 class AgreedSettings(FeatureSettings):

@@ -10,9 +10,9 @@ import sqlite3
 import tempfile
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.recovery.generation import stored_generation
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.storage.errors import StorageError
+from swarm_consensus.core.storage.generation import stored_generation
 from swarm_consensus.features.backup.files import capture_files, require_space
 from swarm_consensus.features.backup.messages import BackupResponse
 from swarm_consensus.features.backup.part import (

@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.core.storage.port import RecordsCopy
 
 

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.features import NEVER, Feature
-from swarm_consensus.core.runtime_types.events import Output
-from swarm_consensus.core.state.snapshots import STEP_WORK, encode_state_in_steps
-from swarm_consensus.core.transport.errors import EncodeError
-from swarm_consensus.core.transport.stepwise import Steps, advance
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.log.state.snapshots import STEP_WORK, encode_state_in_steps
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.features import NEVER, Feature
+from swarm_consensus.core.loop.values.events import Output
+from swarm_consensus.core.radio.wire.errors import EncodeError
+from swarm_consensus.core.radio.wire.stepwise import Steps, advance
 from swarm_consensus.features.backup.messages import BackupRequest, BackupResponse
 
 # More than for a snapshot, because a client waits with a timeout.

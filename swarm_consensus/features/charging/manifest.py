@@ -1,7 +1,7 @@
 """Manifest of charging."""
 
-from swarm_consensus.core.graph.access import NameSpace, Right, Use
-from swarm_consensus.core.graph.reserved import ReservedName
+from swarm_consensus.core.base.graph.access import NameSpace, Right, Use
+from swarm_consensus.core.base.graph.reserved import ReservedName
 from swarm_consensus.core.manifest import Manifest
 
 _MANAGE = Right('manage_chargers', Use.CHANGE, 'Free a charger, or change its queue or its fault.')

@@ -13,8 +13,8 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.state.replicated import Outcome
+from swarm_consensus.core.log.state.replicated import Outcome
+from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.features.keyvalue.protocol.operations import (
     Delete,
     Event,

@@ -13,10 +13,10 @@ from swarm_consensus.core.client.given import checked_text
 from swarm_consensus.core.client.limits import Measure, measure_request_id, measure_text
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.twins import Twin, awaited
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.patches.polling_future import PollingFuture
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.answers import Outcome
+from swarm_consensus.core.ros.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.same_fields import from_message, to_message
-from swarm_consensus.core.runtime_types.answers import Outcome
 from swarm_consensus.features.controls.listing import FleetListing
 from swarm_consensus.features.tasks.client.places import PlaceOrName, task_place
 from swarm_consensus.features.tasks.protocol.allocation.values import ID_CHARACTERS_MAX

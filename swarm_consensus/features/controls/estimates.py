@@ -16,10 +16,10 @@ import math
 import statistics
 from typing import NamedTuple
 
+from swarm_consensus.core.base.geometry.types import Point3, point_to_metres
 from swarm_consensus.core.base.units import MS_PER_S, to_metres
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.geometry.types import Point3, point_to_metres
-from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.features.routes.protocol.table import RouteTable
 from swarm_consensus.features.tasks.protocol.allocation.distances import (
     NO_PATH_M,

@@ -7,8 +7,8 @@ import shlex
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.findings import and_more, first_seen
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.findings import and_more, first_seen
 from swarm_consensus.features.controls.finding_kinds import (
     CONFIRMATION_OVERDUE,
     FLEET_PARKED,

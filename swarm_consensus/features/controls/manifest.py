@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from swarm_consensus.core.graph.access import LOCAL, NameSpace, Right, Use, offer
-from swarm_consensus.core.graph.name import IN, service, topic
-from swarm_consensus.core.graph.reserved import ReservedName
+from swarm_consensus.core.base.graph.access import LOCAL, NameSpace, Right, Use, offer
+from swarm_consensus.core.base.graph.name import IN, service, topic
+from swarm_consensus.core.base.graph.reserved import ReservedName
 from swarm_consensus.core.manifest import (
     ClientAttribute,
     LogCommandKind,

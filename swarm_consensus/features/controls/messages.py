@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from swarm_consensus.core.base.geometry.types import Pose
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Pose
-from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
+from swarm_consensus.core.loop.values.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.features.controls.listing import FleetListing
 from swarm_consensus.features.site.locations import Location
 from swarm_consensus.features.tasks.protocol.control_values import OperatorOperation

@@ -10,12 +10,12 @@ from std_msgs.msg import Bool
 
 from swarm_consensus import msg
 from swarm_consensus.core.base.calls import duration_ns
+from swarm_consensus.core.base.geometry.types import Point3
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.geometry.types import Point3
-from swarm_consensus.core.node.audit import audit_change
-from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.ros.node.audit import audit_change
+from swarm_consensus.core.ros.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.qos import reliable_qos
 from swarm_consensus.core.ros.same_fields import from_message, to_message
 from swarm_consensus.core.ros.state_subscriptions import StateSubscriptions

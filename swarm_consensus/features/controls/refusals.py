@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.features.controls.messages import ControlRequest
 from swarm_consensus.features.schedules.protocol.table import ScheduleTable
 from swarm_consensus.features.site.locations import find_location

@@ -7,12 +7,12 @@ from dataclasses import replace
 import zlib
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.health.finding import Finding, Severity
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.features import Feature, ticks_until
-from swarm_consensus.core.runtime_types.events import Notice, Output
-from swarm_consensus.core.state.replicated import Applied
+from swarm_consensus.core.log.state.replicated import Applied
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.features import Feature, ticks_until
+from swarm_consensus.core.loop.values.events import Notice, Output
 from swarm_consensus.features.controls import messages
 from swarm_consensus.features.controls.activity import FleetActivities
 from swarm_consensus.features.controls.alarm import BuildingAlarm

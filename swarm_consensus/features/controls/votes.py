@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from swarm_consensus.core.raft.quorum import majority
-from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.log.raft.quorum import majority
+from swarm_consensus.core.loop.interface.core import Core
 
 
 def kept_votes_warning(core: Core, out_of_service: set[str]) -> str:

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import NamedTuple
 
+from swarm_consensus.core.base.geometry.types import point_to_metres
 from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.geometry.types import point_to_metres
-from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.features.routes.protocol.table import RouteTable
 from swarm_consensus.features.routes.protocol.view import RobotRoute, RouteView
 from swarm_consensus.features.routes.route_states import observe_route

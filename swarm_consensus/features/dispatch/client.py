@@ -13,10 +13,10 @@ from swarm_consensus.core.client.given import checked_text, json_of
 from swarm_consensus.core.client.limits import Measure, measure_text
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.twins import Twin, service_twin
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.patches.polling_future import PollingFuture
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.answers import Answer, Outcome, content
+from swarm_consensus.core.ros.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.same_fields import from_message
-from swarm_consensus.core.runtime_types.answers import Answer, Outcome, content
 from swarm_consensus.core.settings.size_limits import VALUE
 from swarm_consensus.features.dispatch.messages import (
     NAME_IN_USE,

@@ -13,7 +13,7 @@ from typing import Annotated, Any
 
 from msgspec import Meta, Struct, field
 
-from swarm_consensus.core.geometry.types import Point3
+from swarm_consensus.core.base.geometry.types import Point3
 from swarm_consensus.features.dispatch.protocol.journal import JournalKind
 from swarm_consensus.features.missions.protocol.events import MissionStatus
 from swarm_consensus.features.tasks.protocol.allocation import values as limits

@@ -8,7 +8,7 @@ import json
 import msgspec
 
 from swarm_consensus.core.base.units import MS_PER_S
-from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.features.dispatch.documents import NewTask, SentTask, plain_place
 from swarm_consensus.features.dispatch.protocol.dates import TaskDates
 from swarm_consensus.features.dispatch.protocol.table import HASH_BYTES, Dispatch

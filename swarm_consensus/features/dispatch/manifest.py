@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from swarm_consensus.core.graph.access import (
+from swarm_consensus.core.base.graph.access import (
     ADD_TASK,
     BEGIN_MISSION,
     READ_MISSIONS,
     READ_TASKS,
     offer,
 )
-from swarm_consensus.core.graph.name import ChannelValues, service
+from swarm_consensus.core.base.graph.name import ChannelValues, service
 from swarm_consensus.core.manifest import (
     ClientAttribute,
     LogCommandKind,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.features.dispatch.documents import (
     EventPage,
     MissionDocument,

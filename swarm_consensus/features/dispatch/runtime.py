@@ -10,16 +10,16 @@ import msgspec
 from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.base.values import replace, value
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.features import NEVER, Feature
-from swarm_consensus.core.runtime.proposals import (
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.log.proposals import (
     TIMEOUT_NEEDED,
     TOO_MANY_WAIT,
     WAITING_MAX,
     OperationKind,
 )
-from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.features import NEVER, Feature
+from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.features.dispatch.inputs import (
     mission_operation,
     task_addition,

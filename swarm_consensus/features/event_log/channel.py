@@ -13,7 +13,7 @@ from typing import Annotated
 
 from swarm_consensus.core.base.bounds import SIGNED, Bounds, Uint32
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.settings.size_limits import SizeLimit, setting_limit
 from swarm_consensus.features.event_log.protocol.records import (
     KEY_BYTES_MAX,

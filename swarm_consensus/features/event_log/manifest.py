@@ -2,9 +2,9 @@
 
 from functools import partial
 
-from swarm_consensus.core.graph.access import WRITE_HISTORY, NameSpace, Right, Use, offer
-from swarm_consensus.core.graph.name import ChannelValues, service
-from swarm_consensus.core.graph.reserved import ReservedName
+from swarm_consensus.core.base.graph.access import WRITE_HISTORY, NameSpace, Right, Use, offer
+from swarm_consensus.core.base.graph.name import ChannelValues, service
+from swarm_consensus.core.base.graph.reserved import ReservedName
 from swarm_consensus.core.manifest import (
     ClientAttribute,
     ClientHandle,
@@ -15,7 +15,7 @@ from swarm_consensus.core.manifest import (
     RuntimePart,
     Verb,
 )
-from swarm_consensus.core.transport.frame import TrafficClass
+from swarm_consensus.core.radio.wire.frame import TrafficClass
 
 _message = partial(MessageKind, traffic_class=TrafficClass.BULK)
 

@@ -7,9 +7,9 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.types import Decision, Vote
-from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
+from swarm_consensus.core.decide.policy.policy import Policy
+from swarm_consensus.core.decide.values.types import Decision, Vote
+from swarm_consensus.core.loop.values.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.features.event_log.protocol.holders import ReplicationView
 from swarm_consensus.features.event_log.protocol.messages import Letter, StreamMessage
 

@@ -8,7 +8,7 @@ import math
 from typing import Annotated, Any, Self
 
 from swarm_consensus.core.base.parameter import DERIVED, Option, SettingsGroup
-from swarm_consensus.core.decisions.policy import Policy
+from swarm_consensus.core.decide.policy.policy import Policy
 from swarm_consensus.core.settings.consensus import FeatureSettings
 
 

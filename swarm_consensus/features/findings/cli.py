@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 from typing import Any
 
-from swarm_consensus.core.cli.asking import add_robot_arguments, ask, exit_code
+from swarm_consensus.core.client.cli.asking import add_robot_arguments, ask, exit_code
 
 GROUP = 'operate'
 MANUAL = 'doctor.md#work'

@@ -1,8 +1,8 @@
 """Manifest of acknowledgements."""
 
-from swarm_consensus.core.graph.access import NameSpace, Right, Use, offer
-from swarm_consensus.core.graph.name import service
-from swarm_consensus.core.graph.reserved import ReservedName
+from swarm_consensus.core.base.graph.access import NameSpace, Right, Use, offer
+from swarm_consensus.core.base.graph.name import service
+from swarm_consensus.core.base.graph.reserved import ReservedName
 from swarm_consensus.core.manifest import ClientAttribute, Manifest, Part, RuntimePart, Verb
 
 _ACKNOWLEDGE = Right('acknowledge_finding', Use.CHANGE, 'Acknowledge a finding.')

@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 
 from swarm_consensus.core.base.calls import duration_ns
-from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.ros.node.node_part import NodePart, PartContext
 from swarm_consensus.features.findings.messages import AcknowledgeRequest
 from swarm_consensus.features.keyvalue.messages import KeyValueResponse
 from swarm_consensus.srv import AcknowledgeFinding

@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.features import Feature
-from swarm_consensus.core.runtime.findings import FeatureFindings, acknowledged, acknowledged_key
-from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.features import Feature
+from swarm_consensus.core.loop.interface.findings import (
+    FeatureFindings,
+    acknowledged,
+    acknowledged_key,
+)
+from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.features.findings.messages import AcknowledgeRequest
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest
 from swarm_consensus.features.keyvalue.protocol.operations import Put

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Annotated
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.state.image import OUTCOME_ROWS, AdapterImage, CoreImage
+from swarm_consensus.core.log.state.image import OUTCOME_ROWS, AdapterImage, CoreImage
 from swarm_consensus.features.missions.protocol.log_command import MissionCommand
 from swarm_consensus.features.missions.protocol.operations import MissionResult
 from swarm_consensus.features.missions.protocol.rows import MissionsImage

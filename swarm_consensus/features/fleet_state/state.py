@@ -7,16 +7,16 @@ from typing import TYPE_CHECKING, Any
 
 from swarm_consensus.core.base.images import RowMaker
 from swarm_consensus.core.base.values import fields_of, replace
-from swarm_consensus.core.state.commands import AnyCommand
-from swarm_consensus.core.state.image import CoreImage, PlacedOutcome, outcomes_of_rows
-from swarm_consensus.core.state.replicated import (
+from swarm_consensus.core.log.state.commands import AnyCommand
+from swarm_consensus.core.log.state.image import CoreImage, PlacedOutcome, outcomes_of_rows
+from swarm_consensus.core.log.state.replicated import (
     Applied,
     Event,
     Outcome,
     ReplicatedState,
     RequestCommand,
 )
-from swarm_consensus.core.state.replicated_type import OperationCommand, ReplicatedType
+from swarm_consensus.core.log.state.replicated_type import OperationCommand, ReplicatedType
 from swarm_consensus.features.controls.protocol.table import ControlTable
 from swarm_consensus.features.dispatch.protocol.table import DispatchTable
 from swarm_consensus.features.fleet_state.layout import (

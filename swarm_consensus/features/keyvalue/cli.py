@@ -8,9 +8,9 @@ from pathlib import Path
 import sys
 from typing import TYPE_CHECKING, Any
 
-from swarm_consensus.core.cli.asking import add_robot_actions, ask
-from swarm_consensus.core.cli.input import read_file, read_stream
-from swarm_consensus.core.cli.printing import escaped, print_bytes
+from swarm_consensus.core.client.cli.asking import add_robot_actions, ask
+from swarm_consensus.core.client.cli.input import read_file, read_stream
+from swarm_consensus.core.client.cli.printing import escaped, print_bytes
 from swarm_consensus.core.settings.size_limits import VALUE
 
 if TYPE_CHECKING:

@@ -2,9 +2,9 @@
 
 from typing import Any
 
-from swarm_consensus.core.graph.access import NameSpace, Right, Use, offer
-from swarm_consensus.core.graph.name import OUT, ChannelValues, service, topic
-from swarm_consensus.core.graph.reserved import ReservedName
+from swarm_consensus.core.base.graph.access import NameSpace, Right, Use, offer
+from swarm_consensus.core.base.graph.name import OUT, ChannelValues, service, topic
+from swarm_consensus.core.base.graph.reserved import ReservedName
 from swarm_consensus.core.manifest import (
     ClientAttribute,
     ClientHandle,

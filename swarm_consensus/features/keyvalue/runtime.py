@@ -6,17 +6,17 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from swarm_consensus.core.base.reasons import EXPIRED
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.features import NEVER, Feature
-from swarm_consensus.core.runtime.proposals import (
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.log.proposals import (
     TIMEOUT_NEEDED,
     TOO_MANY_WAIT,
     WAITING_MAX,
     OperationKind,
 )
-from swarm_consensus.core.runtime_types.events import Output
-from swarm_consensus.core.state.commands import TransactionCommand, keyvalue_command
+from swarm_consensus.core.log.state.commands import TransactionCommand, keyvalue_command
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.features import NEVER, Feature
+from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.features.keyvalue.messages import (
     KeyValueInput,
     KeyValueRequest,

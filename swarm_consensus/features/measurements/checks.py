@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from swarm_consensus.core.decisions.settings import serving
+from swarm_consensus.core.decide.policy.settings import serving
 from swarm_consensus.core.settings.draft import SwarmDraft, text, texts
 from swarm_consensus.core.settings.problems import Problem
 from swarm_consensus.core.settings.schema import NodeList, ParameterTable, YamlSchema

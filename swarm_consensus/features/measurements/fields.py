@@ -13,10 +13,14 @@ from numbers import Real
 import re
 from typing import Any, TypeVar
 
+from swarm_consensus.core.base.geometry.rigid import quaternion_yaw
+from swarm_consensus.core.base.graph.topic_names import validate_topic
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.estimates import Quantity, measurement_problem, measurement_row
-from swarm_consensus.core.geometry.rigid import quaternion_yaw
-from swarm_consensus.core.graph.topic_names import validate_topic
+from swarm_consensus.core.decide.values.estimates import (
+    Quantity,
+    measurement_problem,
+    measurement_row,
+)
 from swarm_consensus.core.settings.problems import did_you_mean, listed
 from swarm_consensus.features.measurements.settings import MeasurementSettings
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Annotated, Literal
 
 from swarm_consensus.core.base.parameter import Option, SettingsGroup
-from swarm_consensus.core.decisions.estimates import DEVIATION_MIN, MAGNITUDE_MAX
+from swarm_consensus.core.decide.values.estimates import DEVIATION_MIN, MAGNITUDE_MAX
 
 
 class MeasurementSettings(SettingsGroup):

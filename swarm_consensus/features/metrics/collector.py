@@ -22,11 +22,11 @@ from prometheus_client import (
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 
 from swarm_consensus.core.base.commit import commit
-from swarm_consensus.core.decisions.types import Level, Status
-from swarm_consensus.core.membership.protocol.messages import MemberState
-from swarm_consensus.core.runtime_types.events import RadioStatus, RobotStatus
+from swarm_consensus.core.decide.values.types import Level, Status
+from swarm_consensus.core.log.state.storage_format import STORAGE_FORMAT
+from swarm_consensus.core.loop.values.events import RadioStatus, RobotStatus
+from swarm_consensus.core.members.protocol.messages import MemberState
 from swarm_consensus.core.settings.version import package_version
-from swarm_consensus.core.state.storage_format import STORAGE_FORMAT
 from swarm_consensus.features.metrics.vitals import StatusSample, Vitals
 
 Labels = TypeVar('Labels', bound=tuple[str, ...])

@@ -13,8 +13,8 @@ import socket
 from typing import Any
 from urllib.parse import quote
 
-from swarm_consensus.core.processes.installation import install_command
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.ros.processes.installation import install_command
 from swarm_consensus.features.metrics.settings import MetricsSettings
 
 # The response header that names the robot, so that a check recognizes the robot's own endpoint.

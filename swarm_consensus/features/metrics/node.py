@@ -15,12 +15,12 @@ from typing import TYPE_CHECKING, Any
 from rclpy.clock import Clock, ClockType
 
 from swarm_consensus.core.client.decision_watch.changes import DecisionChange, DecisionChanges
-from swarm_consensus.core.decisions.types import Level, Status
+from swarm_consensus.core.decide.values.types import Level, Status
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.loop.driver import Driver
-from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.loop.values.events import RobotStatus
 from swarm_consensus.core.ros.convert import decision_from_message
-from swarm_consensus.core.runtime_types.events import RobotStatus
+from swarm_consensus.core.ros.node.node_part import NodePart, PartContext
 from swarm_consensus.features.metrics.finding_kinds import NO_METRICS
 from swarm_consensus.features.metrics.listener import (
     ListenError,

@@ -12,7 +12,7 @@ import time
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.health.finding import Finding, Severity
-from swarm_consensus.core.runtime_types.events import RobotStatus
+from swarm_consensus.core.loop.values.events import RobotStatus
 
 # How late a status or a timer of the executor may be.
 LATE_S = 5.0

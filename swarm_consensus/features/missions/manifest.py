@@ -1,6 +1,6 @@
 """Manifest of missions."""
 
-from swarm_consensus.core.graph.access import (
+from swarm_consensus.core.base.graph.access import (
     BEGIN_MISSION,
     READ_MISSIONS,
     NameSpace,
@@ -8,8 +8,8 @@ from swarm_consensus.core.graph.access import (
     Use,
     offer,
 )
-from swarm_consensus.core.graph.name import OUT, ChannelValues, action, service, topic
-from swarm_consensus.core.graph.reserved import ReservedName
+from swarm_consensus.core.base.graph.name import OUT, ChannelValues, action, service, topic
+from swarm_consensus.core.base.graph.reserved import ReservedName
 from swarm_consensus.core.manifest import (
     ClientAttribute,
     Manifest,

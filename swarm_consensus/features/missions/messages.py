@@ -7,8 +7,8 @@ from typing import Annotated
 
 from swarm_consensus.core.base.bounds import Kinds, Uint32
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.features.missions.protocol.events import MissionStatus, Recorded
 from swarm_consensus.features.missions.protocol.operations import (
     BeginMission,

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.features import Feature
-from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.features import Feature
+from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.features.missions.messages import (
     MissionNotification,
     MissionView,

@@ -16,10 +16,10 @@ from swarm_consensus.core.client.limits import NAME_CHARACTERS_MAX, Measure, mea
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.twins import Twin, awaited
 from swarm_consensus.core.client.values import Decision, decision_from, with_stamp
-from swarm_consensus.core.decisions.types import Level, Status, no_answer
-from swarm_consensus.core.patches.polling_future import PollingFuture
-from swarm_consensus.core.runtime_types.answers import content
-from swarm_consensus.core.runtime_types.client_errors import NoAnswerError
+from swarm_consensus.core.decide.values.types import Level, Status, no_answer
+from swarm_consensus.core.loop.values.answers import content
+from swarm_consensus.core.loop.values.client_errors import NoAnswerError
+from swarm_consensus.core.ros.patches.polling_future import PollingFuture
 from swarm_consensus.core.settings.size_limits import SizeLimit
 from swarm_consensus.inference.parameter_file import arrays_from_bytes, arrays_to_bytes
 from swarm_consensus.srv import ContributeModel, MergeModel, ReadModel

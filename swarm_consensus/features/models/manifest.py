@@ -2,9 +2,9 @@
 
 from functools import partial
 
-from swarm_consensus.core.graph.access import LOCAL, NameSpace, Right, Use, offer
-from swarm_consensus.core.graph.name import IN, OUT, service, topic
-from swarm_consensus.core.graph.reserved import ReservedName
+from swarm_consensus.core.base.graph.access import LOCAL, NameSpace, Right, Use, offer
+from swarm_consensus.core.base.graph.name import IN, OUT, service, topic
+from swarm_consensus.core.base.graph.reserved import ReservedName
 from swarm_consensus.core.manifest import (
     ClientAttribute,
     Manifest,
@@ -13,7 +13,7 @@ from swarm_consensus.core.manifest import (
     Part,
     RuntimePart,
 )
-from swarm_consensus.core.transport.frame import TrafficClass
+from swarm_consensus.core.radio.wire.frame import TrafficClass
 
 _message = partial(MessageKind, traffic_class=TrafficClass.BULK, named_only=True, log_guests=True)
 

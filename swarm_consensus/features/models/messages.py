@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from swarm_consensus.core.base.blobs import Blob
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
+from swarm_consensus.core.loop.values.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.features.models.protocol.contributions import ContributionManifest
 from swarm_consensus.features.models.protocol.effects import TransferCounters
 from swarm_consensus.features.models.protocol.exchange import Make, Ready

@@ -8,15 +8,15 @@ import math
 
 from rclpy.callback_groups import CallbackGroup
 
+from swarm_consensus.core.base.geometry.types import Vector
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.twins import Twin, awaited, iterated
 from swarm_consensus.core.client.watches import Watch, WatchIterator, as_subscription
-from swarm_consensus.core.decisions.types import Level, Status
-from swarm_consensus.core.geometry.types import Vector
-from swarm_consensus.core.patches.polling_future import PollingFuture
+from swarm_consensus.core.decide.values.types import Level, Status
+from swarm_consensus.core.loop.values.answers import Answer, content
 from swarm_consensus.core.ros.convert import stamp_to_ns
-from swarm_consensus.core.runtime_types.answers import Answer, content
+from swarm_consensus.core.ros.patches.polling_future import PollingFuture
 from swarm_consensus.msg import MapObject as MapObjectMessage
 from swarm_consensus.msg import ObjectMap
 

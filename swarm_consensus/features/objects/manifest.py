@@ -1,6 +1,6 @@
 """Manifest of the object map."""
 
-from swarm_consensus.core.graph.access import (
+from swarm_consensus.core.base.graph.access import (
     LOCAL,
     READ_OBJECTS,
     READ_STATUS,
@@ -9,7 +9,7 @@ from swarm_consensus.core.graph.access import (
     newest,
     offer,
 )
-from swarm_consensus.core.graph.name import BOTH, IN, OUT, topic
+from swarm_consensus.core.base.graph.name import BOTH, IN, OUT, topic
 from swarm_consensus.core.manifest import (
     ClientAttribute,
     Manifest,

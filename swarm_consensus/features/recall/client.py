@@ -8,6 +8,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 import uuid
 
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.calls import poll_timeout
@@ -15,12 +16,11 @@ from swarm_consensus.core.client.given import checked_text, octets
 from swarm_consensus.core.client.limits import Measure, measure_text
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.twins import Twin, awaited
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.geometry.types import Point
-from swarm_consensus.core.patches.polling_future import PollingFuture
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.answers import Answer, Outcome, content
 from swarm_consensus.core.ros.convert import seconds_to_ns, stamp_from_ns, stamp_to_ns
+from swarm_consensus.core.ros.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.same_fields import from_message
-from swarm_consensus.core.runtime_types.answers import Answer, Outcome, content
 from swarm_consensus.core.settings.size_limits import SizeLimit
 from swarm_consensus.features.recall.protocol import messages as recall
 from swarm_consensus.features.site.client import with_locations

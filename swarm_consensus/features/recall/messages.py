@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.features.recall.protocol.effects import ClaimedScore, Coverage, RecallFindings
 from swarm_consensus.features.recall.protocol.messages import Memory, Query, RecallReply, Sketch
 from swarm_consensus.features.recall.protocol.questions import check_question

@@ -8,11 +8,11 @@ may.
 from __future__ import annotations
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.features import NEVER, Feature
-from swarm_consensus.core.runtime_types.events import Output
-from swarm_consensus.core.transport.guard import Receipt
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.features import NEVER, Feature
+from swarm_consensus.core.loop.values.events import Output
+from swarm_consensus.core.radio.guard import Receipt
 from swarm_consensus.features.recall.messages import (
     MemoryCheck,
     MemoryChecked,

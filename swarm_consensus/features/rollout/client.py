@@ -18,10 +18,10 @@ from swarm_consensus.core.client.limits import Measure, measure_request_id, meas
 from swarm_consensus.core.client.loops import Deadline, Loop
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.twins import Twin, awaited, coroutine_twin
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.patches.polling_future import PollingFuture
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.answers import Outcome
+from swarm_consensus.core.ros.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.same_fields import from_message
-from swarm_consensus.core.runtime_types.answers import Outcome
 from swarm_consensus.core.settings.size_limits import VALUE
 from swarm_consensus.features.rollout.agreement import disagreement
 from swarm_consensus.features.rollout.messages import (

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from swarm_consensus.core.graph.access import LOCAL, READ_STATUS, Right, Use, offer
-from swarm_consensus.core.graph.name import IN, OUT, service, topic
+from swarm_consensus.core.base.graph.access import LOCAL, READ_STATUS, Right, Use, offer
+from swarm_consensus.core.base.graph.name import IN, OUT, service, topic
 from swarm_consensus.core.manifest import (
     ClientAttribute,
     LogCommandKind,
@@ -16,7 +16,7 @@ from swarm_consensus.core.manifest import (
     RuntimePart,
     Verb,
 )
-from swarm_consensus.core.transport.frame import TrafficClass
+from swarm_consensus.core.radio.wire.frame import TrafficClass
 
 # The first format that has pushed files.
 FORMAT = 28

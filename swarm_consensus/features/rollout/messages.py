@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from swarm_consensus.core.base.blobs import Blob
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.answers import LocalAnswer, content
-from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.answers import LocalAnswer, content
+from swarm_consensus.core.loop.values.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.features.rollout.protocol.values import (
     ModelChange,
     ModelRow,

@@ -9,9 +9,9 @@ from swarm_consensus.core.base.blobs import CHUNK_BYTES
 from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.decisions.policy import Policy, labels_max
-from swarm_consensus.core.decisions.types import Gossip, Level
-from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.decide.policy.policy import Policy, labels_max
+from swarm_consensus.core.decide.values.types import Gossip, Level
+from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.features.models.protocol.messages import CHUNK_OVERHEAD_BYTES
 from swarm_consensus.features.rollout.protocol.table import RolloutTable
 from swarm_consensus.features.rollout.protocol.values import (

@@ -8,15 +8,15 @@ from swarm_consensus.core.base.blobs import CHUNK_BYTES, Blob, chunks_of
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.features import Feature, ticks_until
-from swarm_consensus.core.runtime.proposals import OperationKind
-from swarm_consensus.core.runtime_types.events import Output
-from swarm_consensus.core.transport.budget import TokenBucket
-from swarm_consensus.core.transport.guard import Receipt
-from swarm_consensus.core.transport.hashes import labels_hash
+from swarm_consensus.core.log.proposals import OperationKind
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.features import Feature, ticks_until
+from swarm_consensus.core.loop.values.events import Output
+from swarm_consensus.core.radio.guard import Receipt
+from swarm_consensus.core.radio.pacing.budget import TokenBucket
+from swarm_consensus.core.radio.wire.hashes import labels_hash
 from swarm_consensus.features.models.chunks import Chunks, MemoryChunks
 from swarm_consensus.features.models.protocol.effects import MalformedBlob
 from swarm_consensus.features.models.runtime.courier import ChunkCourier

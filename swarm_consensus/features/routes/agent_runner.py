@@ -5,14 +5,14 @@ from __future__ import annotations
 import dataclasses
 from functools import partial
 
+from swarm_consensus.core.base.geometry.types import point_to_mm
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.base.units import HOUR_S, SECOND
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.geometry.types import point_to_mm
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.proposals import OperationKind
-from swarm_consensus.core.runtime_types.events import Output
-from swarm_consensus.core.transport.errors import EncodeError
+from swarm_consensus.core.log.proposals import OperationKind
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.values.events import Output
+from swarm_consensus.core.radio.wire.errors import EncodeError
 from swarm_consensus.features.routes import messages
 from swarm_consensus.features.routes.fitness import lost_text
 from swarm_consensus.features.routes.freshness import LogFreshness

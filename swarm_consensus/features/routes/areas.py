@@ -6,8 +6,8 @@ from collections.abc import Sequence
 import re
 from typing import TYPE_CHECKING
 
+from swarm_consensus.core.base.geometry.types import Point, point_to_mm
 from swarm_consensus.core.base.units import MM_PER_M
-from swarm_consensus.core.geometry.types import Point, point_to_mm
 from swarm_consensus.features.routes.protocol.operations import (
     COORDINATE_MAX_MM,
     FloorClosure,

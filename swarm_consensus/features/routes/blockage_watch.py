@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.runtime.findings import first_seen
+from swarm_consensus.core.loop.interface.findings import first_seen
 from swarm_consensus.features.routes.protocol.view import RobotRoute, RouteView
 from swarm_consensus.features.routes.standstills import Standstills
 from swarm_consensus.features.site.blockages import Blockage, BlockageKind, BlockedFloor

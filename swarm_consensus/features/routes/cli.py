@@ -7,10 +7,10 @@ import math
 import sys
 from typing import TYPE_CHECKING
 
-from swarm_consensus.core.cli.arguments import Parser, metres
-from swarm_consensus.core.cli.asking import add_robot_actions, ask
-from swarm_consensus.core.cli.printing import escaped
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.client.cli.arguments import Parser, metres
+from swarm_consensus.core.client.cli.asking import add_robot_actions, ask
+from swarm_consensus.core.client.cli.printing import escaped
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.features.charging.protocol.board import HOLDERS
 from swarm_consensus.features.routes.listing import ClosedArea, RouteState
 

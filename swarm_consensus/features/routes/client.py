@@ -19,10 +19,10 @@ from swarm_consensus.core.client.given import checked_text
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.twins import Twin, awaited, iterated
 from swarm_consensus.core.client.watches import Watch, WatchIterator
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.patches.polling_future import PollingFuture
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.answers import LocalAnswer, Outcome, content
+from swarm_consensus.core.ros.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.same_fields import from_message
-from swarm_consensus.core.runtime_types.answers import LocalAnswer, Outcome, content
 from swarm_consensus.features.routes import wire
 from swarm_consensus.features.routes.listing import ClosedArea, RouteState
 from swarm_consensus.features.routes.messages import PATH_TIMEOUT_NS, HeldPath, RouteGoal, RoutePose

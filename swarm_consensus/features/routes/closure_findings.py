@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 import shlex
 
+from swarm_consensus.core.base.geometry.types import Point, PointMm, point_to_metres, point_to_mm
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.geometry.types import Point, PointMm, point_to_metres, point_to_mm
 from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.runtime.findings import and_more, first_seen
+from swarm_consensus.core.loop.interface.findings import and_more, first_seen
 from swarm_consensus.features.routes.finding_kinds import GOAL_CLOSED_OFF, ROBOT_IN_CLOSED_AREA
 from swarm_consensus.features.routes.protocol.obstacles import axis_gaps_mm, centre_of
 from swarm_consensus.features.routes.protocol.operations import FloorClosure

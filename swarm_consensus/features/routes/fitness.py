@@ -15,7 +15,7 @@ from swarm_consensus.features.routes.finding_kinds import (
 )
 
 if TYPE_CHECKING:
-    from swarm_consensus.core.geometry.types import Point
+    from swarm_consensus.core.base.geometry.types import Point
     from swarm_consensus.features.routes.messages import RoutePose
     from swarm_consensus.features.site.graph.grid import FloorGrid
     from swarm_consensus.features.site.settings import SiteSettings

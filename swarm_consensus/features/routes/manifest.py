@@ -2,8 +2,8 @@
 
 from typing import Any
 
-from swarm_consensus.core.graph.access import LOCAL, Right, Use, offer
-from swarm_consensus.core.graph.name import IN, OUT, action, service, topic
+from swarm_consensus.core.base.graph.access import LOCAL, Right, Use, offer
+from swarm_consensus.core.base.graph.name import IN, OUT, action, service, topic
 from swarm_consensus.core.manifest import (
     ClientAttribute,
     Executable,

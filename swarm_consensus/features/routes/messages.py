@@ -5,11 +5,11 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.geometry.types import Point
-from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.features.routes.listing import waiting_text
 from swarm_consensus.features.routes.protocol.operations import OperatorChange, RouteOutcome
 from swarm_consensus.features.routes.protocol.phase import RoutePhase

@@ -6,13 +6,13 @@ from collections import Counter
 from collections.abc import Iterator
 import math
 
+from swarm_consensus.core.base.geometry.types import PointMm, point_to_metres
 from swarm_consensus.core.base.units import SECOND, to_metres
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.geometry.types import PointMm, point_to_metres
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.health.finding import Finding, Severity
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.findings import and_more, first_seen
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.findings import and_more, first_seen
 from swarm_consensus.features.routes.finding_kinds import (
     FLOOR_CONFLICT,
     FLOOR_TOO_NARROW,

@@ -11,10 +11,10 @@ from std_msgs.msg import UInt64
 from swarm_consensus import msg
 from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.loop.driver import Driver
-from swarm_consensus.core.node.audit import audit_change
-from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.ros.node.audit import audit_change
+from swarm_consensus.core.ros.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.qos import latched_qos
 from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.features.routes import messages, wire

@@ -7,9 +7,9 @@ from dataclasses import replace
 import math
 from typing import TYPE_CHECKING
 
+from swarm_consensus.core.base.geometry.segments import near_box, rows_of
+from swarm_consensus.core.base.geometry.types import Point, PointMm, point_to_metres, point_to_mm
 from swarm_consensus.core.base.units import SECOND, to_metres, to_mm
-from swarm_consensus.core.geometry.segments import near_box, rows_of
-from swarm_consensus.core.geometry.types import Point, PointMm, point_to_metres, point_to_mm
 from swarm_consensus.features.routes.messages import ObstacleQuery, ObstacleReport
 from swarm_consensus.features.routes.protocol import operations as ops
 from swarm_consensus.features.routes.protocol.agent_tracker import nearest

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from swarm_consensus.core.geometry.types import point_to_mm
+from swarm_consensus.core.base.geometry.types import point_to_mm
 from swarm_consensus.features.routes.messages import HeldPath
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.tasks.protocol.control_values import OrderState

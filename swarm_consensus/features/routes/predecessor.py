@@ -10,13 +10,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 import math
 
+from swarm_consensus.core.base.geometry.types import Point, point_to_mm
 from swarm_consensus.core.base.units import to_mm
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Point, point_to_mm
 from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.findings import and_more
-from swarm_consensus.core.runtime.own_record import OwnRecord
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.findings import and_more
+from swarm_consensus.core.loop.interface.own_record import OwnRecord
 from swarm_consensus.features.routes.finding_kinds import ROBOT_REPLACED
 from swarm_consensus.features.routes.manifest import MANIFEST, NEW_DISK_KEY
 from swarm_consensus.features.routes.protocol.operations import FloorClosure

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from swarm_consensus.core.base.geometry.types import Point, point_to_metres
 from swarm_consensus.core.base.units import SECOND, to_mm
-from swarm_consensus.core.geometry.types import Point, point_to_metres
 from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.features import NEVER, Feature, ticks_until
-from swarm_consensus.core.runtime_types.events import Output
-from swarm_consensus.core.transport.guard import Receipt
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.features import NEVER, Feature, ticks_until
+from swarm_consensus.core.loop.values.events import Output
+from swarm_consensus.core.radio.guard import Receipt
 from swarm_consensus.features.routes import messages
 from swarm_consensus.features.routes.agent_runner import CHANGE, AgentRunner
 from swarm_consensus.features.routes.blockage_watch import BlockageWatch

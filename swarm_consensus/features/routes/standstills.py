@@ -11,8 +11,8 @@ from dataclasses import dataclass
 from enum import Enum, auto
 import math
 
+from swarm_consensus.core.base.geometry.types import PointMm
 from swarm_consensus.core.base.units import MS_PER_S, SECOND
-from swarm_consensus.core.geometry.types import PointMm
 from swarm_consensus.features.routes.protocol.view import RobotRoute, RouteView
 
 # A place counts as taken once its robot has stood this much longer than its announced work.

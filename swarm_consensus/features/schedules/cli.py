@@ -7,10 +7,10 @@ from datetime import datetime
 import sys
 from typing import Any
 
-from swarm_consensus.core.cli.arguments import Parser
-from swarm_consensus.core.cli.asking import add_robot_actions, ask, exit_code
-from swarm_consensus.core.cli.printing import escaped
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.client.cli.arguments import Parser
+from swarm_consensus.core.client.cli.asking import add_robot_actions, ask, exit_code
+from swarm_consensus.core.client.cli.printing import escaped
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.features.schedules.cron import surprises
 from swarm_consensus.features.schedules.entry import ScheduleSettings
 from swarm_consensus.features.schedules.listing import ScheduleState

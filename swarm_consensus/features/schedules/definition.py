@@ -8,7 +8,7 @@ import re
 from zoneinfo import ZoneInfo
 
 from swarm_consensus.core.base.units import MS_PER_S
-from swarm_consensus.core.processes.installation import install_command
+from swarm_consensus.core.ros.processes.installation import install_command
 from swarm_consensus.core.settings.problems import did_you_mean
 from swarm_consensus.core.settings.scalars import read_value
 from swarm_consensus.core.settings.yaml_tree import Text, YamlList

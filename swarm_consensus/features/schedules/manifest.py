@@ -3,8 +3,8 @@
 from typing import Any
 
 from swarm_consensus.core import manifest
-from swarm_consensus.core.graph.access import Right, Use, offer
-from swarm_consensus.core.graph.name import service
+from swarm_consensus.core.base.graph.access import Right, Use, offer
+from swarm_consensus.core.base.graph.name import service
 
 # The first format that has schedules.
 FORMAT = 22

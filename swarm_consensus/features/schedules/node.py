@@ -9,8 +9,8 @@ from swarm_consensus import msg
 from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.base.units import MILLISECOND
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.ros.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.features.schedules import messages
 from swarm_consensus.features.schedules.protocol import table

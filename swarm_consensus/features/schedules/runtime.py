@@ -8,14 +8,14 @@ from typing import NamedTuple
 
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.base.units import MILLISECOND, MINUTE_S, MS_PER_S, SECOND
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.features import Feature, ticks_until
-from swarm_consensus.core.runtime.findings import first_seen
-from swarm_consensus.core.runtime.proposals import OperationKind
-from swarm_consensus.core.runtime_types.events import Output
-from swarm_consensus.core.transport.guard import Receipt
+from swarm_consensus.core.log.proposals import OperationKind
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.features import Feature, ticks_until
+from swarm_consensus.core.loop.interface.findings import first_seen
+from swarm_consensus.core.loop.values.events import Output
+from swarm_consensus.core.radio.guard import Receipt
 from swarm_consensus.features.missions.protocol.state import with_missions
 from swarm_consensus.features.schedules import messages
 from swarm_consensus.features.schedules.definition import next_after

@@ -8,7 +8,7 @@ import zlib
 
 from swarm_consensus.core.base.parameter import DERIVED, Option
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.policy import Policy
+from swarm_consensus.core.decide.policy.policy import Policy
 from swarm_consensus.core.settings.consensus import FeatureSettings
 from swarm_consensus.features.schedules.entry import ScheduleSettings
 from swarm_consensus.features.site.settings import SiteSettings

@@ -8,7 +8,7 @@ import shlex
 
 from swarm_consensus.core.base.units import MILLISECOND, MS_PER_S
 from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.features.missions.protocol.state import with_missions
 from swarm_consensus.features.schedules.definition import next_after
 from swarm_consensus.features.schedules.finding_kinds import SCHEDULE_STUCK

@@ -8,8 +8,8 @@ agreed time, and the task's limits fit that time.
 from __future__ import annotations
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.proposals import OperationKind
+from swarm_consensus.core.log.proposals import OperationKind
+from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.features.dispatch.messages import DispatchResponse
 from swarm_consensus.features.dispatch.protocol.dates import corrected_limits
 from swarm_consensus.features.dispatch.protocol.table import (

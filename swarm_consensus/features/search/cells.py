@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.geometry.rigid import Floats
 from swarm_consensus.core.base.units import MS_PER_S
-from swarm_consensus.core.geometry.rigid import Floats
 from swarm_consensus.features.search.listing import SearchGap
 from swarm_consensus.features.search.messages import SearchOrder
 from swarm_consensus.features.search.protocol import rows

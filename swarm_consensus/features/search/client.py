@@ -15,11 +15,11 @@ from swarm_consensus.core.client.given import checked_text
 from swarm_consensus.core.client.loops import Deadline, Loop
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.twins import Twin, awaited, coroutine_twin
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.patches.polling_future import PollingFuture
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.answers import Answer, LocalAnswer, Outcome, content
+from swarm_consensus.core.loop.values.client_errors import RobotNotFoundError
+from swarm_consensus.core.ros.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.same_fields import from_message
-from swarm_consensus.core.runtime_types.answers import Answer, LocalAnswer, Outcome, content
-from swarm_consensus.core.runtime_types.client_errors import RobotNotFoundError
 from swarm_consensus.features.search.listing import QuestionState, SearchState
 from swarm_consensus.features.search.protocol.rows import QuestionImage, SearchPhase
 from swarm_consensus.features.site.client import with_locations

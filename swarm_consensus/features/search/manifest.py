@@ -3,9 +3,9 @@
 from typing import Any
 
 from swarm_consensus.core import manifest
-from swarm_consensus.core.graph.access import LOOK, NameSpace, Right, Use, offer
-from swarm_consensus.core.graph.name import service
-from swarm_consensus.core.graph.reserved import ReservedName
+from swarm_consensus.core.base.graph.access import LOOK, NameSpace, Right, Use, offer
+from swarm_consensus.core.base.graph.name import service
+from swarm_consensus.core.base.graph.reserved import ReservedName
 
 # The first format that has searches.
 FORMAT = 23

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.features.search.listing import QuestionState, SearchState
 from swarm_consensus.features.search.protocol import operations, rows
 from swarm_consensus.features.search.protocol.scores import ScorePage

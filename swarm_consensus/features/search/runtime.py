@@ -9,15 +9,15 @@ from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.base.units import MS_PER_S, SECOND
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.features import Feature, ticks_until
-from swarm_consensus.core.runtime.findings import and_more
-from swarm_consensus.core.runtime.proposals import OperationKind
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.runtime_types.events import Notice, Output
-from swarm_consensus.core.transport.errors import EncodeError
+from swarm_consensus.core.log.proposals import OperationKind
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.features import Feature, ticks_until
+from swarm_consensus.core.loop.interface.findings import and_more
+from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.loop.values.events import Notice, Output
+from swarm_consensus.core.radio.wire.errors import EncodeError
 from swarm_consensus.features.objects.settings import ObjectSettings
 from swarm_consensus.features.search import cells, messages
 from swarm_consensus.features.search.finding_kinds import QUESTION_WAITING, SEARCH_STALLED

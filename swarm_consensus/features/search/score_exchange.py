@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from swarm_consensus.core.fusion.protocol.messages import RelayItem
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.transport.codec import Codec
-from swarm_consensus.core.transport.errors import MalformedError
+from swarm_consensus.core.decide.protocol.messages import RelayItem
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.radio.wire.codec import Codec
+from swarm_consensus.core.radio.wire.errors import MalformedError
 from swarm_consensus.features.search.protocol.scores import ScorePage
 
 NAME = 'search'

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Annotated, Any, Self
 
+from swarm_consensus.core.base.graph.topic_names import validate_topic
 from swarm_consensus.core.base.parameter import Option
-from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.graph.topic_names import validate_topic
+from swarm_consensus.core.decide.policy.policy import Policy
 from swarm_consensus.core.settings.consensus import FeatureSettings
 
 # The upper limit of `second_look_budget`: one look a second.

@@ -8,8 +8,8 @@ from pathlib import Path
 import sys
 from typing import TYPE_CHECKING
 
-from swarm_consensus.core.cli.asking import add_robot_actions, ask
-from swarm_consensus.core.cli.printing import escaped, print_bytes
+from swarm_consensus.core.client.cli.asking import add_robot_actions, ask
+from swarm_consensus.core.client.cli.printing import escaped, print_bytes
 from swarm_consensus.features.keyvalue.cli import shown, value_of
 
 if TYPE_CHECKING:

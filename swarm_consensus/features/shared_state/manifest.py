@@ -1,8 +1,8 @@
 """Manifest of the shared state."""
 
-from swarm_consensus.core.graph.access import NameSpace, Right, Use, offer
-from swarm_consensus.core.graph.name import OUT, ChannelValues, service, topic
-from swarm_consensus.core.graph.reserved import ReservedName
+from swarm_consensus.core.base.graph.access import NameSpace, Right, Use, offer
+from swarm_consensus.core.base.graph.name import OUT, ChannelValues, service, topic
+from swarm_consensus.core.base.graph.reserved import ReservedName
 from swarm_consensus.core.manifest import (
     ClientAttribute,
     Manifest,
@@ -13,7 +13,7 @@ from swarm_consensus.core.manifest import (
     RuntimePart,
     Verb,
 )
-from swarm_consensus.core.transport.frame import TrafficClass
+from swarm_consensus.core.radio.wire.frame import TrafficClass
 
 _READ = Right('read_shared', Use.PRIVATE, 'Read the shared state.', 'key')
 _WRITE = Right(

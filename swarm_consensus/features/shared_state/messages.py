@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from swarm_consensus.core.base.bounds import Uint32
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.core.settings.size_limits import SizeLimit
 from swarm_consensus.features.shared_state.protocol.kinds import ITEM_BYTES_MAX, KEY_CHARACTERS_MAX
 from swarm_consensus.features.shared_state.protocol.operations import (

@@ -1,7 +1,7 @@
 """Manifest of the shift's figures."""
 
-from swarm_consensus.core.graph.access import WRITE_HISTORY, NameSpace
-from swarm_consensus.core.graph.reserved import ReservedName
+from swarm_consensus.core.base.graph.access import WRITE_HISTORY, NameSpace
+from swarm_consensus.core.base.graph.reserved import ReservedName
 from swarm_consensus.core.manifest import Manifest
 
 MANIFEST = Manifest(

@@ -12,9 +12,9 @@ from datetime import UTC, datetime
 import math
 from typing import TYPE_CHECKING, NamedTuple
 
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.core.base.units import HOUR_S, MINUTE_S
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.features.shift.orders import EndedOrder, OrderCounts
 from swarm_consensus.features.shift.protocol.figures import (
     ACTIVITIES,

@@ -6,8 +6,8 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from enum import Enum, auto
 
+from swarm_consensus.core.base.geometry.types import Point, PointMm
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Point, PointMm
 
 # A text names at most this many blockages.
 _NAMED_MAX = 3

@@ -7,8 +7,8 @@ from dataclasses import replace
 import math
 import re
 
+from swarm_consensus.core.base.geometry.types import FloorRectangle
 from swarm_consensus.core.base.parameter import Parameter, Value
-from swarm_consensus.core.geometry.types import FloorRectangle
 from swarm_consensus.core.settings.draft import ReadingState, SwarmDraft, text
 from swarm_consensus.core.settings.problems import did_you_mean
 from swarm_consensus.core.settings.scalars import read_value

@@ -6,7 +6,7 @@ import argparse
 from pathlib import Path
 import sys
 
-from swarm_consensus.core.cli.arguments import file_name
+from swarm_consensus.core.client.cli.arguments import file_name
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.features.site.checks import site_settings

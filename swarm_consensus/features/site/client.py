@@ -12,9 +12,9 @@ from swarm_consensus.core.client.connection import RobotConnection
 from swarm_consensus.core.client.given import checked_text
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.twins import Twin, awaited
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.patches.polling_future import PollingFuture
-from swarm_consensus.core.runtime_types.answers import Outcome, content
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.answers import Outcome, content
+from swarm_consensus.core.ros.patches.polling_future import PollingFuture
 from swarm_consensus.features.site.locations import NAME_SHOWN_MAX, Location, find_location
 from swarm_consensus.srv import ListLocations
 

@@ -10,7 +10,7 @@ from pathlib import Path
 import numpy as np
 from PIL import Image, ImageDraw, ImageFont, PngImagePlugin
 
-from swarm_consensus.core.geometry.types import Point
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.features.site.graph.survey import narrow_passages, unreachable_floor
 from swarm_consensus.features.site.locations import Location
 from swarm_consensus.features.site.problems import start_of

@@ -6,7 +6,7 @@ from itertools import pairwise
 
 import numpy as np
 
-from swarm_consensus.core.geometry.types import Point
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.features.site.graph.roadmap import Roadmap
 
 # The path between the two locations is about this long, so that a transport takes under a minute.

@@ -9,8 +9,8 @@ import math
 import re
 import unicodedata
 
+from swarm_consensus.core.base.geometry.types import FloorRectangle, Point
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import FloorRectangle, Point
 from swarm_consensus.core.settings.problems import did_you_mean
 from swarm_consensus.features.site.shape import RobotShape
 

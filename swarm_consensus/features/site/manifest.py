@@ -1,7 +1,7 @@
 """Manifest of the site."""
 
-from swarm_consensus.core.graph.access import Right, Use, offer
-from swarm_consensus.core.graph.name import service
+from swarm_consensus.core.base.graph.access import Right, Use, offer
+from swarm_consensus.core.base.graph.name import service
 from swarm_consensus.core.manifest import ClientAttribute, Manifest, NodeSettings, Part, Verb
 
 _READ = Right('read_site', Use.PUBLIC, 'See the locations of the site.')

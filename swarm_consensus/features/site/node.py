@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.ros.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.features.site.locations import NO_SITE, Location, find_location
 from swarm_consensus.features.site.settings import RECORDED, SiteSettings

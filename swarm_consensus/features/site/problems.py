@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 import math
 
-from swarm_consensus.core.geometry.types import Point
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.features.site.graph.survey import (
     NarrowPassage,
     narrow_passages,

@@ -8,7 +8,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Self
 
 from swarm_consensus.core.base.parameter import DERIVED, Option
-from swarm_consensus.core.decisions.policy import Policy
+from swarm_consensus.core.decide.policy.policy import Policy
 from swarm_consensus.core.settings.consensus import FeatureSettings
 from swarm_consensus.features.site.locations import Location, SiteSource, area_from, location_from
 from swarm_consensus.features.site.shape import (

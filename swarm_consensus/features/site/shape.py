@@ -7,8 +7,8 @@ import math
 
 import msgspec
 
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Point
 
 RADIUS_MIN_M = 0.01
 RADIUS_MAX_M = 10.0

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from swarm_consensus.core.graph.topics import NAMES
+from swarm_consensus.core.settings.names.topics import NAMES
 from swarm_consensus.core.settings.schema import ParameterTable, YamlSchema
 from swarm_consensus.core.settings.swarm import Robot, Swarm, Values
 from swarm_consensus.features.stations.station_settings import STATION_PARAMETERS

@@ -16,13 +16,13 @@ import re
 from typing import TYPE_CHECKING, Any
 
 from swarm_consensus.core.base.calls import endpoint_number
-from swarm_consensus.core.graph.access import LOOK, READ_TOPICS, Offer, Right, newest
-from swarm_consensus.core.graph.name import InterfaceKind, Name
-from swarm_consensus.core.graph.reserved import ReservedName
-from swarm_consensus.core.graph.topic_names import validate_topic
-from swarm_consensus.core.graph.topics import NAMES
+from swarm_consensus.core.base.graph.access import LOOK, READ_TOPICS, Offer, Right, newest
+from swarm_consensus.core.base.graph.name import InterfaceKind, Name
+from swarm_consensus.core.base.graph.reserved import ReservedName
+from swarm_consensus.core.base.graph.topic_names import validate_topic
 from swarm_consensus.core.manifest import all_manifests, check_unique
-from swarm_consensus.core.transport.rights import RESERVED_NAMES, reserved_in_use
+from swarm_consensus.core.radio.keys.rights import RESERVED_NAMES, reserved_in_use
+from swarm_consensus.core.settings.names.topics import NAMES
 from swarm_consensus.inference.image_topics import PICTURES
 
 if TYPE_CHECKING:

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from swarm_consensus.core.graph.name_rules import NameKind, name_problem
+from swarm_consensus.core.base.graph.name_rules import NameKind, name_problem
+from swarm_consensus.core.radio.keys.keys import Keys
+from swarm_consensus.core.radio.wire.errors import KeysError
 from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.core.transport.errors import KeysError
-from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.features.access.identity import station_keys
 
 # Name of a station in a swarm without keys.

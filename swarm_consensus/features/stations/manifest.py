@@ -8,7 +8,7 @@ from swarm_consensus.core.manifest import (
     Part,
     RuntimePart,
 )
-from swarm_consensus.core.transport.frame import TrafficClass
+from swarm_consensus.core.radio.wire.frame import TrafficClass
 
 STATION_NODE = 'station_node'
 

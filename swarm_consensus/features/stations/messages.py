@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from swarm_consensus.core.base.calls import CallStatus as CallStatus
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
+from swarm_consensus.core.loop.values.feature_values import FeatureInput, FeatureOutput
 
 # -- in a robot -----------------------------------------------------------------------------------
 

@@ -10,11 +10,11 @@ import signal
 import sys
 import threading
 
-from swarm_consensus.core.cli.printing import escaped
-from swarm_consensus.core.processes.child_process import ChildProcess
-from swarm_consensus.core.processes.domains import graph_domain, link_domain, reserve_domain_id
-from swarm_consensus.core.processes.node_commands import node_commands
-from swarm_consensus.core.processes.run_directory import run_directory
+from swarm_consensus.core.client.cli.printing import escaped
+from swarm_consensus.core.ros.processes.child_process import ChildProcess
+from swarm_consensus.core.ros.processes.domains import graph_domain, link_domain, reserve_domain_id
+from swarm_consensus.core.ros.processes.node_commands import node_commands
+from swarm_consensus.core.ros.processes.run_directory import run_directory
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.features.stations.identity import station_identity
 from swarm_consensus.features.stations.registry import running_station

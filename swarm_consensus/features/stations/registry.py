@@ -16,8 +16,8 @@ import time
 from typing import IO
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.processes.domains import lock_folder
-from swarm_consensus.core.processes.run_directory import kept
+from swarm_consensus.core.ros.processes.domains import lock_folder
+from swarm_consensus.core.ros.processes.run_directory import kept
 from swarm_consensus.core.settings.swarm import Swarm
 
 # A command that looks for a station holds the lock for a moment.

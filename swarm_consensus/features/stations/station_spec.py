@@ -5,9 +5,9 @@ from __future__ import annotations
 from dataclasses import replace
 
 from swarm_consensus.core.base.node_spec import NodeSpec
-from swarm_consensus.core.processes import middleware
-from swarm_consensus.core.processes.domains import link_domain
-from swarm_consensus.core.settings.compose import PACKAGE
+from swarm_consensus.core.ros.processes import middleware
+from swarm_consensus.core.ros.processes.compose import PACKAGE
+from swarm_consensus.core.ros.processes.domains import link_domain
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.features.stations.manifest import STATION_NODE

@@ -14,9 +14,9 @@ from swarm_consensus.core.client.connection import RobotConnection
 from swarm_consensus.core.client.given import checked_text
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.twins import Twin, awaited
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.patches.polling_future import PollingFuture
-from swarm_consensus.core.runtime_types.answers import Outcome
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.answers import Outcome
+from swarm_consensus.core.ros.patches.polling_future import PollingFuture
 from swarm_consensus.features.stop.protocol.messages import (
     OWNER_CHARACTERS_MAX,
     Motion,

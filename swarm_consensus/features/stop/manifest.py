@@ -1,7 +1,15 @@
 """Manifest of the fleet stop."""
 
-from swarm_consensus.core.graph.access import LOCAL, READ_STATUS, STOP, Right, Use, newest, offer
-from swarm_consensus.core.graph.name import IN, OUT, ChannelValues, service, topic
+from swarm_consensus.core.base.graph.access import (
+    LOCAL,
+    READ_STATUS,
+    STOP,
+    Right,
+    Use,
+    newest,
+    offer,
+)
+from swarm_consensus.core.base.graph.name import IN, OUT, ChannelValues, service, topic
 from swarm_consensus.core.manifest import (
     ClientAttribute,
     Executable,
@@ -14,7 +22,7 @@ from swarm_consensus.core.manifest import (
     RuntimePart,
     Verb,
 )
-from swarm_consensus.core.transport.frame import TrafficClass
+from swarm_consensus.core.radio.wire.frame import TrafficClass
 
 VELOCITY_GATE = 'velocity_gate'
 

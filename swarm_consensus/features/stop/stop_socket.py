@@ -19,7 +19,7 @@ import socket
 import threading
 import time
 
-from swarm_consensus.core.processes.middleware import FASTDDS_PROFILES, OWN_PROFILE, ROS_DEFAULT
+from swarm_consensus.core.ros.processes.middleware import FASTDDS_PROFILES, OWN_PROFILE, ROS_DEFAULT
 
 # A robot that was frozen must not stop the fleet long after the command has ended.
 LIFETIME_NS = 5_000_000_000

@@ -9,10 +9,16 @@ import math
 import sys
 from typing import TYPE_CHECKING, Any
 
-from swarm_consensus.core.cli.arguments import date_time, metres, place_or_name, quantity, seconds
-from swarm_consensus.core.cli.asking import add_robot_actions, ask, exit_code
-from swarm_consensus.core.cli.printing import escaped
-from swarm_consensus.core.runtime_types.client_errors import RobotNotFoundError
+from swarm_consensus.core.client.cli.arguments import (
+    date_time,
+    metres,
+    place_or_name,
+    quantity,
+    seconds,
+)
+from swarm_consensus.core.client.cli.asking import add_robot_actions, ask, exit_code
+from swarm_consensus.core.client.cli.printing import escaped
+from swarm_consensus.core.loop.values.client_errors import RobotNotFoundError
 from swarm_consensus.features.tasks.client.explanations import TaskTexts, if_available, obstacle
 from swarm_consensus.features.tasks.client.places import is_object_id, itinerary_text
 from swarm_consensus.features.tasks.protocol.itinerary import (

@@ -2,7 +2,7 @@
 
 from functools import partial
 
-from swarm_consensus.core.graph.access import (
+from swarm_consensus.core.base.graph.access import (
     ADD_TASK,
     LOCAL,
     READ_TASKS,
@@ -12,8 +12,8 @@ from swarm_consensus.core.graph.access import (
     newest,
     offer,
 )
-from swarm_consensus.core.graph.name import IN, OUT, ChannelValues, action, service, topic
-from swarm_consensus.core.graph.reserved import ReservedName
+from swarm_consensus.core.base.graph.name import IN, OUT, ChannelValues, action, service, topic
+from swarm_consensus.core.base.graph.reserved import ReservedName
 from swarm_consensus.core.manifest import (
     ClientAttribute,
     Diagnostic,
@@ -27,7 +27,7 @@ from swarm_consensus.core.manifest import (
     RuntimePart,
     Verb,
 )
-from swarm_consensus.core.transport.frame import TrafficClass
+from swarm_consensus.core.radio.wire.frame import TrafficClass
 
 _message = partial(MessageKind, traffic_class=TrafficClass.BELIEF, named_only=True, log_guests=True)
 _nav2 = partial(action, ends=(), rank=2, stations=LOCAL)

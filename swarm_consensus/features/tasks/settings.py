@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Self
 
 from swarm_consensus.core.base.parameter import Option
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.rule_names import is_entry_point
+from swarm_consensus.core.decide.policy.policy import Policy
+from swarm_consensus.core.decide.values.rule_names import is_entry_point
 from swarm_consensus.core.settings.consensus import FeatureSettings
 from swarm_consensus.features.tasks.protocol.allocation.config import BidderConfig, Method
 from swarm_consensus.features.tasks.protocol.operations import TTL_MS_MAX
@@ -147,7 +147,7 @@ class TaskSettings(FeatureSettings):
         :raises ValueError: there is no such scoring, or its function cannot be imported.
         """
         # Imported late, because robots without tasks do not need them.
-        from swarm_consensus.core.decisions.entry_point import load_scoring
+        from swarm_consensus.core.decide.fusion.entry_point import load_scoring
         from swarm_consensus.features.tasks.protocol.allocation import scoring
 
         if not is_entry_point(self.scoring):

@@ -8,17 +8,17 @@ from typing import Any
 
 import msgspec
 
-from swarm_consensus.core.decisions.policy import quorum_of
-from swarm_consensus.core.decisions.rule_names import ANY
-from swarm_consensus.core.decisions.settings import SUBJECT_PARAMETERS
-from swarm_consensus.core.decisions.tuning import (
+from swarm_consensus.core.decide.policy.policy import quorum_of
+from swarm_consensus.core.decide.policy.settings import SUBJECT_PARAMETERS
+from swarm_consensus.core.decide.policy.tuning import (
     PoliciesInForce,
     PolicyTuning,
     can_switch_fusion,
     tuned_keys,
 )
-from swarm_consensus.core.decisions.types import Gossip, Level
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.core.decide.values.rule_names import ANY
+from swarm_consensus.core.decide.values.types import Gossip, Level
+from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.features.agreed.settings import AgreedSettings
 from swarm_consensus.features.tuning.protocol import SubjectChange
 from swarm_consensus.features.tuning.settings import TuningSettings

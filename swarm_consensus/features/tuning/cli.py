@@ -9,9 +9,9 @@ import sys
 import time
 from typing import Any
 
-from swarm_consensus.core.cli.asking import add_robot_arguments, ask, exit_code
-from swarm_consensus.core.cli.printing import escaped
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.client.cli.asking import add_robot_arguments, ask, exit_code
+from swarm_consensus.core.client.cli.printing import escaped
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.features.tuning.changes import TUNABLE_KEYS
 from swarm_consensus.features.tuning.differences import (
     RESTART,

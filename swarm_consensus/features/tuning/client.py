@@ -11,9 +11,9 @@ import msgspec
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.twins import Twin, awaited
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.patches.polling_future import PollingFuture
-from swarm_consensus.core.runtime_types.answers import Outcome
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.answers import Outcome
+from swarm_consensus.core.ros.patches.polling_future import PollingFuture
 from swarm_consensus.features.tuning.listing import PolicyListing
 from swarm_consensus.srv import KeyValue, Range
 

@@ -7,10 +7,14 @@ from dataclasses import field
 from typing import Any
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.settings import default_expiry_s, dependent_defaults, serving
+from swarm_consensus.core.decide.policy.settings import (
+    default_expiry_s,
+    dependent_defaults,
+    serving,
+)
 from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.radio.wire.hashes import labels_hash
 from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.core.transport.hashes import labels_hash
 from swarm_consensus.features.tuning.changes import DEFAULT_KEYS, needs_restart
 from swarm_consensus.features.tuning.finding_kinds import POLICY_DIFFERS, POLICY_NEEDS_RESTART
 from swarm_consensus.features.tuning.listing import PolicyListing, SubjectPolicy

@@ -6,8 +6,8 @@ from dataclasses import field
 from typing import Any
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.answers import LocalAnswer, content
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.answers import LocalAnswer, content
 
 
 @value

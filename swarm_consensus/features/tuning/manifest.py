@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from swarm_consensus.core.graph.access import READ_STATUS, Right, Use, offer
-from swarm_consensus.core.graph.name import service
+from swarm_consensus.core.base.graph.access import READ_STATUS, Right, Use, offer
+from swarm_consensus.core.base.graph.name import service
 from swarm_consensus.core.manifest import (
     ClientAttribute,
     LogCommandKind,

@@ -9,8 +9,8 @@ from typing import Annotated, Self
 from swarm_consensus.core.base.bounds import UNSIGNED_64, Bounds
 from swarm_consensus.core.base.images import ImageError
 from swarm_consensus.core.base.values import replace, value
-from swarm_consensus.core.decisions.tuning import PolicyTuning
-from swarm_consensus.core.state.replicated_type import (
+from swarm_consensus.core.decide.policy.tuning import PolicyTuning
+from swarm_consensus.core.log.state.replicated_type import (
     OperationCommand,
     OperationOutcome,
     ReplicatedType,

@@ -6,17 +6,21 @@ from collections.abc import Iterator
 
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.tuning import POLICY_FIELDS, PolicyTuning, has_default_expiry
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.policy.policy import Policy
+from swarm_consensus.core.decide.policy.tuning import (
+    POLICY_FIELDS,
+    PolicyTuning,
+    has_default_expiry,
+)
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.features import Feature
-from swarm_consensus.core.runtime.findings import and_more
-from swarm_consensus.core.runtime.own_record import OwnRecord
-from swarm_consensus.core.runtime.proposals import OperationKind
-from swarm_consensus.core.runtime_types.events import Notice, Output
-from swarm_consensus.core.state.replicated import Applied
+from swarm_consensus.core.log.proposals import OperationKind
+from swarm_consensus.core.log.state.replicated import Applied
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.features import Feature
+from swarm_consensus.core.loop.interface.findings import and_more
+from swarm_consensus.core.loop.interface.own_record import OwnRecord
+from swarm_consensus.core.loop.values.events import Notice, Output
 from swarm_consensus.features.tuning.changes import (
     TUNABLE_KEYS,
     file_keys,

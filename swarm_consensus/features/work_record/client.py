@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from swarm_consensus.core.client.channels import RobotChannel
 from swarm_consensus.core.client.connection import RobotConnection
-from swarm_consensus.core.transport.errors import EncodeError
+from swarm_consensus.core.radio.wire.errors import EncodeError
 from swarm_consensus.features.work_record.manifest import NAME_REQUESTER
 from swarm_consensus.features.work_record.messages import NameRequest
 from swarm_consensus.srv import NameRequester

@@ -1,8 +1,8 @@
 """Manifest of the record of work."""
 
-from swarm_consensus.core.graph.access import STOP, NameSpace, offer
-from swarm_consensus.core.graph.name import ChannelValues, service
-from swarm_consensus.core.graph.reserved import ReservedName
+from swarm_consensus.core.base.graph.access import STOP, NameSpace, offer
+from swarm_consensus.core.base.graph.name import ChannelValues, service
+from swarm_consensus.core.base.graph.reserved import ReservedName
 from swarm_consensus.core.manifest import Manifest, Part, RequesterServices, RuntimePart
 
 # A robot puts a JSON list of `Note` into this key, so that every robot records them.

@@ -5,7 +5,7 @@ from __future__ import annotations
 from swarm_consensus.core.base.requester import checked_requester
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
+from swarm_consensus.core.loop.values.feature_values import FeatureInput, FeatureOutput
 
 
 @value

@@ -12,12 +12,12 @@ import uuid
 from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
 from swarm_consensus.core.base.requester import checked_requester
 from swarm_consensus.core.base.units import MILLISECOND
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.loop.driver import Driver
-from swarm_consensus.core.node.departure import DepartureDeadline
-from swarm_consensus.core.node.node_part import NodePart, PartContext
-from swarm_consensus.core.runtime_types.events import RobotStatus
+from swarm_consensus.core.loop.values.events import RobotStatus
+from swarm_consensus.core.ros.node.departure import DepartureDeadline
+from swarm_consensus.core.ros.node.node_part import NodePart, PartContext
 from swarm_consensus.features.work_record.manifest import NAME_REQUESTER, REQUESTED_SERVICES
 from swarm_consensus.features.work_record.messages import (
     FindingsUpdate,

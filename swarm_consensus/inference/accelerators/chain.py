@@ -16,7 +16,7 @@ from numpy.typing import NDArray
 import onnxruntime
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.processes.progress import PROGRESS
+from swarm_consensus.core.ros.processes.progress import PROGRESS
 from swarm_consensus.inference.accelerators.engine import (
     BUILD_IN_PROCESS,
     NoCacheError,

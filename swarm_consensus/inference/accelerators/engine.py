@@ -17,7 +17,7 @@ import msgspec
 import onnxruntime
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.processes.expendable import describe_crash, run_expendable
+from swarm_consensus.core.ros.processes.expendable import describe_crash, run_expendable
 from swarm_consensus.inference.accelerators.engine_cache import (
     BuildRecord,
     BuildState,

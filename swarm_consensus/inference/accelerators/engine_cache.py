@@ -20,7 +20,7 @@ import time
 import msgspec
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.processes.expendable import POLL_S
+from swarm_consensus.core.ros.processes.expendable import POLL_S
 from swarm_consensus.core.storage.files import atomic_write
 
 # A cache keeps the engines that were used last.

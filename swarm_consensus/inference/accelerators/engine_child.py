@@ -14,7 +14,7 @@ import time
 
 import msgspec
 
-from swarm_consensus.core.processes.expendable import become_expendable
+from swarm_consensus.core.ros.processes.expendable import become_expendable
 from swarm_consensus.inference.accelerators.engine import BUILD_IN_PROCESS, BuildJob, failure_record
 from swarm_consensus.inference.accelerators.engine_cache import (
     BuildRecord,

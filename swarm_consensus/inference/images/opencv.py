@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import cache
 from typing import Any
 
-from swarm_consensus.core.processes.installation import install_command, numpy_cure
+from swarm_consensus.core.ros.processes.installation import install_command, numpy_cure
 from swarm_consensus.inference.errors import FrameError
 
 

@@ -8,8 +8,8 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.geometry.transforms import TransformBuffer
 from swarm_consensus.core.base.problems import PerceptionError
-from swarm_consensus.core.geometry.transforms import TransformBuffer
 from swarm_consensus.inference.images.opencv import opencv
 
 # Frames whose z points up (REP 105). A robot's name may precede them.

@@ -11,8 +11,8 @@ from numpy.typing import NDArray
 from rclpy.qos import HistoryPolicy, QoSProfile, ReliabilityPolicy
 from rclpy.qos_overriding_options import QoSOverridingOptions
 
+from swarm_consensus.core.radio.wire.hashes import labels_hash
 from swarm_consensus.core.ros.managed import ManagedNode
-from swarm_consensus.core.transport.hashes import labels_hash
 from swarm_consensus.inference.likelihood import rule_for
 from swarm_consensus.inference.loading import Network
 from swarm_consensus.inference.model import LoadedModel

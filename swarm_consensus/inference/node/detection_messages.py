@@ -14,8 +14,8 @@ import struct
 
 import numpy as np
 
+from swarm_consensus.core.base.geometry.rigid import Floats, Quaternion
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.rigid import Floats, Quaternion
 from swarm_consensus.core.ros.cdr import DOUBLE_BYTES, ORIGIN, CdrWriter
 
 # Position, orientation and covariance of a hypothesis.

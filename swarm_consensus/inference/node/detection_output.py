@@ -14,8 +14,8 @@ from rclpy.qos_overriding_options import QoSOverridingOptions
 from sensor_msgs.msg import Image
 from vision_msgs.msg import Detection2DArray
 
-from swarm_consensus.core.patches.packet_marks import pause_marks_for
 from swarm_consensus.core.ros.managed import ManagedNode
+from swarm_consensus.core.ros.patches.packet_marks import pause_marks_for
 from swarm_consensus.inference.detection.boxes import Floats, Indices
 from swarm_consensus.inference.detection.detector import Boxes, Detector, Thresholds
 from swarm_consensus.inference.dry_run import assumed_normalisation

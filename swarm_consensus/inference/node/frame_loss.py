@@ -13,9 +13,9 @@ from collections import deque
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.health.finding_kinds import TOPIC_SILENT
-from swarm_consensus.core.patches.receive_buffers import IMAGE_BUFFER_BYTES
-from swarm_consensus.core.processes.middleware import RECEIVE_BUFFER_BYTES
-from swarm_consensus.core.processes.standalone import camera_profile_setting
+from swarm_consensus.core.ros.patches.receive_buffers import IMAGE_BUFFER_BYTES
+from swarm_consensus.core.ros.processes.middleware import RECEIVE_BUFFER_BYTES
+from swarm_consensus.core.ros.processes.standalone import camera_profile_setting
 from swarm_consensus.inference.finding_kinds import FRAMES_LOST
 
 # The window, in reports of diagnostics.

@@ -20,12 +20,12 @@ from rclpy.task import Future
 from rclpy.time import Time
 
 from swarm_consensus.core.base.parameter import Value
-from swarm_consensus.core.patches.image_buffers import keep_image_buffers
-from swarm_consensus.core.patches.parking import YieldingFuture
 from swarm_consensus.core.ros.executor import node_main
 from swarm_consensus.core.ros.host_addresses import AddressWatch
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
+from swarm_consensus.core.ros.patches.image_buffers import keep_image_buffers
+from swarm_consensus.core.ros.patches.parking import YieldingFuture
 from swarm_consensus.core.ros.sensor_reader import TakenMessage
 from swarm_consensus.inference.adoption import AdoptionAttempt
 from swarm_consensus.inference.errors import (

@@ -22,8 +22,8 @@ from rclpy.qos_overriding_options import QoSOverridingOptions
 from sensor_msgs.msg import CameraInfo, CompressedImage, Image, LaserScan, PointCloud2
 from vision_msgs.msg import Detection3DArray
 
+from swarm_consensus.core.base.geometry.rigid import quaternion
 from swarm_consensus.core.base.problems import PerceptionError, Problems
-from swarm_consensus.core.geometry.rigid import quaternion
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.ros.matched_subscription import MatchedSubscription
 from swarm_consensus.core.ros.ordered_tasks import OrderedTasks

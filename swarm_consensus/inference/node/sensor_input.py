@@ -9,11 +9,11 @@ from typing import Any
 from rclpy.callback_groups import CallbackGroup
 
 from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.patches.receive_buffers import granted_buffer_bytes, relieve_sockets
-from swarm_consensus.core.processes import shared_memory
-from swarm_consensus.core.processes.domains import dds_ports
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.ros.parameters import NodeParameters
+from swarm_consensus.core.ros.patches.receive_buffers import granted_buffer_bytes, relieve_sockets
+from swarm_consensus.core.ros.processes import shared_memory
+from swarm_consensus.core.ros.processes.domains import dds_ports
 from swarm_consensus.core.ros.sensor_reader import PAUSE_S_MAX, SensorReader, TakenMessage
 from swarm_consensus.core.ros.sensor_subscription import SensorSubscription
 from swarm_consensus.core.ros.silent_topics import SilentTopics

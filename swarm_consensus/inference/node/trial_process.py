@@ -17,7 +17,7 @@ import msgspec
 from rclpy.serialization import deserialize_message
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.processes.expendable import (
+from swarm_consensus.core.ros.processes.expendable import (
     become_expendable,
     describe_crash,
     run_expendable,

@@ -11,7 +11,7 @@ import math
 from pathlib import Path
 from typing import Any
 
-from swarm_consensus.core.graph.topic_names import validate_topic
+from swarm_consensus.core.base.graph.topic_names import validate_topic
 from swarm_consensus.inference.errors import ModelError, with_model
 from swarm_consensus.inference.image_topics import camera_info_topic, places_topic
 from swarm_consensus.inference.labels import read_label_file

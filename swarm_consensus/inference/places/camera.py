@@ -13,9 +13,9 @@ import math
 
 import numpy as np
 
+from swarm_consensus.core.base.geometry.rigid import Floats
 from swarm_consensus.core.base.problems import PerceptionError
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.rigid import Floats
 from swarm_consensus.inference.places.lens import BrownLens, Lens, lens_for
 
 IDENTITY = (1.0, 0.0, 0.0, 0.0, 1.0, 0.0, 0.0, 0.0, 1.0)

@@ -6,8 +6,8 @@ from collections.abc import Mapping
 
 import numpy as np
 
+from swarm_consensus.core.base.geometry.rigid import Floats
 from swarm_consensus.core.base.problems import PerceptionError
-from swarm_consensus.core.geometry.rigid import Floats
 from swarm_consensus.inference.places.surfaces import Buffer
 
 # FLOAT32 and FLOAT64 of sensor_msgs/PointField. Integers would need a scale, which no field gives.

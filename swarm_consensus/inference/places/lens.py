@@ -13,8 +13,8 @@ from typing import Protocol
 
 import numpy as np
 
+from swarm_consensus.core.base.geometry.rigid import Floats
 from swarm_consensus.core.base.problems import PerceptionError
-from swarm_consensus.core.geometry.rigid import Floats
 
 NEWTON_STEPS = 20
 # Image plane tolerance: 0.0001 pixels at a focal length of 1,000 pixels.

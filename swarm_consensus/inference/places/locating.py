@@ -16,16 +16,16 @@ import math
 
 import numpy as np
 
-from swarm_consensus.core.base.problems import PerceptionError, Problems
-from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.rigid import Floats, Transform
-from swarm_consensus.core.geometry.transforms import (
+from swarm_consensus.core.base.geometry.rigid import Floats, Transform
+from swarm_consensus.core.base.geometry.transforms import (
     BASE_FRAMES,
     NoTransformError,
     TransformBuffer,
     is_named,
 )
+from swarm_consensus.core.base.problems import PerceptionError, Problems
+from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.places.camera import Camera
 from swarm_consensus.inference.places.places import (
     Answer,

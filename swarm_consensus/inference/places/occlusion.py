@@ -16,8 +16,8 @@ from typing import TypeVar
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.geometry.rigid import Floats
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.rigid import Floats
 from swarm_consensus.inference.places.surfaces import GAP_M, GAP_SHARE, Samples
 
 Flags = NDArray[np.bool_]

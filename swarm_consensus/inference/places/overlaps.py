@@ -13,8 +13,8 @@ from contextlib import suppress
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.geometry.rigid import Floats
 from swarm_consensus.core.base.problems import PerceptionError
-from swarm_consensus.core.geometry.rigid import Floats
 from swarm_consensus.inference.places.surfaces import Surface
 
 Flags = NDArray[np.bool_]

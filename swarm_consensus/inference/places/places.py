@@ -14,9 +14,9 @@ import math
 
 import numpy as np
 
+from swarm_consensus.core.base.geometry.rigid import Floats
 from swarm_consensus.core.base.problems import PerceptionError
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.rigid import Floats
 from swarm_consensus.inference.places.clouds import thinned
 from swarm_consensus.inference.places.occlusion import DepthReading, examine, surroundings
 from swarm_consensus.inference.places.overlaps import Distances, Flags, Overlaps

@@ -13,8 +13,8 @@ from __future__ import annotations
 
 import numpy as np
 
+from swarm_consensus.core.base.geometry.rigid import Floats, Transform
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.rigid import Floats, Transform
 from swarm_consensus.inference.places.camera import Camera
 
 # Beyond 45 degrees up or down, `ahead` is vertical.

@@ -15,9 +15,9 @@ from typing import Any, Union
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.geometry.rigid import Floats
 from swarm_consensus.core.base.problems import PerceptionError
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.rigid import Floats
 
 Buffer = Union[bytes, bytearray, memoryview, 'array[int]']
 

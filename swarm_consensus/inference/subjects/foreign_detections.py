@@ -13,7 +13,7 @@ import difflib
 import math
 from typing import Any
 
-from swarm_consensus.core.graph.topic_names import validate_topic
+from swarm_consensus.core.base.graph.topic_names import validate_topic
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.labels import abridged
 from swarm_consensus.inference.subjects.presence import PresenceFilter

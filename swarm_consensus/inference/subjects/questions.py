@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
-from swarm_consensus.core.subjects.robot_cameras import CAMERA_MARK
+from swarm_consensus.core.decide.beliefs.robot_cameras import CAMERA_MARK
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.labels import background_classes, why_not_a_label
 

@@ -20,7 +20,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.fusion import Floats
+from swarm_consensus.core.decide.fusion.rules import Floats
 from swarm_consensus.inference.subjects.smoothing import share_of_new_image
 
 MEAN_S = 1.0

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.settings import EVIDENCE_AGE_MAX_S
+from swarm_consensus.core.decide.policy.settings import EVIDENCE_AGE_MAX_S
 
 # An interval is a gap if it is longer than both this time and so many of the previous interval.
 GAP_S_MIN = EVIDENCE_AGE_MAX_S

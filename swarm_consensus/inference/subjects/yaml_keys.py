@@ -12,8 +12,9 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
 from swarm_consensus.core.base.parameter import Value
-from swarm_consensus.core.decisions.rule_names import ANY
-from swarm_consensus.core.decisions.settings import QUESTION_PARAMETERS, serving
+from swarm_consensus.core.decide.beliefs.robot_cameras import CAMERA_MARK
+from swarm_consensus.core.decide.policy.settings import QUESTION_PARAMETERS, serving
+from swarm_consensus.core.decide.values.rule_names import ANY
 from swarm_consensus.core.settings.draft import (
     EntryDraft,
     ReadingState,
@@ -25,7 +26,6 @@ from swarm_consensus.core.settings.draft import (
 )
 from swarm_consensus.core.settings.problems import Problem
 from swarm_consensus.core.settings.yaml_tree import Fields, Text, Tree, YamlField, YamlList
-from swarm_consensus.core.subjects.robot_cameras import CAMERA_MARK
 from swarm_consensus.inference.image_topics import PICTURES
 from swarm_consensus.inference.subjects.questions import (
     PRESENCE_LABELS,

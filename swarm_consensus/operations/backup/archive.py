@@ -22,8 +22,8 @@ import msgspec
 from swarm_consensus.core.base.private_files import PRIVATE_FILE_MODE, create_private
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.state.snapshots import SnapshotError, restore_state
-from swarm_consensus.core.state.storage_format import STORAGE_FORMAT
+from swarm_consensus.core.log.state.snapshots import SnapshotError, restore_state
+from swarm_consensus.core.log.state.storage_format import STORAGE_FORMAT
 from swarm_consensus.core.storage.files import atomic_write
 from swarm_consensus.core.storage.folder import make_folder, sync_folder, validate_name
 from swarm_consensus.features.backup.files import content_of

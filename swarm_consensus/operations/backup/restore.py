@@ -19,18 +19,18 @@ import time
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.base.values import replace, value
-from swarm_consensus.core.cli.printing import escaped
-from swarm_consensus.core.loop.voter_changes import first_membership
-from swarm_consensus.core.raft.entry import Membership
-from swarm_consensus.core.recovery.founding import found_generation
-from swarm_consensus.core.recovery.generation import Generation, restored_generation
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.core.client.cli.printing import escaped
+from swarm_consensus.core.log.founding import found_generation
+from swarm_consensus.core.log.raft.entry import Membership
+from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.members.runtime.voter_changes import first_membership
+from swarm_consensus.core.radio.wire.errors import EncodeError, KeysError, MalformedError
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.storage.errors import StorageDamaged, StorageError
 from swarm_consensus.core.storage.folder import make_folder, sync_folder
+from swarm_consensus.core.storage.generation import Generation, restored_generation
 from swarm_consensus.core.storage.set_aside import salvage_records
 from swarm_consensus.core.storage.sqlite import SqliteStorage
-from swarm_consensus.core.transport.errors import EncodeError, KeysError, MalformedError
 from swarm_consensus.features.access.history.merging import MergedHistory, merge_histories
 from swarm_consensus.features.access.stored_changes import change_records
 from swarm_consensus.features.stop.protocol.messages import Stop

@@ -21,11 +21,11 @@ from rclpy.node import Node
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
 from swarm_consensus.core.client.connection import RobotConnection
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.patches.participant import destroy_last_node
-from swarm_consensus.core.patches.polling_future import PollingFuture
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.client_errors import RobotNotFoundError
 from swarm_consensus.core.ros.context import make_context, make_executor
-from swarm_consensus.core.runtime_types.client_errors import RobotNotFoundError
+from swarm_consensus.core.ros.patches.participant import destroy_last_node
+from swarm_consensus.core.ros.patches.polling_future import PollingFuture
 from swarm_consensus.features.backup.part import PartSummary
 from swarm_consensus.operations.backup.archive import (
     Archive,

@@ -7,18 +7,18 @@ from dataclasses import replace
 import numpy as np
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions import averages
-from swarm_consensus.core.decisions.contradiction import (
+from swarm_consensus.core.decide.fusion import averages
+from swarm_consensus.core.decide.fusion.contradiction import (
     BestLabel,
     unless_rejected,
     unless_rejected_by_sums,
 )
-from swarm_consensus.core.decisions.fusion import Floats, design_effect, normalise
-from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.rule_names import POOLS
-from swarm_consensus.core.decisions.table import BeliefTable, HeldBelief, best_label_of
-from swarm_consensus.core.decisions.types import Gossip, Level, RobotEvidence, Status
-from swarm_consensus.core.fusion.protocol.robust import trimmed
+from swarm_consensus.core.decide.fusion.rules import Floats, design_effect, normalise
+from swarm_consensus.core.decide.fusion.table import BeliefTable, HeldBelief, best_label_of
+from swarm_consensus.core.decide.policy.policy import Policy
+from swarm_consensus.core.decide.protocol.robust import trimmed
+from swarm_consensus.core.decide.values.rule_names import POOLS
+from swarm_consensus.core.decide.values.types import Gossip, Level, RobotEvidence, Status
 from swarm_consensus.features.agreed.protocol.ballots import Ballot
 from swarm_consensus.features.agreed.protocol.fault_model import FaultModel
 from swarm_consensus.features.agreed.protocol.rules import judge

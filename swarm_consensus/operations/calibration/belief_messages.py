@@ -12,8 +12,8 @@ from typing import Any
 import numpy as np
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.fusion import Floats
-from swarm_consensus.core.decisions.settings import serving
+from swarm_consensus.core.decide.fusion.rules import Floats
+from swarm_consensus.core.decide.policy.settings import serving
 from swarm_consensus.operations.calibration.examples import CalibrationError, Note
 from swarm_consensus.operations.calibration.recorded import RecordedThings
 from swarm_consensus.operations.calibration.tables import CsvTable, read_table

@@ -18,7 +18,7 @@ import math
 import numpy as np
 from scipy.special import bdtr, betaincinv
 
-from swarm_consensus.core.decisions.fusion import Floats
+from swarm_consensus.core.decide.fusion.rules import Floats
 from swarm_consensus.operations.calibration.answers import TeamAnswers
 
 THRESHOLDS = (

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import numpy as np
 
-from swarm_consensus.core.decisions.fusion import Floats
+from swarm_consensus.core.decide.fusion.rules import Floats
 from swarm_consensus.inference.camera_check import CameraCheck
 from swarm_consensus.inference.compressed import decode_file
 from swarm_consensus.inference.dry_run import dry_run

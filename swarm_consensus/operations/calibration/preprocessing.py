@@ -8,7 +8,7 @@ from typing import Any
 
 import numpy as np
 
-from swarm_consensus.core.decisions.fusion import Floats
+from swarm_consensus.core.decide.fusion.rules import Floats
 from swarm_consensus.inference.calibration import fit_temperature
 from swarm_consensus.inference.errors import InvalidOutputError, NonFiniteOutputError
 from swarm_consensus.inference.likelihood import as_logits, log_softmax, rule_for

@@ -22,7 +22,7 @@ import numpy as np
 from scipy.special import logit
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.fusion import Floats
+from swarm_consensus.core.decide.fusion.rules import Floats
 from swarm_consensus.inference.subjects.presence import steady_belief
 from swarm_consensus.inference.subjects.questions import answered_subjects
 from swarm_consensus.operations.calibration.examples import Indices, Note

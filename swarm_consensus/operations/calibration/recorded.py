@@ -14,7 +14,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.fusion import Floats
+from swarm_consensus.core.decide.fusion.rules import Floats
 from swarm_consensus.inference.labels import abridged
 from swarm_consensus.inference.likelihood import SUM_TOLERANCE
 from swarm_consensus.operations.calibration.examples import (

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 
-from swarm_consensus.core.decisions.types import Gossip
+from swarm_consensus.core.decide.values.types import Gossip
 from swarm_consensus.inference.subjects.questions import PRESENCE_LABELS
 from swarm_consensus.operations.calibration.answers import TeamAnswers
 from swarm_consensus.operations.calibration.examples import FITTING_SHARE, UNKNOWN, Examples

@@ -15,8 +15,8 @@ import numpy as np
 from scipy.optimize import minimize_scalar
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.fusion import Floats, fuse
-from swarm_consensus.core.decisions.types import Gossip
+from swarm_consensus.core.decide.fusion.rules import Floats, fuse
+from swarm_consensus.core.decide.values.types import Gossip
 from swarm_consensus.inference.calibration import TEMPERATURE_MAX, TEMPERATURE_MIN, fit_temperature
 from swarm_consensus.inference.likelihood import PROBABILITY_MIN
 from swarm_consensus.inference.subjects.questions import PRESENCE_LABELS

@@ -15,10 +15,10 @@ import numpy as np
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.fusion import Floats
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.subjects.messages import BeliefSeen
-from swarm_consensus.core.subjects.robot_cameras import CAMERA_MARK
+from swarm_consensus.core.decide.beliefs.messages import BeliefSeen
+from swarm_consensus.core.decide.beliefs.robot_cameras import CAMERA_MARK
+from swarm_consensus.core.decide.fusion.rules import Floats
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.inference.subjects.presence import (
     ABSENT_AFTER_S,
     SIGHTING_SCORE,

@@ -13,12 +13,12 @@ from typing import Any
 import numpy as np
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.fusion import Floats
-from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.rule_names import ANY
-from swarm_consensus.core.decisions.settings import SubjectSettings, serving
-from swarm_consensus.core.decisions.types import Level
-from swarm_consensus.core.node.consensus_settings import policy_from
+from swarm_consensus.core.decide.fusion.rules import Floats
+from swarm_consensus.core.decide.policy.policy import Policy
+from swarm_consensus.core.decide.policy.settings import SubjectSettings, serving
+from swarm_consensus.core.decide.values.rule_names import ANY
+from swarm_consensus.core.decide.values.types import Level
+from swarm_consensus.core.ros.node.consensus_settings import policy_from
 from swarm_consensus.core.settings.draft import EntryDraft
 from swarm_consensus.core.settings.problems import listed
 from swarm_consensus.core.settings.swarm import Robot, Swarm

@@ -13,10 +13,10 @@ from dataclasses import replace
 import numpy as np
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.rule_names import ANY
+from swarm_consensus.core.decide.beliefs.robot_cameras import CAMERA_MARK
+from swarm_consensus.core.decide.values.rule_names import ANY
+from swarm_consensus.core.radio.wire.errors import KeysError
 from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.core.subjects.robot_cameras import CAMERA_MARK
-from swarm_consensus.core.transport.errors import KeysError
 from swarm_consensus.inference.subjects.questions import grouped
 from swarm_consensus.operations.calibration.examples import CalibrationError, Indices, Note
 from swarm_consensus.operations.calibration.presence import fit_to_video

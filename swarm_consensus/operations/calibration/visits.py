@@ -11,7 +11,7 @@ from typing import TypeVar
 import numpy as np
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.fusion import Floats
+from swarm_consensus.core.decide.fusion.rules import Floats
 from swarm_consensus.operations.calibration.examples import UNKNOWN, CalibrationError, Indices, Note
 from swarm_consensus.operations.calibration.label_names import LabelMatcher
 from swarm_consensus.operations.calibration.subscriber import ABSENT, NEITHER, PRESENT, stretches

@@ -6,11 +6,11 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
+from swarm_consensus.core.decide.beliefs.belief_health import listed
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.health.finding_kinds import LINK_PROBLEM
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.ros.processes.compose import compose
 from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.core.subjects.belief_health import listed
 from swarm_consensus.operations.doctor.causes import causes
 from swarm_consensus.operations.doctor.examination import Examination, absent_robots
 from swarm_consensus.operations.doctor.machines import examine_machines

@@ -8,6 +8,8 @@ import os
 import shlex
 
 from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.decide.beliefs.belief_health import listed
+from swarm_consensus.core.decide.beliefs.belief_problems import seconds
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.health.finding_kinds import DISK_SLOW
 from swarm_consensus.core.health.machine import (
@@ -18,12 +20,10 @@ from swarm_consensus.core.health.machine import (
     why_temporary,
 )
 from swarm_consensus.core.health.wifi import PowerSaving
-from swarm_consensus.core.node.consensus_settings import folder_from
-from swarm_consensus.core.processes.middleware import stays_here
+from swarm_consensus.core.ros.node.consensus_settings import folder_from
+from swarm_consensus.core.ros.processes.middleware import stays_here
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.storage.errors import StorageError
-from swarm_consensus.core.subjects.belief_health import listed
-from swarm_consensus.core.subjects.belief_problems import seconds
 from swarm_consensus.operations.doctor.examination import Examination
 from swarm_consensus.operations.doctor.statuses import NodeStatus
 from swarm_consensus.operations.file_findings import buffer_findings, needs_buffers

@@ -10,8 +10,8 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
+from swarm_consensus.core.decide.beliefs.belief_health import listed
 from swarm_consensus.core.health.finding import Finding, findings_from_text
-from swarm_consensus.core.subjects.belief_health import listed
 from swarm_consensus.features.driving.inputs.report import INPUTS_SUBJECT, UNCHECKED_KEY
 from swarm_consensus.features.routes.manifest import ROUTE_DRIVER
 from swarm_consensus.features.routes.nav2_check.report import ADVICE, SUBJECT, UNEXAMINED

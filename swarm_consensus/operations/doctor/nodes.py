@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
+from swarm_consensus.core.decide.beliefs.belief_health import listed
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.health.nodes import silent_node_finding
 from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.core.subjects.belief_health import listed
 from swarm_consensus.operations.doctor.examination import Examination
 from swarm_consensus.operations.doctor.statuses import NodeStatus
 from swarm_consensus.views.detectors import OK

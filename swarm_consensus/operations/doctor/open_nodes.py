@@ -6,12 +6,12 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
+from swarm_consensus.core.decide.beliefs.belief_health import listed
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.health.open_nodes import OpenNodes
-from swarm_consensus.core.processes.domains import dds_ports, graph_domain
 from swarm_consensus.core.ros.open_nodes import find_open_nodes
+from swarm_consensus.core.ros.processes.domains import dds_ports, graph_domain
 from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.core.subjects.belief_health import listed
 from swarm_consensus.operations.doctor.examination import Examination
 from swarm_consensus.operations.doctor.statuses import NodeStatus
 from swarm_consensus.operations.setup.shell_environment import source_command

@@ -9,10 +9,10 @@ from typing import Any
 
 from rclpy.node import Node
 
+from swarm_consensus.core.decide.beliefs.belief_health import listed
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.health.finding_kinds import SETTINGS_DIFFER
 from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.core.subjects.belief_health import listed
 from swarm_consensus.features.tuning.client import listing_of
 from swarm_consensus.features.tuning.differences import policy_findings
 from swarm_consensus.features.tuning.listing import PolicyListing

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from swarm_consensus.core.subjects.belief_health import listed
+from swarm_consensus.core.decide.beliefs.belief_health import listed
 from swarm_consensus.operations.doctor.diagnosis import Diagnosis
 
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from swarm_consensus.core.graph.name import CONSENSUS_NODE
-from swarm_consensus.core.graph.renaming import resolve_name
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.base.graph.name import CONSENSUS_NODE
+from swarm_consensus.core.ros.processes.compose import compose
+from swarm_consensus.core.settings.names.renaming import resolve_name
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.features.routes.manifest import ROUTE_DRIVER
 from swarm_consensus.features.site.settings import SiteSettings

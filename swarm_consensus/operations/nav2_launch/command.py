@@ -9,7 +9,7 @@ from pathlib import Path
 import re
 
 from swarm_consensus.core.base.parameter import Value
-from swarm_consensus.core.processes.parameter_file import parameter_yaml
+from swarm_consensus.core.ros.processes.parameter_file import parameter_yaml
 from swarm_consensus.operations.nav2_launch.parameter_files import (
     FlatParameters,
     parameters_for,

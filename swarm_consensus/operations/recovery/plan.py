@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Sequence
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.raft.entry import Membership
-from swarm_consensus.core.raft.quorum import has_quorum
-from swarm_consensus.core.recovery.generation import Generation, join_command, stored_generation
+from swarm_consensus.core.log.raft.entry import Membership
+from swarm_consensus.core.log.raft.quorum import has_quorum
+from swarm_consensus.core.radio.wire.hashes import FENCED_MARK, GENERATION_MAX
+from swarm_consensus.core.storage.generation import Generation, join_command, stored_generation
 from swarm_consensus.core.storage.port import Recovered
-from swarm_consensus.core.transport.hashes import FENCED_MARK, GENERATION_MAX
 from swarm_consensus.operations.recovery.survivors import (
     Survivor,
     stored_membership,

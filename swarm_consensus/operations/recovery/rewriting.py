@@ -5,21 +5,21 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from swarm_consensus.core.base.records import INDEX_GAP, RECORDS_LOST_KEY, Record
+from swarm_consensus.core.log.founding import TERM_GAP, found_generation
+from swarm_consensus.core.log.raft.entry import EntryKind
+from swarm_consensus.core.log.state.commands import COMMANDS, AnyCommand, is_skipped
+from swarm_consensus.core.log.state.snapshots import SnapshotError, restore_state
+from swarm_consensus.core.log.state.storage_format import STORAGE_FORMAT, ApplyRules
 from swarm_consensus.core.manifest import manifests
-from swarm_consensus.core.raft.entry import EntryKind
-from swarm_consensus.core.recovery.founding import TERM_GAP, found_generation
-from swarm_consensus.core.recovery.generation import (
+from swarm_consensus.core.radio.wire.errors import MalformedError
+from swarm_consensus.core.storage.generation import (
     Generation,
     GenerationRecord,
     Standing,
     stored_generation,
 )
-from swarm_consensus.core.state.commands import COMMANDS, AnyCommand, is_skipped
-from swarm_consensus.core.state.snapshots import SnapshotError, restore_state
-from swarm_consensus.core.state.storage_format import STORAGE_FORMAT, ApplyRules
 from swarm_consensus.core.storage.port import Recovered, Storage
 from swarm_consensus.core.storage.recovery import StorageLocation
-from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.operations.recovery.plan import RecoveryError, RecoveryPlan
 

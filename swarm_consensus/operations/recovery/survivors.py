@@ -5,27 +5,27 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from swarm_consensus.core.base.values import replace, value
-from swarm_consensus.core.loop.differing_logs import stored_differing_peers
-from swarm_consensus.core.membership.messages import LogsDiffer
-from swarm_consensus.core.raft.changes import decode_membership
-from swarm_consensus.core.raft.entry import UNNAMED_LOG_ID, EntryKind, Membership
-from swarm_consensus.core.raft.log import RaftLog
-from swarm_consensus.core.raft.messages import AppendEntries, Heartbeat, VoteRequest
-from swarm_consensus.core.recovery.generation import stored_generation
-from swarm_consensus.core.runtime.wire import MESSAGES
-from swarm_consensus.core.runtime_types.events import FrameArrived
-from swarm_consensus.core.storage.folder import is_valid_name
-from swarm_consensus.core.storage.port import Recovered
-from swarm_consensus.core.transport.compression import Decompressor
-from swarm_consensus.core.transport.errors import MalformedError
-from swarm_consensus.core.transport.frame import (
+from swarm_consensus.core.log.raft.changes import decode_membership
+from swarm_consensus.core.log.raft.entry import UNNAMED_LOG_ID, EntryKind, Membership
+from swarm_consensus.core.log.raft.log import RaftLog
+from swarm_consensus.core.log.raft.messages import AppendEntries, Heartbeat, VoteRequest
+from swarm_consensus.core.log.runtime.differing_logs import stored_differing_peers
+from swarm_consensus.core.loop.values.events import FrameArrived
+from swarm_consensus.core.members.messages import LogsDiffer
+from swarm_consensus.core.radio.link_meter import LinkReport
+from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
+from swarm_consensus.core.radio.wire.compression import Decompressor
+from swarm_consensus.core.radio.wire.errors import MalformedError
+from swarm_consensus.core.radio.wire.frame import (
     STATION_INCARNATION,
     TrafficClass,
     direct_receiver,
     is_encrypted,
 )
-from swarm_consensus.core.transport.hashes import FENCED_MARK, swarm_hash
-from swarm_consensus.core.transport.link_meter import LinkReport
+from swarm_consensus.core.radio.wire.hashes import FENCED_MARK, swarm_hash
+from swarm_consensus.core.storage.folder import is_valid_name
+from swarm_consensus.core.storage.generation import stored_generation
+from swarm_consensus.core.storage.port import Recovered
 
 # Larger than the maximum `frame_bytes_max`.
 _BATCH_BYTES_MAX = 1 << 20
@@ -139,7 +139,7 @@ class HeardSurvivors:
                 seen = replace(seen, leads=True)
             elif isinstance(message, LinkReport):
                 seen = replace(seen, committed=max(seen.committed, message.applied))
-            # A robot also echoes the requests of a booting peer (core/membership/past.py).
+            # A robot also echoes the requests of a booting peer (core/members/past.py).
             elif isinstance(message, VoteRequest) and message.candidate == robot:
                 log_id = message.log_id if message.is_founded else 0
                 seen = replace(seen, end=(message.last_term, message.last_index), log_id=log_id)

@@ -16,8 +16,8 @@ import msgspec
 import yaml
 
 from swarm_consensus.core.base.json_text import json_text
-from swarm_consensus.core.processes.log_file import log_files
-from swarm_consensus.core.processes.stacks import stack_files
+from swarm_consensus.core.ros.processes.log_file import log_files
+from swarm_consensus.core.ros.processes.stacks import stack_files
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.yaml_tree import read_text
 from swarm_consensus.operations.doctor.diagnosis import Diagnosis

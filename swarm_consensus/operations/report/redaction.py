@@ -15,9 +15,9 @@ import re
 from typing import Any
 from urllib.parse import unquote
 
+from swarm_consensus.core.radio.keys.key_files import KEY_SUFFIX
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_paths import resolve
-from swarm_consensus.core.transport.key_files import KEY_SUFFIX
 
 REMOVED = '[removed]'
 # A shorter value would also match ordinary words and numbers.

@@ -9,7 +9,7 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from swarm_consensus.core.processes.installation import install_command
+from swarm_consensus.core.ros.processes.installation import install_command
 from swarm_consensus.inference.exported import find_metadata, recorded_pixels
 from swarm_consensus.inference.inspection.kinds import Kind, Port
 from swarm_consensus.inference.metadata import IMAGENET, Metadata

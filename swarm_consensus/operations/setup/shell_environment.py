@@ -14,7 +14,7 @@ from pathlib import Path
 import shlex
 
 from swarm_consensus.core.base.owners import chown_to_directory_owner
-from swarm_consensus.core.processes import middleware
+from swarm_consensus.core.ros.processes import middleware
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.storage.files import atomic_write
 

@@ -16,9 +16,9 @@ import re
 import shlex
 import sys
 
-from swarm_consensus.core.patches.catalog import OFF_VARIABLE
-from swarm_consensus.core.processes.middleware import FASTDDS_PROFILES
-from swarm_consensus.core.processes.supervision import EXIT_CONFIGURATION, Patience
+from swarm_consensus.core.ros.patches.catalog import OFF_VARIABLE
+from swarm_consensus.core.ros.processes.middleware import FASTDDS_PROFILES
+from swarm_consensus.core.ros.processes.supervision import EXIT_CONFIGURATION, Patience
 
 SYSTEM_FOLDER = Path('/etc/systemd/system')
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from random import Random
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.tolerance import tolerable_faults
+from swarm_consensus.core.decide.policy.tolerance import tolerable_faults
 from swarm_consensus.simulation.adversary.follow_coin import COIN_FOLLOWER
 from swarm_consensus.simulation.adversary.follow_throws import THROWS_FOLLOWER
 from swarm_consensus.simulation.adversary.liars import LIARS

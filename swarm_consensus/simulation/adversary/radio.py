@@ -11,7 +11,7 @@ from bisect import insort
 from dataclasses import replace
 
 from swarm_consensus.core.base.units import MILLISECOND
-from swarm_consensus.core.transport.budget import wire_bytes
+from swarm_consensus.core.radio.pacing.budget import wire_bytes
 from swarm_consensus.simulation.adversary.styles import Flight, Style
 from swarm_consensus.simulation.adversary.words import CODEC
 from swarm_consensus.simulation.network import MTU, Faults, Network, fragments

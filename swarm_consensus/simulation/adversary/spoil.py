@@ -6,7 +6,7 @@ from dataclasses import replace
 from random import Random
 from typing import Any
 
-from swarm_consensus.core.transport.errors import MalformedError
+from swarm_consensus.core.radio.wire.errors import MalformedError
 from swarm_consensus.features.agreed.protocol.messages import InstanceMessage
 from swarm_consensus.simulation.adversary.words import CODEC, LOOSE, LoosePiece, LooseStatement
 

@@ -13,9 +13,9 @@ from typing import Annotated, Any
 
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.transport.codec import Codec
-from swarm_consensus.core.transport.errors import MalformedError
-from swarm_consensus.core.transport.schema import Limits
+from swarm_consensus.core.radio.wire.codec import Codec
+from swarm_consensus.core.radio.wire.errors import MalformedError
+from swarm_consensus.core.radio.wire.schema import Limits
 from swarm_consensus.features.agreed.protocol.messages import (
     MESSAGE_TYPES,
     InstanceMessage,

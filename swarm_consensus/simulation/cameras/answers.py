@@ -11,7 +11,7 @@ from collections import Counter
 from typing import NoReturn
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.decisions.types import Decision, Level, Status
+from swarm_consensus.core.decide.values.types import Decision, Level, Status
 from swarm_consensus.simulation.cameras.expectation import (
     LESS_SURE_MAX,
     SURER_MAX,

@@ -6,15 +6,15 @@ from collections import Counter
 from collections.abc import Sequence
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import Decision
+from swarm_consensus.core.decide.beliefs.messages import DecisionMade, DecisionReadResponse
+from swarm_consensus.core.decide.values.types import Decision
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.health.finding_kinds import BELIEF_PERIOD_TOO_LONG
+from swarm_consensus.core.log.raft.effects import Persist
+from swarm_consensus.core.log.raft.entry import EntryKind, Restored
+from swarm_consensus.core.log.state.commands import COMMANDS, KeyValueCommand
 from swarm_consensus.core.loop.robot import RobotRuntime
-from swarm_consensus.core.raft.effects import Persist
-from swarm_consensus.core.raft.entry import EntryKind, Restored
-from swarm_consensus.core.runtime_types.events import Output, StatusReport
-from swarm_consensus.core.state.commands import COMMANDS, KeyValueCommand
-from swarm_consensus.core.subjects.messages import DecisionMade, DecisionReadResponse
+from swarm_consensus.core.loop.values.events import Output, StatusReport
 from swarm_consensus.features.tuning.protocol import TuningCommand
 from swarm_consensus.simulation.cameras.answers import AnswerChecker
 from swarm_consensus.simulation.cameras.number_answers import NumberChecker

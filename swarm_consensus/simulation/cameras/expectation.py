@@ -15,9 +15,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.core.base.values import replace, value
-from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.rule_names import ANY
-from swarm_consensus.core.decisions.types import Level
+from swarm_consensus.core.decide.policy.policy import Policy
+from swarm_consensus.core.decide.values.rule_names import ANY
+from swarm_consensus.core.decide.values.types import Level
 from swarm_consensus.simulation.cameras.plan import ModelOutputs
 
 # An answer may be this much surer than the fusion of the full, newest beliefs.

@@ -13,9 +13,9 @@ from statistics import NormalDist
 import numpy as np
 
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.decisions.estimates import parse_estimates
-from swarm_consensus.core.decisions.revisions import revision_choice
-from swarm_consensus.core.decisions.types import Decision, Status
+from swarm_consensus.core.decide.values.estimates import parse_estimates
+from swarm_consensus.core.decide.values.revisions import revision_choice
+from swarm_consensus.core.decide.values.types import Decision, Status
 from swarm_consensus.simulation.cameras.answers import AnswerChecker
 from swarm_consensus.simulation.cameras.expectation import EvidenceStrength, ExpectedAnswer
 from swarm_consensus.simulation.cameras.number_expectation import (

@@ -13,7 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.policy import Policy
+from swarm_consensus.core.decide.policy.policy import Policy
 from swarm_consensus.simulation.cameras.expectation import EvidenceStrength, ExpectedAnswer
 from swarm_consensus.simulation.cameras.plan import ModelOutputs
 

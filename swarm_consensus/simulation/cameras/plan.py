@@ -18,14 +18,14 @@ from numpy.typing import NDArray
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.estimates import Quantity
-from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.rule_names import ANY
-from swarm_consensus.core.decisions.types import Level
-from swarm_consensus.core.fusion.gathering import GATHER_ROBOTS_MIN
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.core.decide.exchange.gathering import GATHER_ROBOTS_MIN
+from swarm_consensus.core.decide.policy.policy import Policy
+from swarm_consensus.core.decide.values.estimates import Quantity
+from swarm_consensus.core.decide.values.rule_names import ANY
+from swarm_consensus.core.decide.values.types import Level
+from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.radio.wire.hashes import labels_hash, numbers_hash
 from swarm_consensus.core.settings.swarm_file import parse_swarm
-from swarm_consensus.core.transport.hashes import labels_hash, numbers_hash
 from swarm_consensus.features.agreed.settings import AgreedSettings
 from swarm_consensus.simulation.robot_settings import settings_of
 

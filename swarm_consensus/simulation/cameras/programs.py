@@ -13,8 +13,8 @@ from collections.abc import Sequence
 from typing import NoReturn
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.decisions.rule_names import ANY
-from swarm_consensus.core.decisions.types import Decision, Status
+from swarm_consensus.core.decide.values.rule_names import ANY
+from swarm_consensus.core.decide.values.types import Decision, Status
 from swarm_consensus.simulation.cameras.answers import AnswerChecker, answer_text
 from swarm_consensus.simulation.cameras.expectation import is_sighting
 from swarm_consensus.simulation.cameras.plan import CONNECT_NS, CameraPlan

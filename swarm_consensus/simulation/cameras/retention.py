@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 
 from swarm_consensus.core.base.units import MILLISECOND
-from swarm_consensus.core.decisions.types import Decision, Level
+from swarm_consensus.core.decide.values.types import Decision, Level
 from swarm_consensus.simulation.cameras.plan import CONNECT_NS, FORGET_NS, CameraPlan, CameraScene
 from swarm_consensus.simulation.checks.facts import InvariantBroken
 

@@ -9,7 +9,7 @@ from random import Random
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.subjects.messages import BeliefSeen, DecisionReadRequest
+from swarm_consensus.core.decide.beliefs.messages import BeliefSeen, DecisionReadRequest
 from swarm_consensus.simulation import plan as storm_plan
 from swarm_consensus.simulation.cameras.checker import CameraChecker
 from swarm_consensus.simulation.cameras.plan import (

@@ -12,11 +12,11 @@ from enum import Enum
 from random import Random
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.decisions.estimates import Quantity
-from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.rule_names import ANY
-from swarm_consensus.core.decisions.types import Level
-from swarm_consensus.core.transport.hashes import labels_hash, numbers_hash
+from swarm_consensus.core.decide.policy.policy import Policy
+from swarm_consensus.core.decide.values.estimates import Quantity
+from swarm_consensus.core.decide.values.rule_names import ANY
+from swarm_consensus.core.decide.values.types import Level
+from swarm_consensus.core.radio.wire.hashes import labels_hash, numbers_hash
 from swarm_consensus.simulation.cameras.plan import (
     AWAY_MAX,
     CameraPlan,

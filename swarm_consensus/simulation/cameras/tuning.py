@@ -8,7 +8,7 @@ import json
 from random import Random
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.decisions.policy import Policy
+from swarm_consensus.core.decide.policy.policy import Policy
 from swarm_consensus.features.tuning.messages import TuningRequest
 from swarm_consensus.features.tuning.protocol import TuningAction
 from swarm_consensus.simulation.cameras.plan import TROUBLED_NS, CameraPlan

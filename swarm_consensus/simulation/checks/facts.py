@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from swarm_consensus.core.raft.effects import Persist
-from swarm_consensus.core.raft.entry import Entry, Restored, Snapshot
-from swarm_consensus.core.raft.status import Role
+from swarm_consensus.core.log.raft.effects import Persist
+from swarm_consensus.core.log.raft.entry import Entry, Restored, Snapshot
+from swarm_consensus.core.log.raft.status import Role
 from swarm_consensus.simulation.probe import Probe
 
 

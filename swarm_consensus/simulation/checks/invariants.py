@@ -11,12 +11,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NoReturn
 
-from swarm_consensus.core.decisions.types import Decision
-from swarm_consensus.core.loop.subject_requests import READ_VALUE_BYTES_MAX
-from swarm_consensus.core.raft.effects import Persist
-from swarm_consensus.core.raft.entry import Entry, Membership
-from swarm_consensus.core.raft.messages import Message, VoteReply
-from swarm_consensus.core.raft.status import Role
+from swarm_consensus.core.decide.runtime.subject_requests import READ_VALUE_BYTES_MAX
+from swarm_consensus.core.decide.values.types import Decision
+from swarm_consensus.core.log.raft.effects import Persist
+from swarm_consensus.core.log.raft.entry import Entry, Membership
+from swarm_consensus.core.log.raft.messages import Message, VoteReply
+from swarm_consensus.core.log.raft.status import Role
 from swarm_consensus.features.agreed.protocol.messages import Piece, Statement
 from swarm_consensus.features.agreed.protocol.slots import Slot, slots
 from swarm_consensus.simulation.checks.facts import Facts, InvariantBroken, RobotFacts
@@ -339,7 +339,7 @@ class ElectionSafety(Invariant):
         """Check that a robot votes for only one candidate per term, across reboots."""
         if not isinstance(message, VoteReply) or message.voter != robot.name:
             # Peers echo a booting robot's own earlier messages back to it
-            # (core/membership/past.py).
+            # (core/members/past.py).
             return
         if message.granted and not message.pre:
             other = self._votes.setdefault((robot.name, message.term), receiver)

@@ -7,10 +7,10 @@ It favours clarity over speed, and uses only the command formats from decision/.
 from __future__ import annotations
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import ANY_REVISION, Command
-from swarm_consensus.core.raft.entry import Entry, EntryKind
-from swarm_consensus.core.state.commands import COMMANDS, AnyCommand, KeyValueCommand
-from swarm_consensus.core.state.sessions import parse_request_id
+from swarm_consensus.core.decide.values.types import ANY_REVISION, Command
+from swarm_consensus.core.log.raft.entry import Entry, EntryKind
+from swarm_consensus.core.log.state.commands import COMMANDS, AnyCommand, KeyValueCommand
+from swarm_consensus.core.log.state.sessions import parse_request_id
 from swarm_consensus.simulation.checks.register import UNDECIDED, Register
 
 # Prefix that distinguishes a key from a subject.

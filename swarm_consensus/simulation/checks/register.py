@@ -11,7 +11,7 @@ from dataclasses import replace
 from enum import Enum
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import ANY_REVISION
+from swarm_consensus.core.decide.values.types import ANY_REVISION
 from swarm_consensus.simulation.checks.linearizability import TimedOperation
 
 # Revision and choice; (0, '') while undecided.

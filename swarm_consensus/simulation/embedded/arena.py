@@ -15,9 +15,9 @@ from random import Random
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.geometry.occupancy import grid_of_walls
+from swarm_consensus.core.base.geometry.types import Point, Pose
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.occupancy import grid_of_walls
-from swarm_consensus.core.geometry.types import Point, Pose
 
 LABELS = ('crate', 'barrel', 'ball', 'cone')
 WIDTH_M = 10.0

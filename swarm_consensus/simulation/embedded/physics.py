@@ -14,8 +14,8 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.core.geometry.rigid import quaternion_yaw
-from swarm_consensus.core.processes.installation import install_command
+from swarm_consensus.core.base.geometry.rigid import quaternion_yaw
+from swarm_consensus.core.ros.processes.installation import install_command
 from swarm_consensus.simulation.embedded.arena import Arena
 from swarm_consensus.simulation.embedded.model import (
     CAMERA_FOV_DEG,

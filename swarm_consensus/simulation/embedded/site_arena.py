@@ -13,9 +13,9 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy.ndimage import distance_transform_edt
 
+from swarm_consensus.core.base.geometry.occupancy import FREE, grid_of_walls
+from swarm_consensus.core.base.geometry.types import Point, Pose
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.occupancy import FREE, grid_of_walls
-from swarm_consensus.core.geometry.types import Point, Pose
 from swarm_consensus.features.site.summary import MORE_PARKING
 from swarm_consensus.simulation.embedded import arena as plain
 from swarm_consensus.simulation.embedded.arena import Arena, Thing, Wall

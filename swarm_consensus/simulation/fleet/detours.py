@@ -11,7 +11,7 @@ from scipy.sparse import csr_matrix
 from scipy.sparse.csgraph import dijkstra
 from scipy.spatial import KDTree
 
-from swarm_consensus.core.geometry.types import Point
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.simulation.fleet.body import WALL_GAP_M, KinematicBody
 from swarm_consensus.simulation.fleet.floor import FloorBody, position_of
 

@@ -14,7 +14,7 @@ from dataclasses import dataclass
 import math
 from random import Random
 
-from swarm_consensus.core.geometry.types import Point, Pose, bearing
+from swarm_consensus.core.base.geometry.types import Point, Pose, bearing
 from swarm_consensus.features.driving.protocol.calls import CallEnd, EndCallback
 from swarm_consensus.features.routes.driving.legs import angle
 from swarm_consensus.features.site.graph.outline import RobotOutline

@@ -7,10 +7,10 @@ from dataclasses import replace
 from functools import partial
 from random import Random
 
+from swarm_consensus.core.base.geometry.types import Point, Pose
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.geometry.types import Point, Pose
 from swarm_consensus.core.health.finding import Finding, merge_findings
-from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.features.keyvalue.messages import RangeResponse
 from swarm_consensus.features.routes.listing import RouteListResponse
 from swarm_consensus.features.routes.messages import HeldPath, ObstacleQuery, RouteSearch

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
+from swarm_consensus.core.base.geometry.types import Point3, Pose
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.geometry.types import Point3, Pose
-from swarm_consensus.core.runtime_types.events import Input
+from swarm_consensus.core.loop.values.events import Input
 from swarm_consensus.features.driving.protocol.calls import CallEnd
 from swarm_consensus.features.driving.protocol.nav2_driver import Nav2Driver
 from swarm_consensus.features.routes.driving.controller import SpeedCap

@@ -14,7 +14,7 @@ import math
 
 import numpy as np
 
-from swarm_consensus.core.geometry.types import Point, Pose
+from swarm_consensus.core.base.geometry.types import Point, Pose
 from swarm_consensus.features.routes.driving.legs import dense
 from swarm_consensus.features.site.graph.curves import smoothed
 from swarm_consensus.features.site.graph.exits import departures

@@ -11,7 +11,7 @@ from typing import NamedTuple, NoReturn
 
 from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.runtime_types.events import Input
+from swarm_consensus.core.loop.values.events import Input
 from swarm_consensus.features.tasks.messages import (
     TaskEnded,
     TaskRenewal,

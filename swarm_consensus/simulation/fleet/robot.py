@@ -12,9 +12,9 @@ from collections.abc import Callable
 from dataclasses import replace
 import math
 
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.geometry.types import Point
-from swarm_consensus.core.runtime_types.events import Input
+from swarm_consensus.core.loop.values.events import Input
 from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.routes.driving.controller import ARRIVED_M
 from swarm_consensus.features.routes.driving.driver import RouteDriver

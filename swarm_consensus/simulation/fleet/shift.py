@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from random import Random
 import statistics
 
+from swarm_consensus.core.base.geometry.types import Pose
 from swarm_consensus.core.base.units import HOUR_S, MS_PER_S, SECOND
-from swarm_consensus.core.geometry.types import Pose
-from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.features.site.locations import Location
 from swarm_consensus.features.site.settings import MARGIN_M

@@ -8,7 +8,7 @@ from random import Random
 
 import numpy as np
 
-from swarm_consensus.core.geometry.types import Point
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.features.site.graph.parking import SpotKind
 from swarm_consensus.features.site.site import Site
 

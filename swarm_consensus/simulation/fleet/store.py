@@ -6,8 +6,8 @@ from collections.abc import Callable, Sequence
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.events import Input
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.events import Input
 from swarm_consensus.features.charging.protocol.board import PREFIX
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest, RangeRequest, RangeResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Delete, Item, Put, prefix_end

@@ -12,8 +12,8 @@ from dataclasses import dataclass
 from enum import Enum
 import math
 
-from swarm_consensus.core.geometry.types import Point
-from swarm_consensus.core.state.replicated import ReplicatedState
+from swarm_consensus.core.base.geometry.types import Point
+from swarm_consensus.core.log.state.replicated import ReplicatedState
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.routes.protocol.table import RouteTable
 from swarm_consensus.features.shift.protocol import figures

@@ -8,7 +8,7 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.core.geometry.types import Pose
+from swarm_consensus.core.base.geometry.types import Pose
 from swarm_consensus.simulation.embedded.physics import LIDAR_RANGE_M, RAYS
 
 # The navigator stops a robot whose pose or scan is older than this, in simulated time.

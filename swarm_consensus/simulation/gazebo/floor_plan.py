@@ -13,8 +13,8 @@ from xml.etree.ElementTree import Element
 
 import numpy as np
 
-from swarm_consensus.core.geometry.rigid import Transform
-from swarm_consensus.core.geometry.types import Pose
+from swarm_consensus.core.base.geometry.rigid import Transform
+from swarm_consensus.core.base.geometry.types import Pose
 from swarm_consensus.simulation.embedded.arena import Arena, Wall, checked_starts
 from swarm_consensus.simulation.gazebo import sdf
 

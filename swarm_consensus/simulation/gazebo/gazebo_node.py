@@ -23,9 +23,9 @@ from sensor_msgs.msg import LaserScan
 from std_msgs.msg import Bool, String
 from tf2_msgs.msg import TFMessage
 
+from swarm_consensus.core.base.geometry.rigid import Transform, quaternion, quaternion_yaw
 from swarm_consensus.core.base.parameter import Parameter
 from swarm_consensus.core.base.problems import PerceptionError
-from swarm_consensus.core.geometry.rigid import Transform, quaternion, quaternion_yaw
 from swarm_consensus.core.ros.executor import node_main
 from swarm_consensus.core.ros.managed import StartError
 from swarm_consensus.core.ros.parameters import NodeParameters

@@ -15,7 +15,7 @@ import sys
 import zlib
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.processes.middleware import of_graph
+from swarm_consensus.core.ros.processes.middleware import of_graph
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.simulation.gazebo import sdf
 

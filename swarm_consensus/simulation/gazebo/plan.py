@@ -14,8 +14,8 @@ import yaml
 from swarm_consensus.core.base.node_spec import NodeSpec
 from swarm_consensus.core.base.parameter import Value
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.processes.child_process import ProcessCommand
-from swarm_consensus.core.settings.compose import PACKAGE
+from swarm_consensus.core.ros.processes.child_process import ProcessCommand
+from swarm_consensus.core.ros.processes.compose import PACKAGE
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_paths import package_share
 from swarm_consensus.features.site.settings import SiteSettings

@@ -7,8 +7,8 @@ import copy
 import math
 from xml.etree.ElementTree import Element, SubElement, tostring
 
+from swarm_consensus.core.base.geometry.rigid import Transform
 from swarm_consensus.core.base.parameter import Value
-from swarm_consensus.core.geometry.rigid import Transform
 from swarm_consensus.simulation.gazebo import sdf
 
 GROUND_TRUTH = 'ground_truth'

@@ -11,7 +11,7 @@ from xml.parsers import expat
 
 import numpy as np
 
-from swarm_consensus.core.geometry.rigid import Transform, matrix
+from swarm_consensus.core.base.geometry.rigid import Transform, matrix
 
 _FILE_TAG = re.compile(r'uri|filename|.*_map|diffuse|normal')
 

@@ -15,11 +15,11 @@ from random import Random
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.health.finding_kinds import LOGS_DIFFER
-from swarm_consensus.core.raft.quorum import has_quorum
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.runtime_types.events import Output, RobotStatus, StatusReport
+from swarm_consensus.core.log.raft.quorum import has_quorum
+from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.loop.values.events import Output, RobotStatus, StatusReport
 from swarm_consensus.features.keyvalue.messages import (
     KeyValueResponse,
     RangeRequest,

@@ -8,7 +8,7 @@ from itertools import accumulate, pairwise
 import math
 from typing import ClassVar, Self
 
-from swarm_consensus.core.geometry.types import Point, Pose
+from swarm_consensus.core.base.geometry.types import Point, Pose
 from swarm_consensus.simulation.nav2.course import Velocity
 
 # Half the local costmap. The controller looks for the robot only on this much of the path.

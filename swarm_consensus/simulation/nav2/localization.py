@@ -15,8 +15,8 @@ from typing import Protocol
 
 import numpy as np
 
+from swarm_consensus.core.base.geometry.types import Point, Pose
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Point, Pose
 
 # The error of `NoisyLocalization` is renewed over this driven distance.
 NOISE_LENGTH_M = 2.0

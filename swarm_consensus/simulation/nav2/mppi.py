@@ -11,7 +11,7 @@ from dataclasses import dataclass
 import math
 from typing import Self
 
-from swarm_consensus.core.geometry.types import Point, Pose, bearing
+from swarm_consensus.core.base.geometry.types import Point, Pose, bearing
 from swarm_consensus.features.routes.driving.legs import angle
 from swarm_consensus.simulation.nav2.course import Velocity, advance
 from swarm_consensus.simulation.nav2.given_path import GivenPath

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from itertools import pairwise
 import math
 
-from swarm_consensus.core.geometry.types import Point, Pose
+from swarm_consensus.core.base.geometry.types import Point, Pose
 from swarm_consensus.simulation.nav2.course import Velocity
 from swarm_consensus.simulation.nav2.given_path import TOLERATED_S, GivenPath
 

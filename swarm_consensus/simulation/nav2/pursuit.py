@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from typing import Self
 
-from swarm_consensus.core.geometry.types import Pose
+from swarm_consensus.core.base.geometry.types import Pose
 from swarm_consensus.simulation.nav2.course import SPOT_TURN_RAD, Velocity, advance, turn_rate
 from swarm_consensus.simulation.nav2.given_path import GivenPath
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from random import Random
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.membership.messages import TransferRequest, VoterChangeRequest
+from swarm_consensus.core.members.messages import TransferRequest, VoterChangeRequest
 from swarm_consensus.simulation.nemesis.trouble import Trouble
 from swarm_consensus.simulation.probe import Probe
 from swarm_consensus.simulation.world import World

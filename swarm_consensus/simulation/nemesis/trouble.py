@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection
 from random import Random
 
 from swarm_consensus.core.base.units import MILLISECOND
-from swarm_consensus.core.raft.status import Role
+from swarm_consensus.core.log.raft.status import Role
 from swarm_consensus.simulation.probe import Probe
 from swarm_consensus.simulation.world import World
 

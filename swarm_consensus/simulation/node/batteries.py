@@ -8,7 +8,7 @@ from typing import Any
 
 from sensor_msgs.msg import BatteryState
 
-from swarm_consensus.core.geometry.types import Point
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.simulation.embedded.battery import Battery
 from swarm_consensus.simulation.node import messages
 from swarm_consensus.simulation.node.parameters import SimulationSettings

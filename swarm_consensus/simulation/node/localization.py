@@ -11,7 +11,7 @@ from geometry_msgs.msg import PoseWithCovarianceStamped, TransformStamped
 from nav_msgs.msg import OccupancyGrid
 from rclpy.qos import QoSProfile
 
-from swarm_consensus.core.geometry.types import Pose
+from swarm_consensus.core.base.geometry.types import Pose
 from swarm_consensus.core.ros.qos import latched_qos
 from swarm_consensus.simulation.embedded.arena import Arena
 from swarm_consensus.simulation.nav2.localization import AHEAD_S, AmclModel

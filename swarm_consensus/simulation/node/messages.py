@@ -19,8 +19,8 @@ import numpy as np
 from numpy.typing import NDArray
 from sensor_msgs.msg import CameraInfo, Image, LaserScan
 
+from swarm_consensus.core.base.geometry.types import Point, Pose
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.geometry.types import Point, Pose
 from swarm_consensus.core.ros.convert import stamp_from_ns
 from swarm_consensus.msg import RadioLinks, RadioReach
 from swarm_consensus.simulation.embedded.arena import Arena

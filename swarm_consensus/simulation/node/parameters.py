@@ -5,8 +5,8 @@ from __future__ import annotations
 from random import Random
 from typing import Annotated, Literal
 
+from swarm_consensus.core.base.geometry.types import Pose
 from swarm_consensus.core.base.parameter import Option, SettingsGroup
-from swarm_consensus.core.geometry.types import Pose
 from swarm_consensus.simulation.embedded.battery import BATTERY_KINDS, Battery, BatteryRates
 from swarm_consensus.simulation.nav2.given_path import GivenPath
 from swarm_consensus.simulation.nav2.localization import AmclModel, Localization, NoisyLocalization

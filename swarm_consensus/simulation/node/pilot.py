@@ -19,7 +19,7 @@ from scipy.ndimage import distance_transform_edt
 from scipy.sparse import coo_matrix, csr_matrix
 from scipy.sparse.csgraph import dijkstra
 
-from swarm_consensus.core.geometry.types import Point, Pose
+from swarm_consensus.core.base.geometry.types import Point, Pose
 from swarm_consensus.simulation.embedded.arena import Arena
 from swarm_consensus.simulation.embedded.physics import LIDAR_RANGE_M, RAYS
 from swarm_consensus.simulation.embedded.site_arena import SiteArena

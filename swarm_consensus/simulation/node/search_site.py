@@ -8,7 +8,7 @@ from pathlib import Path
 import numpy as np
 from scipy.ndimage import label
 
-from swarm_consensus.core.geometry.occupancy import FREE, grid_of_walls
+from swarm_consensus.core.base.geometry.occupancy import FREE, grid_of_walls
 from swarm_consensus.core.settings.swarm import Robot, Swarm
 from swarm_consensus.simulation.embedded.arena import ROBOT_M, Arena
 

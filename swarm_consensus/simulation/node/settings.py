@@ -8,9 +8,9 @@ from pathlib import Path
 
 import msgspec
 
+from swarm_consensus.core.base.geometry.types import Point, Pose
+from swarm_consensus.core.base.graph.name_rules import NameKind, name_problem
 from swarm_consensus.core.base.parameter import Value
-from swarm_consensus.core.geometry.types import Point, Pose
-from swarm_consensus.core.graph.name_rules import NameKind, name_problem
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.simulation.embedded.arena import START_APART_M, Arena, draw, rooms
 from swarm_consensus.simulation.embedded.radio import ShadowedRadio

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import replace
 
+from swarm_consensus.core.base.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.base.node_spec import NodeSpec
 from swarm_consensus.core.base.parameter import Value
-from swarm_consensus.core.graph.name import CONSENSUS_NODE
-from swarm_consensus.core.settings.compose import compose, swarm_node
+from swarm_consensus.core.ros.processes.compose import compose, swarm_node
 from swarm_consensus.core.settings.schema import ParameterTable, Section, YamlSchema
 from swarm_consensus.core.settings.swarm import ListedNode, Robot, Swarm
 from swarm_consensus.core.settings.swarm_paths import resolve

@@ -9,7 +9,7 @@ from typing import Protocol
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.core.geometry.types import Point, Pose
+from swarm_consensus.core.base.geometry.types import Point, Pose
 from swarm_consensus.simulation.embedded.physics import LIDAR_RANGE_M
 from swarm_consensus.simulation.nav2.course import Velocity
 from swarm_consensus.simulation.nav2.localization import Localization

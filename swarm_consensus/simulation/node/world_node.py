@@ -11,9 +11,9 @@ from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from rosgraph_msgs.msg import Clock
 from tf2_msgs.msg import TFMessage
 
-from swarm_consensus.core.geometry.types import Point
-from swarm_consensus.core.node.simulated_radio import LINKS_QOS
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.core.ros.managed import ManagedNode
+from swarm_consensus.core.ros.node.simulated_radio import LINKS_QOS
 from swarm_consensus.msg import RadioLinks
 from swarm_consensus.simulation.embedded.arena import Arena
 from swarm_consensus.simulation.embedded.radio import ShadowedRadio

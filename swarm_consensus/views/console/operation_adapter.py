@@ -16,7 +16,7 @@ from aiohttp import web
 import msgspec
 
 from swarm_consensus.client import AsyncioSwarmClient, LoadResolution
-from swarm_consensus.core.cli.arguments import place_or_name
+from swarm_consensus.core.client.cli.arguments import place_or_name
 from swarm_consensus.features.dispatch.documents import Coordinates, PlaceInput
 from swarm_consensus.views.console.panel import PanelContext
 from swarm_consensus.views.console.web_requests import json_value, refusal, refuse_reserved

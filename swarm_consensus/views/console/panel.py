@@ -17,7 +17,7 @@ import uuid
 from aiohttp import web
 
 from swarm_consensus.client import AsyncioSwarmClient, ClientClosedError, SwarmClientError
-from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.features.stop.client import FleetMotion
 from swarm_consensus.views.console.scene import SimulationScene
 from swarm_consensus.views.console.web_requests import json_response, refusal, request_fields

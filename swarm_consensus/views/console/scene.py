@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import field
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.features.schedules.listing import ScheduleState
 from swarm_consensus.features.search.messages import SearchListResponse
 from swarm_consensus.views.fleet_map.floor import FloorPlan

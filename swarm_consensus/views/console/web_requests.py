@@ -9,7 +9,7 @@ from aiohttp import web
 import msgspec
 
 from swarm_consensus.core.base.json_text import json_text
-from swarm_consensus.core.transport.rights import missing_right
+from swarm_consensus.core.radio.keys.rights import missing_right
 
 
 def json_response(content: object) -> web.Response:

@@ -15,8 +15,8 @@ import msgspec
 
 from swarm_consensus.core.base.units import MS_PER_S, SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.estimates import parse_estimates
-from swarm_consensus.core.decisions.types import Level, Status
+from swarm_consensus.core.decide.values.estimates import parse_estimates
+from swarm_consensus.core.decide.values.types import Level, Status
 from swarm_consensus.features.event_log.protocol.evidence import EvidenceRecord
 from swarm_consensus.views.evidence.ids import DecisionId, decision_id
 from swarm_consensus.views.evidence.search import NotRecordedError, newest

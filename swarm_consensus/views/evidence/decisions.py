@@ -7,9 +7,9 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from swarm_consensus.core.base.confidence import format_confidence_percent
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.decisions.fusion import design_effect
-from swarm_consensus.core.decisions.rule_names import ANY
-from swarm_consensus.core.decisions.types import Gossip
+from swarm_consensus.core.decide.fusion.rules import design_effect
+from swarm_consensus.core.decide.values.rule_names import ANY
+from swarm_consensus.core.decide.values.types import Gossip
 from swarm_consensus.features.event_log.protocol.evidence import EvidenceRecord, VoteRecord
 from swarm_consensus.views.evidence.decision_lookup import (
     FoundEvidence,

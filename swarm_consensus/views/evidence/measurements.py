@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from swarm_consensus.core.decisions.estimates import NumberEstimate, Quantity
-from swarm_consensus.core.decisions.number_fusion import OUTLIER_DEVIATIONS
+from swarm_consensus.core.decide.fusion.number_fusion import OUTLIER_DEVIATIONS
+from swarm_consensus.core.decide.values.estimates import NumberEstimate, Quantity
 from swarm_consensus.features.event_log.protocol.evidence import VoteRecord, measurement_text
 from swarm_consensus.views.evidence.explanation import (
     PolicyCheck,

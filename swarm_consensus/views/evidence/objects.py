@@ -9,9 +9,9 @@ import math
 import msgspec
 
 from swarm_consensus.core.base.confidence import format_confidence_percent
+from swarm_consensus.core.base.geometry.types import Point3
 from swarm_consensus.core.base.values import replace, value
-from swarm_consensus.core.decisions.types import Level, Status
-from swarm_consensus.core.geometry.types import Point3
+from swarm_consensus.core.decide.values.types import Level, Status
 from swarm_consensus.features.event_log.protocol.evidence import PROBABILITY_STEP
 from swarm_consensus.views.evidence.explanation import (
     EvidenceQuality,

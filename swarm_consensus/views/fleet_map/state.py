@@ -11,8 +11,8 @@ from collections.abc import Iterator, Sequence
 import math
 import threading
 
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.views.fleet_map.floor import FloorPlan
 from swarm_consensus.views.fleet_map.items import link_qualities, object_item
 from swarm_consensus.views.values import SwarmView

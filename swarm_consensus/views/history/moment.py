@@ -13,7 +13,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Generic, TypeVar
 
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.views.fleet_map.items import ellipse
 from swarm_consensus.views.history.reader import BLOCK_RECORDS, EventLogError, EventLogReader
 from swarm_consensus.views.history.records import (

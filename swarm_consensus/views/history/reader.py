@@ -14,7 +14,7 @@ import time
 from typing import Any
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.features.event_log.protocol.records import Reason
 
 PUBLIC_STREAMS = frozenset(

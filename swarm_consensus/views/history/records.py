@@ -12,7 +12,7 @@ from typing import Generic, TypeVar
 import msgspec
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import Level, Status
+from swarm_consensus.core.decide.values.types import Level, Status
 from swarm_consensus.views.history.reader import RecordSpan
 
 T = TypeVar('T')

@@ -15,7 +15,7 @@ from aiohttp.typedefs import Handler, Middleware
 import msgspec
 
 from swarm_consensus.core.base.requester import requested_by
-from swarm_consensus.core.transport.rights import (
+from swarm_consensus.core.radio.keys.rights import (
     BUILT_IN_ROLES,
     OBSERVER,
     STOP_ROBOTS,

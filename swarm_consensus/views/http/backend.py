@@ -12,7 +12,7 @@ import msgspec
 
 from swarm_consensus.client import AsyncioSwarmClient
 from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
-from swarm_consensus.core.runtime_types.client_errors import RobotNotFoundError, SwarmClientError
+from swarm_consensus.core.loop.values.client_errors import RobotNotFoundError, SwarmClientError
 from swarm_consensus.features.dispatch.documents import (
     EventPage,
     MissionPage,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 
-from swarm_consensus.core.transport.budget import TokenBucket
+from swarm_consensus.core.radio.pacing.budget import TokenBucket
 from swarm_consensus.views.http.problems import ProblemCode, ProblemError
 from swarm_consensus.views.http.settings import HttpSettings
 

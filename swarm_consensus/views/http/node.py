@@ -8,11 +8,11 @@ from importlib.util import find_spec
 import sys
 from typing import Any
 
-from swarm_consensus.core.graph.renaming import client_remappings
-from swarm_consensus.core.processes.installation import install_command
 from swarm_consensus.core.ros.executor import node_main
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
+from swarm_consensus.core.ros.processes.installation import install_command
+from swarm_consensus.core.settings.names.renaming import client_remappings
 from swarm_consensus.views.http.settings import (
     HTTP_PARAMETERS,
     HttpSettings,

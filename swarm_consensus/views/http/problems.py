@@ -11,7 +11,7 @@ import msgspec
 from msgspec import Struct
 
 from swarm_consensus.core.base.reasons import EXPIRED, INACTIVE, OTHER_REVISION
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 
 PROBLEM_TYPE = 'application/problem+json'
 RETRY_AFTER_S = 1

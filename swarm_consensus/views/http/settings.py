@@ -12,7 +12,7 @@ from typing import Annotated, Any
 import msgspec
 
 from swarm_consensus.core.base.parameter import Option, SettingsGroup
-from swarm_consensus.core.transport.rights import BUILT_IN_ROLES, OBSERVER, ROBOT
+from swarm_consensus.core.radio.keys.rights import BUILT_IN_ROLES, OBSERVER, ROBOT
 from swarm_consensus.views.http.public_address import public_address
 
 # The role for an order system, unless swarm.yaml defines one of this name.

@@ -14,8 +14,8 @@ import stat
 import tempfile
 from urllib.parse import quote
 
+from swarm_consensus.core.radio.keys.rights import BUILT_IN_ROLES, OPERATOR
 from swarm_consensus.core.settings.size_limits import SizeLimit
-from swarm_consensus.core.transport.rights import BUILT_IN_ROLES, OPERATOR
 from swarm_consensus.views.http.settings import HttpSettings
 
 # For scale: 100 guesses per second for a year cover only 2**32 tokens.

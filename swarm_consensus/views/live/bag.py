@@ -22,13 +22,13 @@ from std_msgs.msg import String
 from visualization_msgs.msg import MarkerArray
 
 from swarm_consensus import msg
-from swarm_consensus.core.patches.participant import destroy_last_node
-from swarm_consensus.core.recording.growing_file import GrowingFile
+from swarm_consensus.core.loop.recording.growing_file import GrowingFile
+from swarm_consensus.core.loop.values.events import FrameArrived
 from swarm_consensus.core.ros.context import make_context, make_executor
 from swarm_consensus.core.ros.definitions import definition
 from swarm_consensus.core.ros.offered_qos import qos_text
+from swarm_consensus.core.ros.patches.participant import destroy_last_node
 from swarm_consensus.core.ros.serialized import frame_from_serialized, frame_to_serialized
-from swarm_consensus.core.runtime_types.events import FrameArrived
 from swarm_consensus.features.event_log.protocol.records import QOS_KEY
 from swarm_consensus.views.live.graph import INPUTS, MARKERS, MESSAGES, pictures, topics_of
 

@@ -7,8 +7,8 @@ import time
 
 from swarm_consensus.client import SwarmClient
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.client_errors import SwarmClientError
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.client_errors import SwarmClientError
 from swarm_consensus.features.controls.listing import FleetListing
 from swarm_consensus.views.fleet import FleetView
 

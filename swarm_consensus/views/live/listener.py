@@ -10,8 +10,8 @@ from typing import Self
 
 from rclpy.node import Node
 
-from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.core.ros.context import SPIN_PERIOD, make_context, make_executor
+from swarm_consensus.core.ros.patches.participant import destroy_last_node
 from swarm_consensus.views.live.swarm_observer import SwarmObserver
 from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.robot_reports import RobotDetails

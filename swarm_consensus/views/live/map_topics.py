@@ -19,8 +19,8 @@ import numpy as np
 from rclpy.node import Node
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 
+from swarm_consensus.core.base.geometry.rigid import quaternion_yaw
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.rigid import quaternion_yaw
 from swarm_consensus.core.ros.qos import latched_qos
 from swarm_consensus.features.stations.node.demand import MIRROR_NODE
 from swarm_consensus.views.fleet_map.floor import floor_of_grid

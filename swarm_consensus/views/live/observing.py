@@ -9,8 +9,8 @@ import sys
 import time
 from typing import TYPE_CHECKING, Any
 
-from swarm_consensus.core.cli.asking import ask
-from swarm_consensus.core.cli.silence import silence_hint
+from swarm_consensus.core.client.cli.asking import ask
+from swarm_consensus.core.client.cli.silence import silence_hint
 
 if TYPE_CHECKING:
     from swarm_consensus.views.values import SwarmView

@@ -21,7 +21,7 @@ import msgspec
 from swarm_consensus.client import ANY_REVISION, AsyncioSwarmClient, Decision, Motion
 from swarm_consensus.core.base.requester import requested_by
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.transport.rights import OPERATOR
+from swarm_consensus.core.radio.keys.rights import OPERATOR
 from swarm_consensus.features.agents.assistant.approvals import TOO_LATE, answer, questions_now
 from swarm_consensus.features.stop.protocol.messages import PERSON
 from swarm_consensus.views.console.feed import ViewerFeed

@@ -9,7 +9,7 @@ import time
 
 from swarm_consensus.client import AsyncioSwarmClient
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.features.shift.orders import EndedOrder
 from swarm_consensus.features.shift.protocol.figures import HOURS
 from swarm_consensus.features.shift.summary import ShiftSummary, earliest_start_s, summarize_shift

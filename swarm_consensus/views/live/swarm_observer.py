@@ -24,16 +24,16 @@ from rclpy.node import Node
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 
 from swarm_consensus.client import ObjectList, Status, SwarmClient
-from swarm_consensus.core.geometry.types import Point3
-from swarm_consensus.core.node.consensus_diagnostics import (
-    DiagnosticExtras,
-    parse_diagnostic_extras,
-)
+from swarm_consensus.core.base.geometry.types import Point3
 from swarm_consensus.core.ros.convert import (
     decision_from_message,
     radio_from_message,
     stamp_to_ns,
     status_from_message,
+)
+from swarm_consensus.core.ros.node.consensus_diagnostics import (
+    DiagnosticExtras,
+    parse_diagnostic_extras,
 )
 from swarm_consensus.msg import (
     Belief,

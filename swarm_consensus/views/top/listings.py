@@ -11,8 +11,8 @@ from typing import NamedTuple
 from rich.text import Text
 
 from swarm_consensus.core.base.confidence import format_confidence
+from swarm_consensus.core.decide.beliefs.belief_health import listed
 from swarm_consensus.core.health.finding import Severity
-from swarm_consensus.core.subjects.belief_health import listed
 from swarm_consensus.views.activities import ActivityKind, RobotActivity, activities
 from swarm_consensus.views.detectors import DetectorRow, DetectorState
 from swarm_consensus.views.evidence.explanation import support_text

@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING, Any
 
 from swarm_consensus.core.base.private_files import create_private
 from swarm_consensus.core.base.quantities import read_time
-from swarm_consensus.core.cli.arguments import file_name, seconds
-from swarm_consensus.core.cli.asking import add_file_arguments, add_swarm_argument
-from swarm_consensus.core.cli.printing import escaped, print_bytes, print_json
+from swarm_consensus.core.client.cli.arguments import file_name, seconds
+from swarm_consensus.core.client.cli.asking import add_file_arguments, add_swarm_argument
+from swarm_consensus.core.client.cli.printing import escaped, print_bytes, print_json
 from swarm_consensus.views.live.observing import ask_observed
 
 if TYPE_CHECKING:

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from swarm_consensus.core.runtime_types.client_errors import SwarmClientError
+from swarm_consensus.core.loop.values.client_errors import SwarmClientError
 from swarm_consensus.views.history.reader import EventLogError, EventLogReader
 from swarm_consensus.views.values import SwarmView
 from swarm_consensus.views.work_record.documents import WorkHistory

@@ -19,14 +19,14 @@ from swarm_testing.seeds import seeds
 import yaml
 
 from swarm_consensus.cli.main import main
+from swarm_consensus.core.base.graph.topic_names import resolve_topic, validate_topic
 from swarm_consensus.core.base.node_spec import NodeSpec
 from swarm_consensus.core.base.parameter import Parameter
-from swarm_consensus.core.graph.topic_names import resolve_topic, validate_topic
-from swarm_consensus.core.node.consensus_node import ConsensusNode
-from swarm_consensus.core.processes.parameter_file import prepare
 from swarm_consensus.core.ros.executor import init_ros_for_node
 from swarm_consensus.core.ros.managed import SUCCESS
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.ros.node.consensus_node import ConsensusNode
+from swarm_consensus.core.ros.processes.compose import compose
+from swarm_consensus.core.ros.processes.parameter_file import prepare
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.schema import sections
 from swarm_consensus.core.settings.swarm_file import load_swarm

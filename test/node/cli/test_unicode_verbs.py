@@ -23,7 +23,7 @@ from swarm_testing.unicode_texts import blank_texts, invalid_texts, mixed_text
 from swarm_testing.unicode_verbs import COMMANDS, NEW, arguments_by_command, valid_arguments
 
 from swarm_consensus.cli.main import main
-from swarm_consensus.core.cli.printing import escaped
+from swarm_consensus.core.client.cli.printing import escaped
 
 NUMBERS = count()
 # These arguments get only invalid text: with valid text, the command runs for seconds or until

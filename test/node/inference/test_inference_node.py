@@ -30,10 +30,10 @@ from swarm_testing.processes import Process, ProcessGroup
 from swarm_testing.seeds import rest_in_soak
 
 from swarm_consensus.core.health.finding import findings_from_text
+from swarm_consensus.core.radio.wire.hashes import labels_hash
 from swarm_consensus.core.ros.inference_status import update_from_message
 from swarm_consensus.core.ros.managed import EXIT_CONFIGURATION, StartError
 from swarm_consensus.core.ros.qos import latched_qos
-from swarm_consensus.core.transport.hashes import labels_hash
 from swarm_consensus.inference.model_files import hash_file
 from swarm_consensus.inference.node.inference_node import InferenceNode
 from swarm_consensus.msg import Belief, FlowControl

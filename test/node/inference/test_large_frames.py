@@ -13,10 +13,10 @@ from swarm_testing.onnx_models import mean_colour_model
 from swarm_testing.robot_processes import RobotProcesses
 
 from swarm_consensus.core.health.finding import Finding, findings_from_text
-from swarm_consensus.core.patches.receive_buffers import granted_buffer_bytes
-from swarm_consensus.core.processes.middleware import FASTDDS_PROFILES, RECEIVE_BUFFER_BYTES
-from swarm_consensus.core.processes.node_commands import node_commands
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.ros.patches.receive_buffers import granted_buffer_bytes
+from swarm_consensus.core.ros.processes.compose import compose
+from swarm_consensus.core.ros.processes.middleware import FASTDDS_PROFILES, RECEIVE_BUFFER_BYTES
+from swarm_consensus.core.ros.processes.node_commands import node_commands
 from swarm_consensus.core.settings.swarm_file import load_swarm
 
 # The node is suspended while each frame is sent, so that only the buffers decide whether it

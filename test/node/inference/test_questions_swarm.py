@@ -8,7 +8,7 @@ from swarm_testing.presence import SIDE, colour_detector, scene
 from swarm_testing.robot_processes import RobotProcesses, names
 from vision_msgs.msg import Detection2DArray
 
-from swarm_consensus.core.decisions.estimates import parse_estimates
+from swarm_consensus.core.decide.values.estimates import parse_estimates
 from swarm_consensus.msg import Belief, Decision
 
 SWARM = """

@@ -23,8 +23,8 @@ from swarm_testing.onnx_models import linear_model
 from swarm_testing.patience import WAIT_S
 import yaml
 
-from swarm_consensus.core.processes.node_commands import node_commands
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.ros.processes.compose import compose
+from swarm_consensus.core.ros.processes.node_commands import node_commands
 from swarm_consensus.core.settings.swarm_file import load_swarm
 
 GUIDE = Path(__file__).resolve().parents[3] / 'docs' / 'operations.md'

@@ -19,7 +19,7 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.polling import wait_until
 from swarm_testing.processes import Process, ProcessGroup
 
-from swarm_consensus.core.processes.middleware import FASTDDS_PROFILES
+from swarm_consensus.core.ros.processes.middleware import FASTDDS_PROFILES
 from swarm_consensus.core.settings.swarm_file import load_swarm
 
 SWARM = [sys.executable, '-m', 'swarm_consensus.cli.main']

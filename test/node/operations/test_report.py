@@ -14,7 +14,7 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import ProcessGroup
 import yaml
 
-from swarm_consensus.core.processes.stacks import save_stacks
+from swarm_consensus.core.ros.processes.stacks import save_stacks
 
 # The judges are never started, so their endpoint is not contacted.
 FILE = """\

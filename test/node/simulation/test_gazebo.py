@@ -22,9 +22,9 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.readme import readme_command, recipe
 
 from swarm_consensus.client import Status, SwarmClient, TaskStatus
+from swarm_consensus.core.base.geometry.transforms import TransformBuffer
 from swarm_consensus.core.base.problems import Problems
-from swarm_consensus.core.geometry.transforms import TransformBuffer
-from swarm_consensus.core.node.simulated_radio import LINKS_QOS
+from swarm_consensus.core.ros.node.simulated_radio import LINKS_QOS
 from swarm_consensus.core.ros.qos import latched_qos
 from swarm_consensus.core.ros.transform_topics import feed_transforms
 from swarm_consensus.msg import RadioLinks

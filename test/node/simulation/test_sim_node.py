@@ -28,9 +28,9 @@ from swarm_testing.sim_world import start_world
 from swarm_testing.swarm_processes import shared_processes
 from tf2_msgs.msg import TFMessage
 
+from swarm_consensus.core.base.geometry.transforms import TransformBuffer
 from swarm_consensus.core.base.problems import Problems
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.geometry.transforms import TransformBuffer
 from swarm_consensus.core.ros.managed import EXIT_CONFIGURATION
 from swarm_consensus.core.ros.qos import latched_qos
 from swarm_consensus.core.ros.transform_topics import feed_transforms

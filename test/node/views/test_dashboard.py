@@ -25,8 +25,8 @@ from swarm_testing.swarm_probe import SwarmProbe
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus import msg
+from swarm_consensus.core.loop.values.events import PeerLink, RadioStatus
 from swarm_consensus.core.ros.convert import radio_to_message, status_to_message
-from swarm_consensus.core.runtime_types.events import PeerLink, RadioStatus
 
 ALL_ALIVE = '#members .chip:text-is("alive") >> nth=2'
 

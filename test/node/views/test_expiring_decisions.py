@@ -29,8 +29,8 @@ from swarm_testing.swarm_processes import shared_processes
 
 from swarm_consensus.client import AsyncioSwarmClient
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.processes.domains import reserve_domain_id
-from swarm_consensus.core.subjects.present_answers import REPEAT_PERIOD_NS
+from swarm_consensus.core.decide.answers.present_answers import REPEAT_PERIOD_NS
+from swarm_consensus.core.ros.processes.domains import reserve_domain_id
 from swarm_consensus.features.agents.assistant.tools import SwarmTools
 from swarm_consensus.msg import PresentAnswers
 

@@ -21,7 +21,7 @@ from swarm_testing.polling import wait_until
 from swarm_testing.robot_processes import RobotProcesses, names
 from swarm_testing.swarm_probe import SwarmProbe
 
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.features.controls.listing import FleetListing, RobotSummary, TaskOutlook
 from swarm_consensus.views.detectors import DetectorRow, DetectorState

@@ -13,7 +13,7 @@ from visualization_msgs.msg import Marker
 import yaml
 
 from swarm_consensus.client import SwarmClient
-from swarm_consensus.core.processes.node_commands import node_commands
+from swarm_consensus.core.ros.processes.node_commands import node_commands
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.msg import WorkerState
 from swarm_consensus.views.view_spec import compose_view

@@ -4,7 +4,7 @@ import pytest
 from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.client import Status
-from swarm_consensus.core.subjects.live_estimates import NOISE_ROOM
+from swarm_consensus.core.decide.answers.live_estimates import NOISE_ROOM
 
 
 async def test_measurements_of_three_robots_give_an_interval(robot_1, robot_2, robot_3):

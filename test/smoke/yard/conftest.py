@@ -14,7 +14,7 @@ from swarm_testing.robot_processes import RobotProcesses, names
 from swarm_testing.smoke_swarms import wait_until_ready
 from swarm_testing.swarm_processes import shared_processes
 
-from swarm_consensus.core.processes.domains import reserve_domain_id
+from swarm_consensus.core.ros.processes.domains import reserve_domain_id
 
 
 @pytest.fixture(scope='package')

@@ -5,11 +5,11 @@ from __future__ import annotations
 from dataclasses import replace
 from random import Random
 
-from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.types import Decision, Level
-from swarm_consensus.core.runtime.agreed_level import AgreedLevel
-from swarm_consensus.core.transport.dealing import deal
-from swarm_consensus.core.transport.frame import TrafficClass
+from swarm_consensus.core.decide.policy.policy import Policy
+from swarm_consensus.core.decide.values.types import Decision, Level
+from swarm_consensus.core.loop.interface.agreed_level import AgreedLevel
+from swarm_consensus.core.radio.keys.dealing import deal
+from swarm_consensus.core.radio.wire.frame import TrafficClass
 from swarm_consensus.simulation.checks.invariant_checker import InvariantChecker
 from swarm_consensus.simulation.network import Faults
 from swarm_testing.virtual_swarm import SentFrame, VirtualSwarm, names, policy

@@ -11,8 +11,8 @@ from typing import IO, Any
 import msgspec
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.raft.effects import Persist
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.log.raft.effects import Persist
 from swarm_consensus.core.storage.sqlite import SqliteStorage
 from swarm_consensus.features.backup.capture import PartCapture
 from swarm_consensus.features.backup.messages import BackupRequest, BackupResponse

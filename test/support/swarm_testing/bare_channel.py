@@ -7,8 +7,8 @@ from contextlib import suppress
 import socket
 
 from swarm_consensus.core.base.calls import ITEM_BYTES_MAX, CallStatus
-from swarm_consensus.core.channel.wire import PACKET_BYTES_MAX, ChannelOffer, UnitReader
-from swarm_consensus.core.transport.chunks import OPENING, UnitKind, UnitQueue, read_end
+from swarm_consensus.core.client.channel.wire import PACKET_BYTES_MAX, ChannelOffer, UnitReader
+from swarm_consensus.core.radio.wire.chunks import OPENING, UnitKind, UnitQueue, read_end
 from swarm_testing.patience import WAIT_S
 
 

@@ -11,12 +11,12 @@ from typing import Any
 
 from rclpy.serialization import deserialize_message, serialize_message
 
-from swarm_consensus.core.link.port import open_link
 from swarm_consensus.core.loop.driver import Driver, MonotonicClock
-from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.loop.values.events import Output
+from swarm_consensus.core.radio.keys.keys import Keys
+from swarm_consensus.core.radio.link.port import open_link
 from swarm_consensus.core.settings.network_parameters import link_parameters
 from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.features.stations.endpoints import LIVE_ONLY, mirrored_endpoints
 from swarm_consensus.features.stations.messages import (
     AbandonCall,

@@ -18,7 +18,7 @@ import re
 import sys
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.simulation import storm
 from swarm_consensus.simulation.trace import Trace
 from swarm_testing import fleet_digests, mission_storm

@@ -12,11 +12,11 @@ from dataclasses import replace
 from random import Random
 import sys
 
-from swarm_consensus.core.node.consensus_node import ConsensusNode
+from swarm_consensus.core.radio.keys.signing import Signer
+from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
+from swarm_consensus.core.radio.wire.frame import Frame, TrafficClass
 from swarm_consensus.core.ros.executor import run
-from swarm_consensus.core.runtime.wire import MESSAGES
-from swarm_consensus.core.transport.frame import Frame, TrafficClass
-from swarm_consensus.core.transport.signing import Signer
+from swarm_consensus.core.ros.node.consensus_node import ConsensusNode
 from swarm_consensus.features.agreed.protocol.broadcast import digest
 from swarm_consensus.features.agreed.protocol.messages import Piece, Statement
 from swarm_consensus.features.agreed.runtime.outcomes import BALLOTS

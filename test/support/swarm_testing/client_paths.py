@@ -11,9 +11,9 @@ import pytest
 
 from swarm_consensus.core.client.channels import Channels
 from swarm_consensus.core.client.service_calls import ServiceCall
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.transport.dealing import deal
-from swarm_consensus.core.transport.key_files import write_keys
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.radio.keys.dealing import deal
+from swarm_consensus.core.radio.keys.key_files import write_keys
 from swarm_testing.mission_robots import PARAMETERS
 from swarm_testing.processes import Process, ProcessGroup
 from swarm_testing.robot_processes import SWARM, RobotProcesses

@@ -5,10 +5,10 @@ from __future__ import annotations
 from typing import Any
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.decisions.types import ANY_REVISION, Decision
+from swarm_consensus.core.decide.beliefs.messages import BeliefSeen, ProposeRequest, ProposeResponse
+from swarm_consensus.core.decide.values.types import ANY_REVISION, Decision
+from swarm_consensus.core.log.state.replicated import ReplicatedState
 from swarm_consensus.core.settings.swarm_file import parse_swarm
-from swarm_consensus.core.state.replicated import ReplicatedState
-from swarm_consensus.core.subjects.messages import BeliefSeen, ProposeRequest, ProposeResponse
 from swarm_consensus.simulation.in_process import InProcessSwarm
 from swarm_consensus.simulation.robot_settings import settings_of
 

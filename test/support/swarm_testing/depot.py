@@ -9,14 +9,14 @@ import math
 from pathlib import Path
 from random import Random
 
+from swarm_consensus.core.base.geometry.types import point_to_metres
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.geometry.types import point_to_metres
-from swarm_consensus.core.loop.voter_changes import first_membership
-from swarm_consensus.core.membership.messages import DepartureRequest, DepartureResponse
-from swarm_consensus.core.recovery.founding import found_generation
-from swarm_consensus.core.recovery.generation import restored_generation
+from swarm_consensus.core.log.founding import found_generation
+from swarm_consensus.core.log.state.snapshots import encode_state, restore_state
+from swarm_consensus.core.members.messages import DepartureRequest, DepartureResponse
+from swarm_consensus.core.members.runtime.voter_changes import first_membership
 from swarm_consensus.core.settings.swarm_file import parse_swarm
-from swarm_consensus.core.state.snapshots import encode_state, restore_state
+from swarm_consensus.core.storage.generation import restored_generation
 from swarm_consensus.features.controls.messages import ControlRequest, ParkAlarm, ParkAlarmEnded
 from swarm_consensus.features.controls.runtime import ControlFeature
 from swarm_consensus.features.findings.messages import AcknowledgeRequest

@@ -9,7 +9,7 @@ import math
 import numpy as np
 from scipy import ndimage
 
-from swarm_consensus.core.geometry.types import point_to_metres
+from swarm_consensus.core.base.geometry.types import point_to_metres
 from swarm_testing.depot import DOOR
 
 CELL_M = 0.1

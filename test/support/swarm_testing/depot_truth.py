@@ -9,8 +9,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 import math
 
+from swarm_consensus.core.base.geometry.types import point_to_metres
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.geometry.types import point_to_metres
 from swarm_consensus.features.tasks.messages import TaskStepRenewal
 from swarm_consensus.features.tasks.protocol.allocation.values import ONE_ROBOT
 from swarm_testing.depot_floor import FreeFloor

@@ -13,7 +13,7 @@ from unittest import mock
 from swarm_consensus.cli import doctor as verb
 from swarm_consensus.cli._support.examining import examine
 from swarm_consensus.cli.main import main as swarm
-from swarm_consensus.core.processes import middleware
+from swarm_consensus.core.ros.processes import middleware
 
 if TYPE_CHECKING:
     from swarm_consensus.operations.doctor.diagnosis import Diagnosis

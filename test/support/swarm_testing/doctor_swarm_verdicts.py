@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from swarm_consensus.core.health.finding import Finding, Severity
-from swarm_consensus.core.processes.middleware import PEER_PARTICIPANTS
+from swarm_consensus.core.ros.processes.middleware import PEER_PARTICIPANTS
 from swarm_testing.doctor import DoctorOutput
 from swarm_testing.doctor_verdict import only, require, verdict
 

@@ -22,7 +22,7 @@ from unittest import mock
 import msgspec
 import yaml
 
-from swarm_consensus.core.processes import middleware
+from swarm_consensus.core.ros.processes import middleware
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import parse_swarm

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 import os
 from pathlib import Path
 
-from swarm_consensus.core.processes import middleware
+from swarm_consensus.core.ros.processes import middleware
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 
 # The Linux loopback device has no multicast, so Cyclone must probe every participant index on the

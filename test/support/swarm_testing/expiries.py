@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import Any
 
 from swarm_consensus.core.client.values import Decision
-from swarm_consensus.core.decisions.types import Level, Status
+from swarm_consensus.core.decide.values.types import Level, Status
 
 
 def supported(level: Level = Level.COMMITTED, **changes: Any) -> Decision:

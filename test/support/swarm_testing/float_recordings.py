@@ -10,13 +10,13 @@ from unittest.mock import patch
 import numpy as np
 
 from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.decide.beliefs.messages import BeliefSeen
+from swarm_consensus.core.loop.recording.recorder import RecordedRuntime
 from swarm_consensus.core.loop.robot import RobotRuntime
-from swarm_consensus.core.node.consensus_settings import robot_from
-from swarm_consensus.core.node.recording import settings_of
-from swarm_consensus.core.recording.recorder import RecordedRuntime
+from swarm_consensus.core.ros.node.consensus_settings import robot_from
+from swarm_consensus.core.ros.node.recording import settings_of
 from swarm_consensus.core.settings.consensus_parameters import with_defaults
 from swarm_consensus.core.storage.recovery import Opened
-from swarm_consensus.core.subjects.messages import BeliefSeen
 from swarm_consensus.features.event_log.messages import TrailRequest
 from swarm_consensus.features.missions.node.recording import code_of
 from swarm_consensus.features.missions.protocol.events import MissionStatus

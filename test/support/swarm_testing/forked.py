@@ -18,7 +18,7 @@ import subprocess
 import sys
 import threading
 
-from swarm_consensus.core.processes.fork_server import ForkedProcess, ForkServer, can_be_forked
+from swarm_consensus.core.ros.processes.fork_server import ForkedProcess, ForkServer, can_be_forked
 from swarm_testing.namespaces import current_namespace
 
 # Prefixes of variables that Python or the dynamic loader reads at startup.

@@ -13,12 +13,12 @@ from pathlib import Path
 from random import Random
 import sys
 
-from swarm_consensus.core.membership.name_claim import NameInUse, Presence
+from swarm_consensus.core.members.name_claim import NameInUse, Presence
+from swarm_consensus.core.radio.keys.dealing import deal
+from swarm_consensus.core.radio.keys.key_files import load_keys
+from swarm_consensus.core.radio.keys.signing import Signer
+from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
 from swarm_consensus.core.ros.convert import frame_from_message
-from swarm_consensus.core.runtime.wire import MESSAGES
-from swarm_consensus.core.transport.dealing import deal
-from swarm_consensus.core.transport.key_files import load_keys
-from swarm_consensus.core.transport.signing import Signer
 from swarm_consensus.msg import Frame
 from swarm_testing.frame_sprayer import Fate, Spoil, arguments, run
 from swarm_testing.robot_processes import SWARM

@@ -7,7 +7,7 @@ import sys
 import time
 from typing import Any
 
-from swarm_consensus.core.node.consensus_node import main
+from swarm_consensus.core.ros.node.consensus_node import main
 from swarm_consensus.core.storage.sqlite import SqliteStorage
 
 if __name__ == '__main__':

@@ -8,7 +8,7 @@ from itertools import count
 from random import Random
 
 from swarm_consensus.client import AsyncioSwarmClient
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.features.keyvalue.client.values import KeyChange
 from swarm_consensus.features.keyvalue.protocol.operations import Item, ResultStatus
 from swarm_testing.history_checks import (

@@ -8,7 +8,7 @@ import multiprocessing
 import os
 from pathlib import Path
 
-from swarm_consensus.core.processes.forked import PRELOADED
+from swarm_consensus.core.ros.processes.forked import PRELOADED
 from swarm_testing.namespaces import current_namespace, enter
 
 

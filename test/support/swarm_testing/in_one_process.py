@@ -7,8 +7,8 @@ from typing import Any
 
 from rclpy.callback_groups import ReentrantCallbackGroup
 
-from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.managed import ManagedNode
+from swarm_consensus.core.ros.node.node_part import NodePart, PartContext
 from swarm_consensus.core.settings.consensus_parameters import CONSENSUS_PARAMETERS
 from swarm_testing.node_probe import NodeProbe
 

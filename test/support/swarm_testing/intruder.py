@@ -21,15 +21,15 @@ from typing import Any
 from rclpy.serialization import deserialize_message, serialize_message
 
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.link.port import FrameLink, open_link
 from swarm_consensus.core.loop.driver import STEP_INPUTS_MAX, MonotonicClock
-from swarm_consensus.core.runtime.wire import MESSAGES
-from swarm_consensus.core.runtime_types.events import FrameArrived, Input
+from swarm_consensus.core.loop.values.events import FrameArrived, Input
+from swarm_consensus.core.radio.keys.keys import Keys
+from swarm_consensus.core.radio.keys.signing import Signer
+from swarm_consensus.core.radio.link.port import FrameLink, open_link
+from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
+from swarm_consensus.core.radio.wire.frame import Frame
 from swarm_consensus.core.settings.network_parameters import link_parameters
 from swarm_consensus.core.settings.swarm_file import load_swarm
-from swarm_consensus.core.transport.frame import Frame
-from swarm_consensus.core.transport.keys import Keys
-from swarm_consensus.core.transport.signing import Signer
 from swarm_consensus.features.stations.endpoints import endpoints
 from swarm_consensus.features.stations.messages import (
     CallEnded,

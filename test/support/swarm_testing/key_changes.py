@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.transport.keyring import Keyring
+from swarm_consensus.core.radio.keys.keyring import Keyring
 from swarm_consensus.features.access.history.changes import digest, signed
 from swarm_consensus.features.access.history.messages import KeyringChange
 from swarm_consensus.features.access.messages import (

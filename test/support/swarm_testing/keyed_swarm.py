@@ -9,11 +9,11 @@ from pathlib import Path
 from random import Random
 from types import MappingProxyType
 
-from swarm_consensus.core.transport.dealing import deal
-from swarm_consensus.core.transport.key_files import write_own_key
-from swarm_consensus.core.transport.keyring import KeyHolder
-from swarm_consensus.core.transport.keys import Keys
-from swarm_consensus.core.transport.signing import Signer
+from swarm_consensus.core.radio.keys.dealing import deal
+from swarm_consensus.core.radio.keys.key_files import write_own_key
+from swarm_consensus.core.radio.keys.keyring import KeyHolder
+from swarm_consensus.core.radio.keys.keys import Keys
+from swarm_consensus.core.radio.keys.signing import Signer
 
 OPERATOR, OBSERVER = 'olga', 'otto'
 STATIONS: Mapping[str, str] = MappingProxyType({OPERATOR: 'operator', OBSERVER: 'observer'})

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from swarm_consensus.core.runtime.agreed_level import AgreedLevel
-from swarm_consensus.core.runtime.wire import KINDS, MESSAGES
-from swarm_consensus.core.runtime_types.events import FrameArrived
-from swarm_consensus.core.transport.frame import VERSION, Frame, FrameHeader, TrafficClass
-from swarm_consensus.core.transport.hashes import swarm_hash
-from swarm_consensus.core.transport.signing import SignedFrame, Signer
+from swarm_consensus.core.loop.interface.agreed_level import AgreedLevel
+from swarm_consensus.core.loop.values.events import FrameArrived
+from swarm_consensus.core.radio.keys.signing import SignedFrame, Signer
+from swarm_consensus.core.radio.runtime.message_kinds import KINDS, MESSAGES
+from swarm_consensus.core.radio.wire.frame import VERSION, Frame, FrameHeader, TrafficClass
+from swarm_consensus.core.radio.wire.hashes import swarm_hash
 from swarm_consensus.features.agreed.protocol.ballots import Ballot
 from swarm_consensus.features.agreed.protocol.messages import Piece
 from swarm_consensus.features.agreed.runtime.accusations import Accusation

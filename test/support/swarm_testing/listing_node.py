@@ -6,7 +6,7 @@ from collections.abc import Callable
 import json
 import sys
 
-from swarm_consensus.core.node import consensus_node
+from swarm_consensus.core.ros.node import consensus_node
 
 MARK = 'loaded modules: '
 GENERATED = ('msg', 'srv', 'action')

@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import AsyncIterator, Mapping
 
 from swarm_consensus.core.client.loops import AsyncioLoop, Job
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.features.keyvalue.client.locks import Lock, Renewal
 from swarm_consensus.features.keyvalue.client.values import (
     KeyChange,

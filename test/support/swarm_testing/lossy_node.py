@@ -5,9 +5,10 @@ from __future__ import annotations
 from random import Random
 import runpy
 
-from swarm_consensus.core.transport import links, repair
-from swarm_consensus.core.transport.pieces import OutgoingLane
-from swarm_consensus.core.transport.radio import Radio
+from swarm_consensus.core.radio import links
+from swarm_consensus.core.radio.pacing import repair
+from swarm_consensus.core.radio.pieces import OutgoingLane
+from swarm_consensus.core.radio.radio import Radio
 
 
 def main() -> None:
@@ -22,7 +23,7 @@ def main() -> None:
     OutgoingLane.on_ack = announce
     # Busy cores must not count as a full channel.
     links.CONGESTED_NS = repair.CONGESTED_NS = 10**10
-    runpy.run_module('swarm_consensus.core.node.consensus_node', run_name='__main__')
+    runpy.run_module('swarm_consensus.core.ros.node.consensus_node', run_name='__main__')
 
 
 if __name__ == '__main__':

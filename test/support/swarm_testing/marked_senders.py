@@ -18,9 +18,9 @@ import threading
 import time
 from typing import Any
 
-from swarm_consensus.core.link.port import open_link
-from swarm_consensus.core.patches import packet_marks
-from swarm_consensus.core.transport.frame import Frame, FrameHeader, TrafficClass
+from swarm_consensus.core.radio.link.port import open_link
+from swarm_consensus.core.radio.wire.frame import Frame, FrameHeader, TrafficClass
+from swarm_consensus.core.ros.patches import packet_marks
 
 COMMAND = ['env', f'PYTHONPATH={Path(__file__).parents[1]}', sys.executable, '-m', __name__]
 ROBOTS = ['a', 'b']
@@ -58,8 +58,8 @@ def _send_beside_images(name: str) -> None:
     from rclpy.qos import qos_profile_sensor_data as best_effort
     from sensor_msgs.msg import Image
 
-    from swarm_consensus.core.node.frame_topics import FrameTopics
-    from swarm_consensus.core.patches.dds_writes import retry_writes
+    from swarm_consensus.core.ros.node.frame_topics import FrameTopics
+    from swarm_consensus.core.ros.patches.dds_writes import retry_writes
 
     retry_writes()
     rclpy.init(signal_handler_options=rclpy.SignalHandlerOptions.NO)

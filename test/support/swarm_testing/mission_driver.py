@@ -7,8 +7,8 @@ from collections.abc import Callable
 from typing import Any
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.features.missions.engine.payload import pack, unpack
 from swarm_consensus.features.missions.messages import (
     ActivityEnded,

@@ -17,8 +17,8 @@ from rclpy.action import GoalResponse
 from rclpy.node import Node
 from tf2_msgs.msg import TFMessage
 
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.geometry.types import Pose
+from swarm_consensus.core.base.geometry.types import Pose
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.features.driving.protocol.nav2_codes import Nav2Code
 from swarm_consensus.msg import KeyValueItem, Task, TaskOrder, WorkerState
 from swarm_consensus.simulation.nav2.course import advance

@@ -15,9 +15,9 @@ from rclpy.action import ActionClient, ActionServer
 from rclpy.context import Context
 from rclpy.parameter import Parameter
 
-from swarm_consensus.core.patches.dds_writes import retry_writes
-from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.core.ros.context import make_executor
+from swarm_consensus.core.ros.patches.dds_writes import retry_writes
+from swarm_consensus.core.ros.patches.participant import destroy_last_node
 from swarm_testing.patience import WAIT_S
 from swarm_testing.polling import spin_until
 

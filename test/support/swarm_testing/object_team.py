@@ -8,7 +8,7 @@ from typing import Any
 
 import numpy as np
 
-from swarm_consensus.core.runtime_types.events import Input
+from swarm_consensus.core.loop.values.events import Input
 from swarm_consensus.features.objects.map.identities import Remembered
 from swarm_consensus.features.objects.map.matching import LikelyObjects
 from swarm_consensus.features.objects.map.object_map import MapSettings

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from swarm_consensus.core.runtime_types.events import StatusReport
-from swarm_consensus.core.subjects.messages import DecisionMade
+from swarm_consensus.core.decide.beliefs.messages import DecisionMade
+from swarm_consensus.core.loop.values.events import StatusReport
 from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.values import SwarmView
 from swarm_testing.virtual_swarm import VirtualSwarm

@@ -12,7 +12,7 @@ import inspect
 import time
 from typing import Any, TypeVar
 
-from swarm_consensus.core.runtime_types.client_errors import NoAnswerError
+from swarm_consensus.core.loop.values.client_errors import NoAnswerError
 from swarm_testing.patience import WAIT_S
 
 T = TypeVar('T')

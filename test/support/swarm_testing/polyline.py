@@ -4,8 +4,8 @@ from collections.abc import Sequence
 from itertools import pairwise
 import math
 
+from swarm_consensus.core.base.geometry.types import Point, Pose
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Point, Pose
 from swarm_consensus.simulation.nav2.course import SPOT_TURN_RAD, Velocity, turn_rate
 
 # A waypoint counts as passed within this distance.

@@ -19,18 +19,18 @@ from typing import Any
 import numpy as np
 
 from swarm_consensus.cli.replay import describe
-from swarm_consensus.core.decisions.pooling import POOLING, Rows, Weights, bounded, pool
-from swarm_consensus.core.decisions.rule_names import ANY
-from swarm_consensus.core.decisions.settings import SubjectSettings
-from swarm_consensus.core.node.consensus_settings import policy_from
-from swarm_consensus.core.node.recording import runtime_factory
-from swarm_consensus.core.raft.effects import Persist
-from swarm_consensus.core.raft.entry import Entry, EntryKind
-from swarm_consensus.core.recording.replay import replay
-from swarm_consensus.core.recording.rounded import RoundingFilter
+from swarm_consensus.core.decide.fusion.pooling import POOLING, Rows, Weights, bounded, pool
+from swarm_consensus.core.decide.policy.settings import SubjectSettings
+from swarm_consensus.core.decide.values.rule_names import ANY
+from swarm_consensus.core.log.raft.effects import Persist
+from swarm_consensus.core.log.raft.entry import Entry, EntryKind
+from swarm_consensus.core.log.state.commands import COMMANDS
+from swarm_consensus.core.log.state.snapshots import encode_state
+from swarm_consensus.core.loop.recording.replay import replay
+from swarm_consensus.core.loop.recording.rounded import RoundingFilter
+from swarm_consensus.core.ros.node.consensus_settings import policy_from
+from swarm_consensus.core.ros.node.recording import runtime_factory
 from swarm_consensus.core.settings.swarm_file import load_swarm
-from swarm_consensus.core.state.commands import COMMANDS
-from swarm_consensus.core.state.snapshots import encode_state
 from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome
 from swarm_consensus.features.agreed.protocol.rules import judge
 from swarm_consensus.features.fleet_state.state import FleetState

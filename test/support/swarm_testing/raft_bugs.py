@@ -12,17 +12,17 @@ from dataclasses import replace
 
 import pytest
 
-from swarm_consensus.core.raft.effects import Effects
-from swarm_consensus.core.raft.election import Elector
-from swarm_consensus.core.raft.entry import HardState
-from swarm_consensus.core.raft.following import LogFollower
-from swarm_consensus.core.raft.log import RaftLog
-from swarm_consensus.core.raft.messages import AppendReply
-from swarm_consensus.core.raft.raft import Raft
-from swarm_consensus.core.raft.reads import ReadTracker
-from swarm_consensus.core.raft.replication import LogReplicator
-from swarm_consensus.core.raft.state import RaftState
-from swarm_consensus.core.raft.transfer import LeaderTransfer
+from swarm_consensus.core.log.raft.effects import Effects
+from swarm_consensus.core.log.raft.election import Elector
+from swarm_consensus.core.log.raft.entry import HardState
+from swarm_consensus.core.log.raft.following import LogFollower
+from swarm_consensus.core.log.raft.log import RaftLog
+from swarm_consensus.core.log.raft.messages import AppendReply
+from swarm_consensus.core.log.raft.raft import Raft
+from swarm_consensus.core.log.raft.reads import ReadTracker
+from swarm_consensus.core.log.raft.replication import LogReplicator
+from swarm_consensus.core.log.raft.state import RaftState
+from swarm_consensus.core.log.raft.transfer import LeaderTransfer
 
 Mutation = Callable[[pytest.MonkeyPatch], None]
 

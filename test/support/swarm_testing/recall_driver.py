@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
 from swarm_consensus.features.recall.messages import RecallRequest, RecallResponse, SketchUpdate
 from swarm_consensus.features.recall.node.services import MemoryJob, carry_out
 from swarm_consensus.features.recall.protocol.messages import Memory, Query, Relation

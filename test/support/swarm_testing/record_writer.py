@@ -12,8 +12,8 @@ import random
 import sys
 
 from swarm_consensus.core.base.records import Record
-from swarm_consensus.core.raft.effects import Persist
-from swarm_consensus.core.raft.entry import Entry, EntryKind, HardState
+from swarm_consensus.core.log.raft.effects import Persist
+from swarm_consensus.core.log.raft.entry import Entry, EntryKind, HardState
 from swarm_consensus.core.storage.port import Recovered, Storage
 from swarm_consensus.core.storage.sqlite import SqliteStorage
 

@@ -16,9 +16,9 @@ from pathlib import Path
 import sys
 from typing import Any, Self
 
-from swarm_consensus.core.processes.child_process import ProcessCommand
-from swarm_consensus.core.processes.node_commands import node_commands
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.ros.processes.child_process import ProcessCommand
+from swarm_consensus.core.ros.processes.compose import compose
+from swarm_consensus.core.ros.processes.node_commands import node_commands
 from swarm_consensus.core.settings.swarm_file import load_swarm, parse_swarm
 from swarm_testing.namespaces import Hosts
 from swarm_testing.processes import Process, ProcessGroup
@@ -45,7 +45,7 @@ STEADY: Mapping[str, Any] = {
 LONG_DUTY: Mapping[str, Any] = {'tasks_duty': 600.0, 'tasks_silence': 600.0}
 # A consensus_node logs this once it can commit.
 IN_CONTACT = 'in contact with a quorum'
-CONSENSUS_MODULE = 'swarm_consensus.core.node.consensus_node'
+CONSENSUS_MODULE = 'swarm_consensus.core.ros.node.consensus_node'
 # With this directory in PYTHONPATH, a robot can import swarm_testing.
 SUPPORT = Path(__file__).parents[1]
 

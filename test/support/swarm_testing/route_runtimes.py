@@ -6,7 +6,7 @@ from itertools import count
 import math
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.runtime_types.events import StatusReport
+from swarm_consensus.core.loop.values.events import StatusReport
 from swarm_consensus.features.routes import messages
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.routes.protocol.table import RouteTable

@@ -11,7 +11,7 @@ from functools import cache
 
 import numpy as np
 
-from swarm_consensus.core.geometry.rigid import Transform
+from swarm_consensus.core.base.geometry.rigid import Transform
 from swarm_consensus.inference.places.camera import Camera, CameraCalibration
 from swarm_consensus.inference.places.sighting import CameraView
 

@@ -11,8 +11,8 @@ from typing import Any
 
 import yaml
 
-from swarm_consensus.core.graph.name import CONSENSUS_NODE
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.base.graph.name import CONSENSUS_NODE
+from swarm_consensus.core.ros.processes.compose import compose
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import load_swarm, parse_swarm
 from swarm_consensus.operations.setup.new_swarm import NewSwarm, RobotValues, swarm_yaml

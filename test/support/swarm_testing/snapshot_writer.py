@@ -12,8 +12,8 @@ from pathlib import Path
 import random
 import sys
 
-from swarm_consensus.core.raft.effects import Persist
-from swarm_consensus.core.raft.entry import (
+from swarm_consensus.core.log.raft.effects import Persist
+from swarm_consensus.core.log.raft.entry import (
     Entry,
     EntryKind,
     HardState,

@@ -24,8 +24,8 @@ from nav_msgs.msg import Odometry
 from rclpy.qos import qos_profile_sensor_data
 from sensor_msgs.msg import LaserScan
 
-from swarm_consensus.core.node.simulated_radio import LINKS_QOS
-from swarm_consensus.core.processes.node_commands import node_commands
+from swarm_consensus.core.ros.node.simulated_radio import LINKS_QOS
+from swarm_consensus.core.ros.processes.node_commands import node_commands
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.msg import RadioLinks, RadioReach
 from swarm_consensus.simulation.gazebo.installation import network_environment

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from swarm_consensus.core.node.consensus_settings import robot_from
+from swarm_consensus.core.ros.node.consensus_settings import robot_from
 from swarm_consensus.core.settings.consensus_parameters import with_defaults
 from swarm_consensus.core.storage.folder import robot_folder
 from swarm_consensus.core.storage.recovery import Opened, SqlitePlace, open_recovering

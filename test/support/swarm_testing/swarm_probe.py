@@ -16,8 +16,8 @@ from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from rclpy.task import Future
 
 from swarm_consensus.action import Decide
-from swarm_consensus.core.patches.action_client import ActionClient
 from swarm_consensus.core.ros.convert import stamp_to_ns
+from swarm_consensus.core.ros.patches.action_client import ActionClient
 from swarm_consensus.msg import Belief, Decision, SwarmStatus
 from swarm_consensus.srv import Propose, Read
 from swarm_testing.node_probe import NodeProbe

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from swarm_consensus.core.processes.domains import reserve_domain_id
+from swarm_consensus.core.ros.processes.domains import reserve_domain_id
 from swarm_testing.environment import UNWANTED, loopback_variables, process_environment
 from swarm_testing.processes import ProcessGroup
 from swarm_testing.robot_processes import RobotProcesses

@@ -9,9 +9,9 @@ from itertools import count
 from random import Random
 from typing import Any
 
-from swarm_consensus.core.runtime_types.events import FrameArrived, Output
-from swarm_consensus.core.transport.frame import Frame
-from swarm_consensus.core.transport.keys import Keys
+from swarm_consensus.core.loop.values.events import FrameArrived, Output
+from swarm_consensus.core.radio.keys.keys import Keys
+from swarm_consensus.core.radio.wire.frame import Frame
 from swarm_consensus.features.stations.messages import (
     CallEnded,
     CallItem,

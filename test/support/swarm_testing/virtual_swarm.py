@@ -16,14 +16,7 @@ from types import MappingProxyType
 from typing import Any, NamedTuple, TypeVar
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.decisions.policy import Policy, quorum_of
-from swarm_consensus.core.decisions.types import ANY_REVISION, Decision, Level
-from swarm_consensus.core.loop.robot import RobotRuntime
-from swarm_consensus.core.membership.messages import TransferRequest, VoterChangeRequest
-from swarm_consensus.core.runtime.wire import MESSAGES
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.runtime_types.events import Input, Output, StatusReport
-from swarm_consensus.core.subjects.messages import (
+from swarm_consensus.core.decide.beliefs.messages import (
     BeliefSeen,
     DecideRequest,
     DecideResponse,
@@ -32,9 +25,16 @@ from swarm_consensus.core.subjects.messages import (
     ProposeRequest,
     ProposeResponse,
 )
-from swarm_consensus.core.transport.frame import Frame
-from swarm_consensus.core.transport.hashes import labels_hash
-from swarm_consensus.core.transport.keys import Keys
+from swarm_consensus.core.decide.policy.policy import Policy, quorum_of
+from swarm_consensus.core.decide.values.types import ANY_REVISION, Decision, Level
+from swarm_consensus.core.loop.robot import RobotRuntime
+from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.loop.values.events import Input, Output, StatusReport
+from swarm_consensus.core.members.messages import TransferRequest, VoterChangeRequest
+from swarm_consensus.core.radio.keys.keys import Keys
+from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
+from swarm_consensus.core.radio.wire.frame import Frame
+from swarm_consensus.core.radio.wire.hashes import labels_hash
 from swarm_consensus.features.keyvalue.messages import (
     KeyValueRequest,
     RangeRequest,

@@ -15,7 +15,7 @@ from typing import Any
 
 import zstandard
 
-from swarm_consensus.core.processes.node_commands import node_commands
+from swarm_consensus.core.ros.processes.node_commands import node_commands
 from swarm_consensus.core.settings.exposure import Exposure, exposure_of
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.features.stations.identity import station_identity

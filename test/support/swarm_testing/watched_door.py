@@ -3,8 +3,8 @@
 import math
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
+from swarm_consensus.core.decide.beliefs.messages import BeliefSeen, DecisionReadResponse
 from swarm_consensus.core.settings.swarm_file import parse_swarm
-from swarm_consensus.core.subjects.messages import BeliefSeen, DecisionReadResponse
 from swarm_consensus.simulation.robot_settings import settings_of
 from swarm_testing.virtual_swarm import VirtualSwarm
 

@@ -7,8 +7,8 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.events import StatusReport
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.events import StatusReport
 from swarm_consensus.core.storage.files import Folder
 from swarm_consensus.features.event_log.client.values import LogPage, record_from
 from swarm_consensus.features.event_log.messages import JsonRecords

@@ -24,9 +24,9 @@ from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.serialization import Encoding, load_pem_private_key
 import zenoh
 
-from swarm_consensus.core.link.port import FrameLink, open_link
-from swarm_consensus.core.link.settings import LinkRole
-from swarm_consensus.core.transport.frame import Frame, FrameHeader, TrafficClass
+from swarm_consensus.core.radio.link.port import FrameLink, open_link
+from swarm_consensus.core.radio.link.settings import LinkRole
+from swarm_consensus.core.radio.wire.frame import Frame, FrameHeader, TrafficClass
 from swarm_testing.manual import examples
 
 MANUAL = Path(__file__).resolve().parents[3] / 'docs' / 'zenoh.md'

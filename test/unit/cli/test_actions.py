@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from swarm_consensus.cli.main import main
-from swarm_consensus.core.cli.arguments import Parser
-from swarm_consensus.core.cli.asking import add_robot_actions
+from swarm_consensus.core.client.cli.arguments import Parser
+from swarm_consensus.core.client.cli.asking import add_robot_actions
 from swarm_consensus.features.routes import cli as routes
 
 

@@ -11,7 +11,7 @@ import pytest
 from swarm_consensus.cli.main import main
 from swarm_consensus.core.client import discovery
 from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.processes import cyclone
+from swarm_consensus.core.ros.processes import cyclone
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.operations.network_findings import (

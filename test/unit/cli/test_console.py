@@ -15,8 +15,8 @@ from swarm_testing.polling import wait_until
 
 from swarm_consensus.cli._support import console as console_module
 from swarm_consensus.cli._support.console import Console, DemoConsole, JsonConsole, log_variables
-from swarm_consensus.core.processes import log_file
-from swarm_consensus.core.processes.log_file import LogFile, log_files
+from swarm_consensus.core.ros.processes import log_file
+from swarm_consensus.core.ros.processes.log_file import LogFile, log_files
 
 TRACEBACK = [
     'Traceback (most recent call last):',

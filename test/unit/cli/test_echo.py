@@ -5,20 +5,20 @@ from __future__ import annotations
 import pytest
 
 from swarm_consensus.cli.echo import describe
-from swarm_consensus.core.cli import silence as _silence
-from swarm_consensus.core.decisions.types import ANY_REVISION, Command, Status
-from swarm_consensus.core.raft.changes import encode_membership
-from swarm_consensus.core.raft.entry import Entry, EntryKind, Membership
-from swarm_consensus.core.raft.messages import AppendEntries, Heartbeat
-from swarm_consensus.core.runtime.wire import MESSAGES
-from swarm_consensus.core.state.commands import (
+from swarm_consensus.core.client.cli import silence as _silence
+from swarm_consensus.core.decide.values.types import ANY_REVISION, Command, Status
+from swarm_consensus.core.log.raft.changes import encode_membership
+from swarm_consensus.core.log.raft.entry import Entry, EntryKind, Membership
+from swarm_consensus.core.log.raft.messages import AppendEntries, Heartbeat
+from swarm_consensus.core.log.state.commands import (
     COMMANDS,
     KeyValueCommand,
     TimeCommand,
     TransactionCommand,
 )
-from swarm_consensus.core.transport.frame import FrameHeader, TrafficClass
-from swarm_consensus.core.transport.pieces import BatchPiece, OutgoingLane
+from swarm_consensus.core.radio.pieces import BatchPiece, OutgoingLane
+from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
+from swarm_consensus.core.radio.wire.frame import FrameHeader, TrafficClass
 from swarm_consensus.features.keyvalue.protocol.operations import Put, Transaction
 from swarm_consensus.features.missions.protocol.log_command import MissionCommand
 from swarm_consensus.features.missions.protocol.operations import CancelMission

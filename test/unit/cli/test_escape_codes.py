@@ -13,7 +13,7 @@ import rich.live
 from swarm_consensus.cli._support.console import Console
 from swarm_consensus.cli._support.live_console import live_console
 from swarm_consensus.cli.main import main
-from swarm_consensus.core.cli.printing import escaped_output, print_bytes
+from swarm_consensus.core.client.cli.printing import escaped_output, print_bytes
 
 
 class Terminal(io.StringIO):

@@ -11,7 +11,7 @@ import pytest
 import zenoh
 
 from swarm_consensus.cli.main import main
-from swarm_consensus.core.processes import cyclone, middleware
+from swarm_consensus.core.ros.processes import cyclone, middleware
 from swarm_consensus.core.settings.exposure import Exposure, exposure_of
 from swarm_consensus.core.settings.swarm_file import load_swarm
 

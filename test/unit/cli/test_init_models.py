@@ -18,7 +18,7 @@ import pytest
 from swarm_testing.onnx_models import answering_model, mean_colour_model, save_model, value
 
 from swarm_consensus.cli.main import main
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.ros.processes.compose import compose
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.inference.compressed import decode_file
 from swarm_consensus.inference.likelihood import LikelihoodRule

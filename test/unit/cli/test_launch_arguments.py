@@ -3,7 +3,7 @@
 import pytest
 
 from swarm_consensus.cli._support import launch_arguments as arguments
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.ros.processes.compose import compose
 from swarm_consensus.core.settings.swarm_file import load_swarm, parse_swarm
 
 GATE = 'velocity_gate: {enabled: true}'

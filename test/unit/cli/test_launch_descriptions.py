@@ -18,9 +18,9 @@ from swarm_testing.launch_files import ARGUMENTS
 from swarm_testing.readme import readme_command
 
 from swarm_consensus.cli.main import main
-from swarm_consensus.core.processes import middleware
-from swarm_consensus.core.processes.supervision import EXIT_CONFIGURATION
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.ros.processes import middleware
+from swarm_consensus.core.ros.processes.compose import compose
+from swarm_consensus.core.ros.processes.supervision import EXIT_CONFIGURATION
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.simulation.gazebo import installation
@@ -89,7 +89,7 @@ def forget_launch_modules() -> None:
     support = 'swarm_consensus.cli._support'
     for name in (f'{support}.launch', f'{support}.launch_nav2', 'swarm_testing.dry_launch'):
         sys.modules.pop(name, None)
-    sys.modules.pop('swarm_consensus.core.patches.launch_commands', None)
+    sys.modules.pop('swarm_consensus.core.ros.patches.launch_commands', None)
 
 
 @pytest.fixture(scope='module', autouse=True)
@@ -261,7 +261,11 @@ def test_nodes_that_share_a_process_start_as_one(launch):
         file.write('processes: {shared: true}\n')
     (host,) = launch.include('swarm', swarm_file='swarm.yaml').values()
     assert host.name == NODE_A
-    assert host.command[:3] == [sys.executable, '-m', 'swarm_consensus.core.node.shared_process']
+    assert host.command[:3] == [
+        sys.executable,
+        '-m',
+        'swarm_consensus.core.ros.node.shared_process',
+    ]
 
 
 def test_a_second_include_does_not_start_a_robot_again(launch):

@@ -8,7 +8,7 @@ from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.cli.members import describe
-from swarm_consensus.core.transport.key_files import load_keys
+from swarm_consensus.core.radio.keys.key_files import load_keys
 
 
 def lines_of(swarm: VirtualSwarm, robot: str) -> dict[str, str]:

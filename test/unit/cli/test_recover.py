@@ -13,8 +13,8 @@ import pytest
 from swarm_testing.commands import swarm
 
 from swarm_consensus.core.base.records import INDEX_GAP, Record
-from swarm_consensus.core.raft.effects import Persist
-from swarm_consensus.core.raft.entry import (
+from swarm_consensus.core.log.raft.effects import Persist
+from swarm_consensus.core.log.raft.entry import (
     Entry,
     EntryKind,
     HardState,
@@ -22,16 +22,16 @@ from swarm_consensus.core.raft.entry import (
     Snapshot,
     SnapshotMark,
 )
-from swarm_consensus.core.recovery.generation import (
+from swarm_consensus.core.log.state.commands import COMMANDS, KeyValueCommand
+from swarm_consensus.core.log.state.snapshots import restore_state
+from swarm_consensus.core.log.state.storage_format import STORAGE_FORMAT
+from swarm_consensus.core.storage.errors import StorageError
+from swarm_consensus.core.storage.generation import (
     Generation,
     GenerationRecord,
     Standing,
     stored_generation,
 )
-from swarm_consensus.core.state.commands import COMMANDS, KeyValueCommand
-from swarm_consensus.core.state.snapshots import restore_state
-from swarm_consensus.core.state.storage_format import STORAGE_FORMAT
-from swarm_consensus.core.storage.errors import StorageError
 from swarm_consensus.core.storage.recovery import SqlitePlace, open_recovering
 from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.keyvalue.protocol.operations import Put

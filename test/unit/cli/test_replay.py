@@ -11,10 +11,10 @@ import pytest
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.cli.replay import describe
-from swarm_consensus.core.recording.comparer import Divergence
-from swarm_consensus.core.recording.content import RecordedDecision
-from swarm_consensus.core.recording.replay import ReplayResult
-from swarm_consensus.core.transport.codec import Codec
+from swarm_consensus.core.loop.recording.comparer import Divergence
+from swarm_consensus.core.loop.recording.content import RecordedDecision
+from swarm_consensus.core.loop.recording.replay import ReplayResult
+from swarm_consensus.core.radio.wire.codec import Codec
 from swarm_consensus.features.objects.map.pages import MapPage, TrackReport
 from swarm_consensus.features.objects.messages import ObjectPageNotification
 

@@ -5,8 +5,8 @@ import os
 import pytest
 
 from swarm_consensus.cli._support.running import already_running
-from swarm_consensus.core.node.consensus_settings import folder_from
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.ros.node.consensus_settings import folder_from
+from swarm_consensus.core.ros.processes.compose import compose
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.core.storage.folder import FolderLock, make_folder
 

@@ -17,14 +17,14 @@ from swarm_testing.onnx_models import answering_model, linear_model
 
 from swarm_consensus.cli._support.console import Console
 from swarm_consensus.cli.main import main, verbs
-from swarm_consensus.core.settings.default_yaml import default_yaml
-from swarm_consensus.core.settings.parameter_tables import (
+from swarm_consensus.core.radio.keys.key_files import load_keys, load_public
+from swarm_consensus.core.settings.reference.default_yaml import default_yaml
+from swarm_consensus.core.settings.reference.parameter_tables import (
     BEGIN,
     END,
     manual_tables,
     parameter_tables,
 )
-from swarm_consensus.core.transport.key_files import load_keys, load_public
 
 GOOD = 'swarm: team\nrobots: [a, b]\nsubjects:\n  sign: {labels: [stop, go]}\n  mode:\n'
 

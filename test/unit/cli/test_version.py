@@ -13,7 +13,7 @@ import rclpy
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.core.base.commit import commit
-from swarm_consensus.core.transport import frame
+from swarm_consensus.core.radio.wire import frame
 
 
 def printed(capsys: pytest.CaptureFixture[str]) -> list[str]:

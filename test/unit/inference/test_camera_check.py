@@ -10,7 +10,7 @@ from PIL import Image
 import pytest
 from sklearn.datasets import load_sample_images
 
-from swarm_consensus.core.decisions.settings import EVIDENCE_AGE_MAX_S
+from swarm_consensus.core.decide.policy.settings import EVIDENCE_AGE_MAX_S
 from swarm_consensus.inference.camera_check import CameraCheck, CameraFault
 from swarm_consensus.inference.images.stillness import Novelty
 from swarm_consensus.inference.pixels import pixels_of, view_pixels

@@ -8,7 +8,7 @@ import pytest
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.ros.processes.compose import compose
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.inference.subjects.foreign_detections import ForeignDetections
 

@@ -5,7 +5,7 @@ import json
 import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.simulation.robot_settings import settings_of
 

@@ -11,7 +11,7 @@ from swarm_testing.presence import colour_detector, scene
 
 from swarm_consensus.cli._support.models import slow_model_warnings
 from swarm_consensus.cli.main import main
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.ros.processes.compose import compose
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.inference.camera_check import CameraCheck, CameraFault
 from swarm_consensus.inference.errors import ModelError

@@ -4,9 +4,9 @@ import numpy as np
 import pytest
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.beliefs.messages import BeliefSeen
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.settings.swarm_file import parse_swarm
-from swarm_consensus.core.subjects.messages import BeliefSeen
 from swarm_consensus.inference.likelihood import log_softmax
 from swarm_consensus.inference.subjects.scenes import SceneFilter
 from swarm_consensus.simulation.robot_settings import settings_of

@@ -11,7 +11,7 @@ from swarm_testing.fleet import on_hosts
 from swarm_testing.namespaces import Namespaces
 from swarm_testing.patience import WAIT_S
 
-from swarm_consensus.core.processes.domains import reserve_domain_id
+from swarm_consensus.core.ros.processes.domains import reserve_domain_id
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.operations.doctor.network.evidence import HostEvidence, Trial

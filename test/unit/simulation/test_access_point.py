@@ -13,7 +13,7 @@ from swarm_testing.wifi.witness import Witness
 from swarm_testing.wifi.workload import Workload
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.transport.frame import TrafficClass
+from swarm_consensus.core.radio.wire.frame import TrafficClass
 from swarm_consensus.simulation.access_point import ACCESS_POINT, QUEUE_PACKETS, AccessPoint
 from swarm_consensus.simulation.in_process import CachingCodec
 from swarm_consensus.simulation.network import Faults, Network

@@ -5,8 +5,8 @@ from random import Random
 import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm, names
 
-from swarm_consensus.core.raft.messages import AppendEntries
-from swarm_consensus.core.transport.dealing import deal
+from swarm_consensus.core.log.raft.messages import AppendEntries
+from swarm_consensus.core.radio.keys.dealing import deal
 from swarm_consensus.simulation.frame_reader import FrameReader
 from swarm_consensus.simulation.observer import Observer
 

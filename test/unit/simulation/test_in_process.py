@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.features.missions.messages import (
     MissionNotification,

@@ -3,9 +3,9 @@
 import pytest
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.transport.budget import wire_bytes
-from swarm_consensus.core.transport.frame import Frame, FrameHeader
+from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.radio.pacing.budget import wire_bytes
+from swarm_consensus.core.radio.wire.frame import Frame, FrameHeader
 from swarm_consensus.simulation.network import Faults, fragments
 from swarm_consensus.simulation.world import World
 

@@ -6,9 +6,9 @@ import pytest
 from swarm_testing.sim_geometry import AROUND_A_WALL, BEHIND_M, RANGE_M, WALL_M
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.runtime_types.events import Output, RobotStatus
+from swarm_consensus.core.decide.beliefs.messages import ProposeRequest, ProposeResponse
+from swarm_consensus.core.loop.values.events import Output, RobotStatus
 from swarm_consensus.core.settings.swarm_file import parse_swarm
-from swarm_consensus.core.subjects.messages import ProposeRequest, ProposeResponse
 from swarm_consensus.simulation.embedded.arena import draw
 from swarm_consensus.simulation.embedded.physics import Physics, missing
 from swarm_consensus.simulation.embedded.radio import ShadowedRadio

@@ -7,11 +7,11 @@ from pathlib import Path
 import pytest
 
 from swarm_consensus.core.base.units import MILLISECOND
+from swarm_consensus.core.radio.keys.dealing import deal
+from swarm_consensus.core.radio.keys.key_files import write_keys
+from swarm_consensus.core.radio.wire.errors import KeysError
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import parse_swarm
-from swarm_consensus.core.transport.dealing import deal
-from swarm_consensus.core.transport.errors import KeysError
-from swarm_consensus.core.transport.key_files import write_keys
 from swarm_consensus.missions import RegistryError
 from swarm_consensus.simulation.robot_settings import resized, settings_of
 

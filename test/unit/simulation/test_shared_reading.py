@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from swarm_consensus.core.membership.name_claim import Presence
-from swarm_consensus.core.raft.messages import Heartbeat
-from swarm_consensus.core.runtime.wire import MESSAGES
-from swarm_consensus.core.transport.errors import MalformedError
+from swarm_consensus.core.log.raft.messages import Heartbeat
+from swarm_consensus.core.members.name_claim import Presence
+from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
+from swarm_consensus.core.radio.wire.errors import MalformedError
 from swarm_consensus.simulation import in_process as shared_reading
 from swarm_consensus.simulation.in_process import CachingCodec
 

@@ -9,8 +9,8 @@ from rclpy.executors import MultiThreadedExecutor
 from rclpy.node import Node
 from swarm_testing.executors import shut_down
 
-from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.core.ros.context import make_context
+from swarm_consensus.core.ros.patches.participant import destroy_last_node
 
 
 def test_queued_callback_runs_before_executor_shutdown(ros_environment):

@@ -11,7 +11,7 @@ from swarm_testing import processes
 from swarm_testing.namespaces import Namespaces, NamespacesUnavailable
 from swarm_testing.processes import ProcessGroup, heed_interrupts
 
-from swarm_consensus.core.processes.domains import reserve_domain_id
+from swarm_consensus.core.ros.processes.domains import reserve_domain_id
 
 
 def test_concurrent_reservations_get_different_domain_ids():

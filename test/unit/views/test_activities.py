@@ -8,7 +8,7 @@ import math
 import pytest
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.features.charging.protocol.battery import BatteryGauge
 from swarm_consensus.features.charging.protocol.readings import BatteryReading

@@ -13,7 +13,7 @@ from swarm_testing.expiries import supported
 from swarm_testing.virtual_swarm import policy
 
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.decisions.types import Level, Status, Vote
+from swarm_consensus.core.decide.values.types import Level, Status, Vote
 from swarm_consensus.features.event_log.client.values import LogPage
 from swarm_consensus.features.event_log.messages import EvidenceNotification
 from swarm_consensus.features.event_log.node.trail import evidence_append

@@ -9,7 +9,7 @@ import pytest
 from swarm_testing.pictured import look
 from swarm_testing.virtual_swarm import LABELS, VirtualSwarm
 
-from swarm_consensus.core.geometry.types import Point3
+from swarm_consensus.core.base.geometry.types import Point3
 from swarm_consensus.views.markers import (
     AMBER,
     BELIEFS_SHOWN,

@@ -8,7 +8,7 @@ import pytest
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.decisions.types import Level, Status, no_answer
+from swarm_consensus.core.decide.values.types import Level, Status, no_answer
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.views.foxglove import foxglove_json
 from swarm_consensus.views.numbers import measured_numbers

@@ -9,17 +9,17 @@ import pytest
 from swarm_testing.virtual_swarm import LABELS, VirtualSwarm, policy
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import Decision, Level, Status
-from swarm_consensus.core.node.consensus_diagnostics import (
+from swarm_consensus.core.decide.beliefs.messages import DecisionMade
+from swarm_consensus.core.decide.values.types import Decision, Level, Status
+from swarm_consensus.core.loop.values.events import RobotStatus, StatusReport
+from swarm_consensus.core.radio.wire.frame import TrafficClass
+from swarm_consensus.core.radio.wire.hashes import labels_hash
+from swarm_consensus.core.ros.node.consensus_diagnostics import (
     correlation_values,
     diagnosis,
     fusion_values,
     parse_diagnostic_extras,
 )
-from swarm_consensus.core.runtime_types.events import RobotStatus, StatusReport
-from swarm_consensus.core.subjects.messages import DecisionMade
-from swarm_consensus.core.transport.frame import TrafficClass
-from swarm_consensus.core.transport.hashes import labels_hash
 from swarm_consensus.views.decision_log import LINES_MAX
 from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.subjects import SUBJECTS_MAX

@@ -12,8 +12,8 @@ from swarm_testing.virtual_swarm import VirtualSwarm, names
 
 from swarm_consensus.cli.members import describe
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.runtime_types.events import Peer, PeerLink, RadioStatus
-from swarm_consensus.core.transport.budget import wire_bytes
+from swarm_consensus.core.loop.values.events import Peer, PeerLink, RadioStatus
+from swarm_consensus.core.radio.pacing.budget import wire_bytes
 from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.text import budget, network
 from swarm_consensus.views.top.report import LINKS_SHOWN, render

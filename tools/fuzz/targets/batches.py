@@ -31,15 +31,15 @@ from fuzz.robot import (
 )
 from fuzz.trees import mutate as mutate
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.raft.changes import encode_membership
-from swarm_consensus.core.raft.chunks import digest_of
-from swarm_consensus.core.raft.entry import Entry, EntryKind, Membership
-from swarm_consensus.core.raft.messages import AppendEntries, ProposalForward, SnapshotChunk
-from swarm_consensus.core.runtime.wire import KINDS, MESSAGES
-from swarm_consensus.core.state import snapshots
-from swarm_consensus.core.state.commands import COMMANDS, keyvalue_command
-from swarm_consensus.core.transport.codec import Unknown
-from swarm_consensus.core.transport.errors import MalformedError
+from swarm_consensus.core.log.raft.changes import encode_membership
+from swarm_consensus.core.log.raft.chunks import digest_of
+from swarm_consensus.core.log.raft.entry import Entry, EntryKind, Membership
+from swarm_consensus.core.log.raft.messages import AppendEntries, ProposalForward, SnapshotChunk
+from swarm_consensus.core.log.state import snapshots
+from swarm_consensus.core.log.state.commands import COMMANDS, keyvalue_command
+from swarm_consensus.core.radio.runtime.message_kinds import KINDS, MESSAGES
+from swarm_consensus.core.radio.wire.codec import Unknown
+from swarm_consensus.core.radio.wire.errors import MalformedError
 from swarm_consensus.features.access.history import changes
 from swarm_consensus.features.access.history.messages import KeyNews, KeyringChange
 from swarm_consensus.features.access.runtime import log_key

@@ -27,13 +27,13 @@ from std_msgs.msg import Header
 from tf2_msgs.msg import TFMessage
 from vision_msgs.msg import Detection3DArray
 
+from swarm_consensus.core.base.graph.name import InterfaceKind
 from swarm_consensus.core.base.problems import PerceptionError
-from swarm_consensus.core.graph.name import InterfaceKind
+from swarm_consensus.core.decide.beliefs.messages import BeliefUnreadable
+from swarm_consensus.core.loop.values.events import FrameUnreadable
+from swarm_consensus.core.radio.wire.frame import FrameHeader
 from swarm_consensus.core.ros import serialized
 from swarm_consensus.core.ros.transform_topics import steps_from_serialized
-from swarm_consensus.core.runtime_types.events import FrameUnreadable
-from swarm_consensus.core.subjects.messages import BeliefUnreadable
-from swarm_consensus.core.transport.frame import FrameHeader
 from swarm_consensus.features.objects.node import convert
 from swarm_consensus.features.stations.endpoints import Endpoint, endpoints
 from swarm_consensus.features.stations.node.gateway.audit import brief

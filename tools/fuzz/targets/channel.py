@@ -11,17 +11,17 @@ from collections.abc import Iterator
 from contextlib import suppress
 
 from fuzz.examples import examples
-from swarm_consensus.core.channel.endpoint import channel_endpoints
-from swarm_consensus.core.channel.wire import (
+from swarm_consensus.core.client.channel.endpoint import channel_endpoints
+from swarm_consensus.core.client.channel.wire import (
     PACKET_BYTES_MAX,
     REQUEST_BYTES_MAX,
     SECRET_BYTES,
     ChannelOffer,
     UnitReader,
 )
-from swarm_consensus.core.state.commands import COMMANDS, TransactionCommand, keyvalue_command
-from swarm_consensus.core.transport.chunks import OPENING, UnitKind, UnitQueue
-from swarm_consensus.core.transport.errors import MalformedError
+from swarm_consensus.core.log.state.commands import COMMANDS, TransactionCommand, keyvalue_command
+from swarm_consensus.core.radio.wire.chunks import OPENING, UnitKind, UnitQueue
+from swarm_consensus.core.radio.wire.errors import MalformedError
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest, TransactionRequest
 
 _SECRET = bytes(range(SECRET_BYTES))

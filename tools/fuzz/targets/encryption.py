@@ -17,11 +17,11 @@ from fuzz.robot import KEYS, ROBOT, STATION, SWARM, Robot, Station
 from fuzz.trees import mutate as mutate
 from swarm_consensus.cli._support.frame_listener import FrameListener
 from swarm_consensus.cli.echo import describe
-from swarm_consensus.core.membership.name_claim import Presence
-from swarm_consensus.core.runtime.wire import MESSAGES
-from swarm_consensus.core.runtime_types.events import FrameArrived, StatusReport
-from swarm_consensus.core.transport.encryption.cipher import receiver_of
-from swarm_consensus.core.transport.frame import KEY_GRANT, KEY_REQUEST, Frame
+from swarm_consensus.core.loop.values.events import FrameArrived, StatusReport
+from swarm_consensus.core.members.name_claim import Presence
+from swarm_consensus.core.radio.keys.cipher import receiver_of
+from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
+from swarm_consensus.core.radio.wire.frame import KEY_GRANT, KEY_REQUEST, Frame
 
 
 class Form(IntEnum):

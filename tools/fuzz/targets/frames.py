@@ -19,12 +19,12 @@ import zstandard
 from fuzz.robot import KEYS, ROBOT, SIGNERS, STATION, Robot, Station, scene
 from fuzz.trees import mutate as mutate
 from swarm_consensus.cli.echo import Lanes, describe
-from swarm_consensus.core.membership.name_claim import Presence
+from swarm_consensus.core.loop.values.events import FrameArrived, StatusReport
+from swarm_consensus.core.members.name_claim import Presence
+from swarm_consensus.core.radio.pieces import BatchPiece
+from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
+from swarm_consensus.core.radio.wire.frame import FrameHeader
 from swarm_consensus.core.ros.serialized import frame_from_serialized, frame_to_serialized
-from swarm_consensus.core.runtime.wire import MESSAGES
-from swarm_consensus.core.runtime_types.events import FrameArrived, StatusReport
-from swarm_consensus.core.transport.frame import FrameHeader
-from swarm_consensus.core.transport.pieces import BatchPiece
 from swarm_consensus.features.stations.protocol.messages import SessionRequest
 
 

@@ -20,17 +20,17 @@ from fuzz.sandbox import FOLDER
 from fuzz.trees import mutate as mutate
 from swarm_consensus.cli.replay import describe
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.node.recording import runtime_factory, settings_of
-from swarm_consensus.core.recording.journal import JournalWriter, read_journal
-from swarm_consensus.core.recording.mending import mend
-from swarm_consensus.core.recording.origin import this_origin
-from swarm_consensus.core.recording.recorder import RecordedRuntime
-from swarm_consensus.core.recording.replay import RecordingHeader, replay
-from swarm_consensus.core.recording.rounded import RoundingFilter
-from swarm_consensus.core.runtime_types.events import FrameArrived
+from swarm_consensus.core.loop.recording.journal import JournalWriter, read_journal
+from swarm_consensus.core.loop.recording.mending import mend
+from swarm_consensus.core.loop.recording.origin import this_origin
+from swarm_consensus.core.loop.recording.recorder import RecordedRuntime
+from swarm_consensus.core.loop.recording.replay import RecordingHeader, replay
+from swarm_consensus.core.loop.recording.rounded import RoundingFilter
+from swarm_consensus.core.loop.values.events import FrameArrived
+from swarm_consensus.core.radio.wire.errors import KeysError
+from swarm_consensus.core.ros.node.recording import runtime_factory, settings_of
 from swarm_consensus.core.storage.memory import MemoryDisk
 from swarm_consensus.core.storage.recovery import open_recovering
-from swarm_consensus.core.transport.errors import KeysError
 from swarm_consensus.features.objects.cli.replay import pages_in
 
 _FILE = FOLDER / 'recording.mcap'

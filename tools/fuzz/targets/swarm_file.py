@@ -10,8 +10,8 @@ import re
 
 from fuzz.sandbox import FOLDER
 from swarm_consensus.cli._support.validation import require_valid
-from swarm_consensus.core.processes.parameter_file import parameter_yaml
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.ros.processes.compose import compose
+from swarm_consensus.core.ros.processes.parameter_file import parameter_yaml
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.schema import NamedSection, NodeList, Section, sections
 from swarm_consensus.core.settings.swarm_file import load_swarm

@@ -13,7 +13,7 @@ from enum import Enum, auto
 import math
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import Decision, Level, is_proposed
+from swarm_consensus.core.decide.values.types import Decision, Level, is_proposed
 
 # A subscriber remembers this many subjects; the one that was published longest ago is evicted.
 TRACKED_SUBJECTS_MAX = 10_000

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from swarm_consensus.core.decisions.revisions import position
-from swarm_consensus.core.decisions.types import Decision
+from swarm_consensus.core.decide.values.revisions import position
+from swarm_consensus.core.decide.values.types import Decision
 
 
 @dataclass(slots=True)

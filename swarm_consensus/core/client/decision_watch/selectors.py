@@ -9,10 +9,10 @@ from rclpy.task import Future
 
 from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
 from swarm_consensus.core.client.decision_watch.changes import DecisionChange, DecisionChanges
-from swarm_consensus.core.client.in_force import Reader
+from swarm_consensus.core.client.decision_watch.in_force import Reader
 from swarm_consensus.core.client.values import Decision, Reading
-from swarm_consensus.core.decisions import types
-from swarm_consensus.core.decisions.types import Level, Status
+from swarm_consensus.core.decide.values import types
+from swarm_consensus.core.decide.values.types import Level, Status
 
 
 class DecisionSelector(Protocol):

@@ -23,8 +23,8 @@ from swarm_consensus.core.client.decision_watch.watched_answers import WatchedAn
 from swarm_consensus.core.client.robot_topics import guarded
 from swarm_consensus.core.client.values import Decision, decision_from, with_stamp
 from swarm_consensus.core.client.watches import Perishable, Watch, matches
+from swarm_consensus.core.decide.answers.held_answers import AnswerSource, HeldAnswer
 from swarm_consensus.core.ros.answer_messages import ANSWERS_DEPTH, answers_from_message
-from swarm_consensus.core.subjects.held_answers import AnswerSource, HeldAnswer
 from swarm_consensus.msg import Decision as DecisionMessage
 from swarm_consensus.msg import PresentAnswers
 

@@ -2,9 +2,9 @@
 Merges the two topics of a watch into what its program is given. Times are on a steady clock.
 
 Answers from evidence, their expiries and reports such as NO_QUORUM come from the topic `answers`,
-and expire by the program's clock (core/subjects/held_answers.py). Proposed values come from the
-topic `decision`, whose history leaves none out at the start or at a failover. `answers` then only
-adds the values that this topic has not brought. A watch of the past takes everything from
+and expire by the program's clock (core/decide/answers/held_answers.py). Proposed values come from
+the topic `decision`, whose history leaves none out at the start or at a failover. `answers` then
+only adds the values that this topic has not brought. A watch of the past takes everything from
 `decision`, and from `answers` only how long it is valid.
 """
 
@@ -17,14 +17,14 @@ from enum import Enum, auto
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.client.decision_watch.changes import has_support_age, is_proposed_value
-from swarm_consensus.core.decisions.revisions import position
-from swarm_consensus.core.decisions.types import Decision, Level
-from swarm_consensus.core.subjects.held_answers import AnswerSource, HeldAnswer, HeldAnswers
-from swarm_consensus.core.subjects.present_answers import (
+from swarm_consensus.core.decide.answers.held_answers import AnswerSource, HeldAnswer, HeldAnswers
+from swarm_consensus.core.decide.answers.present_answers import (
     SILENCE_NS_MAX,
     AnswersRepeated,
     PresentAnswer,
 )
+from swarm_consensus.core.decide.values.revisions import position
+from swarm_consensus.core.decide.values.types import Decision, Level
 
 # How long a proposed value from `answers` leaves the lead to `decision`, which has those before it.
 VALUE_WAIT_NS = SECOND

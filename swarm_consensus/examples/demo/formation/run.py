@@ -12,16 +12,16 @@ import shutil
 import sys
 import time
 
+from swarm_consensus.core.base.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.estimates import parse_estimates
-from swarm_consensus.core.decisions.types import Decision
-from swarm_consensus.core.graph.name import CONSENSUS_NODE
-from swarm_consensus.core.processes.child_process import ProcessCommand
-from swarm_consensus.core.processes.domains import reserve_domain_id
-from swarm_consensus.core.processes.node_commands import node_commands
-from swarm_consensus.core.processes.supervision import Phase
-from swarm_consensus.core.processes.supervisor import Supervisor
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.decide.values.estimates import parse_estimates
+from swarm_consensus.core.decide.values.types import Decision
+from swarm_consensus.core.ros.processes.child_process import ProcessCommand
+from swarm_consensus.core.ros.processes.compose import compose
+from swarm_consensus.core.ros.processes.domains import reserve_domain_id
+from swarm_consensus.core.ros.processes.node_commands import node_commands
+from swarm_consensus.core.ros.processes.supervision import Phase
+from swarm_consensus.core.ros.processes.supervisor import Supervisor
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.examples import formation
 from swarm_consensus.examples.demo.formation.topics import WorldTopics

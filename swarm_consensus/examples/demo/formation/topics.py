@@ -9,10 +9,10 @@ from geometry_msgs.msg import PointStamped, PoseStamped, Twist
 from rclpy.node import Node
 from rclpy.qos import DurabilityPolicy, QoSProfile
 
-from swarm_consensus.core.decisions.types import Decision, Status
-from swarm_consensus.core.patches.participant import destroy_last_node
+from swarm_consensus.core.decide.values.types import Decision, Status
 from swarm_consensus.core.ros.context import make_context, make_executor
 from swarm_consensus.core.ros.convert import decision_from_message
+from swarm_consensus.core.ros.patches.participant import destroy_last_node
 from swarm_consensus.examples.demo.formation.world import ROBOTS, FormationWorld, Point
 from swarm_consensus.msg import Decision as DecisionMessage
 from swarm_consensus.msg import SwarmStatus

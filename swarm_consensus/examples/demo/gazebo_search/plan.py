@@ -6,8 +6,8 @@ from dataclasses import replace
 from pathlib import Path
 import sys
 
-from swarm_consensus.core.processes.child_process import ProcessCommand
-from swarm_consensus.core.settings.compose import PACKAGE
+from swarm_consensus.core.ros.processes.child_process import ProcessCommand
+from swarm_consensus.core.ros.processes.compose import PACKAGE
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_paths import package_share
 from swarm_consensus.simulation.gazebo.installation import Gazebo

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 import math
 
-from swarm_consensus.core.geometry.types import Point, Pose
-from swarm_consensus.core.runtime_types.events import Input
+from swarm_consensus.core.base.geometry.types import Point, Pose
+from swarm_consensus.core.loop.values.events import Input
 from swarm_consensus.features.tasks.messages import TaskEnded, TaskStepRenewal, TaskStop
 from swarm_consensus.features.tasks.protocol.operations import ReportKind
 from swarm_consensus.features.tasks.protocol.record import TaskRecord

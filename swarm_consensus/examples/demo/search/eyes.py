@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from swarm_consensus.core.geometry.rigid import Transform
+from swarm_consensus.core.base.geometry.rigid import Transform
 from swarm_consensus.core.settings.swarm_paths import resolve
 from swarm_consensus.features.objects.perception.detections import Detections, FieldOfView
 from swarm_consensus.features.objects.perception.own_pose import spread

@@ -19,14 +19,14 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.core.base.confidence import format_confidence
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.policy import Policies
-from swarm_consensus.core.decisions.types import Decision
-from swarm_consensus.core.geometry.types import Point
-from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.decide.beliefs.messages import DecisionMade
+from swarm_consensus.core.decide.policy.policy import Policies
+from swarm_consensus.core.decide.values.types import Decision
+from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.core.settings.swarm_file import parse_swarm
-from swarm_consensus.core.subjects.messages import DecisionMade
 from swarm_consensus.examples.demo.search.eyes import Eyes, load_detector
 from swarm_consensus.examples.demo.search.movers import Movers
 from swarm_consensus.examples.demo.search.robot import DETECTED, SearchRobot

@@ -13,7 +13,7 @@ from random import Random
 
 import numpy as np
 
-from swarm_consensus.core.geometry.types import Point
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.simulation.embedded.arena import APART_M, FROM_WALL_M, HEIGHT_M, WIDTH_M
 from swarm_consensus.simulation.embedded.physics import Physics
 from swarm_consensus.simulation.node.pilot import Map

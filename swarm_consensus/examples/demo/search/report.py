@@ -12,8 +12,8 @@ from PIL import Image, ImageDraw, ImageFont
 from rich.table import Table
 
 from swarm_consensus.core.base.confidence import format_confidence
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.core.base.quantities import floor_percent
-from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.examples.demo.search.mission import (
     SPLIT_FROM_S,
     SPLIT_TO_S,

@@ -12,13 +12,13 @@ import math
 
 import numpy as np
 
+from swarm_consensus.core.base.geometry.rigid import Floats
+from swarm_consensus.core.base.geometry.types import Point, Pose
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.geometry.rigid import Floats
-from swarm_consensus.core.geometry.types import Point, Pose
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.runtime_types.events import Input, Output
-from swarm_consensus.core.subjects.messages import DecisionMade
+from swarm_consensus.core.decide.beliefs.messages import DecisionMade
+from swarm_consensus.core.decide.policy.policy import Policy
+from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.loop.values.events import Input, Output
 from swarm_consensus.examples.demo.search.driver import SearchDriver
 from swarm_consensus.examples.demo.search.eyes import Eyes
 from swarm_consensus.features.objects.map.identities import Identity

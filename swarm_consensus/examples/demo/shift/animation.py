@@ -7,8 +7,8 @@ from pathlib import Path
 import numpy as np
 from PIL import Image, ImageDraw, ImageFont
 
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.core.base.units import MINUTE_S, SECOND
-from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.examples.demo.gif import save_gif
 from swarm_consensus.examples.demo.shift.run import FAULT_S, UnattendedShift
 from swarm_consensus.features.shift.protocol import figures

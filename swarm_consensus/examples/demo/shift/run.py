@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from swarm_consensus.core.base.units import MS_PER_S, SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.examples.demo.shift.monitor import BodyMonitor, EndedTasks, is_in_passage
 from swarm_consensus.features.schedules.definition import next_after

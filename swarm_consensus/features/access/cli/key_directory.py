@@ -6,10 +6,10 @@ from collections.abc import Sequence
 from pathlib import Path
 import sys
 
-from swarm_consensus.core.cli.printing import escaped
+from swarm_consensus.core.client.cli.printing import escaped
+from swarm_consensus.core.radio.wire.errors import KeysError
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.storage.folder import unused_path
-from swarm_consensus.core.transport.errors import KeysError
 from swarm_consensus.features.access.history.merging import MergedHistory, merge_histories
 from swarm_consensus.features.access.history.messages import KeyringChange
 from swarm_consensus.features.access.stored_changes import (

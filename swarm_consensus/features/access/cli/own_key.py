@@ -6,12 +6,12 @@ from pathlib import Path
 import secrets
 import shlex
 
-from swarm_consensus.core.graph.name_rules import NameKind, name_problem
+from swarm_consensus.core.base.graph.name_rules import NameKind, name_problem
+from swarm_consensus.core.radio.keys.key_files import key_file, write_own_key
+from swarm_consensus.core.radio.keys.rights import BUILT_IN_ROLES, ROBOT
+from swarm_consensus.core.radio.keys.signing import SEED_BYTES, Signer
+from swarm_consensus.core.radio.wire.errors import KeysError
 from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.core.transport.errors import KeysError
-from swarm_consensus.core.transport.key_files import key_file, write_own_key
-from swarm_consensus.core.transport.rights import BUILT_IN_ROLES, ROBOT
-from swarm_consensus.core.transport.signing import SEED_BYTES, Signer
 
 
 def role_of(swarm: Swarm, name: str, given: str | None) -> str:

@@ -10,12 +10,12 @@ import time
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.values import replace, value
-from swarm_consensus.core.cli.printing import escaped
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.raft.quorum import majority
+from swarm_consensus.core.client.cli.printing import escaped
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.log.raft.quorum import majority
+from swarm_consensus.core.radio.keys.keys import Keys
+from swarm_consensus.core.radio.keys.rights import ROBOT
 from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.core.transport.keys import Keys
-from swarm_consensus.core.transport.rights import ROBOT
 from swarm_consensus.features.access.cli.key_directory import compare_with_file, save_changes
 from swarm_consensus.features.access.history.changes import describe, digest, signed
 from swarm_consensus.features.access.history.key_history import KeyHistory
@@ -23,7 +23,7 @@ from swarm_consensus.features.access.history.messages import KeyringChange, KeyS
 from swarm_consensus.features.access.messages import KeyReport
 
 if TYPE_CHECKING:
-    from swarm_consensus.core.client.asyncio_base_client import AsyncioBaseClient
+    from swarm_consensus.core.client.api.asyncio_base_client import AsyncioBaseClient
     from swarm_consensus.features.access.client import AsyncioKeyMethods
 
 # How long the command waits for the robots in reach to confirm a change.

@@ -12,9 +12,9 @@ from diagnostic_msgs.msg import DiagnosticArray
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.connection import RobotConnection
 from swarm_consensus.core.client.watches import Watch
-from swarm_consensus.core.patches.polling_future import PollingFuture
-from swarm_consensus.core.raft.quorum import majority
-from swarm_consensus.core.runtime_types.client_errors import RobotNotFoundError
+from swarm_consensus.core.log.raft.quorum import majority
+from swarm_consensus.core.loop.values.client_errors import RobotNotFoundError
+from swarm_consensus.core.ros.patches.polling_future import PollingFuture
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.features.access.history.changes import is_attested_by
 from swarm_consensus.features.access.history.key_history import KeyHistory
@@ -22,7 +22,7 @@ from swarm_consensus.features.access.messages import ATTESTATION, announcement_l
 from swarm_consensus.srv import Range
 
 if TYPE_CHECKING:
-    from swarm_consensus.core.client.asyncio_base_client import AsyncioBaseClient
+    from swarm_consensus.core.client.api.asyncio_base_client import AsyncioBaseClient
 
 
 async def attesting_robots(

@@ -8,7 +8,7 @@ from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey, Ed25519PublicKey
 
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.transport.codec import Codec
+from swarm_consensus.core.radio.wire.codec import Codec
 from swarm_consensus.features.access.history.messages import KeyringChange
 
 CHANGES: Codec[KeyringChange] = Codec({1: KeyringChange})

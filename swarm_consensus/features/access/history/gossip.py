@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.transport.keyring import Keyring
+from swarm_consensus.core.radio.keys.keyring import Keyring
 from swarm_consensus.features.access.history.changes import CHANGES
 from swarm_consensus.features.access.history.key_history import KeyHistory
 from swarm_consensus.features.access.history.messages import (

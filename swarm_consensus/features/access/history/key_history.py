@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping
 
-from swarm_consensus.core.graph.name_rules import NameKind, name_problem
-from swarm_consensus.core.transport import curve
-from swarm_consensus.core.transport.keyring import KeyHolder, Keyring
-from swarm_consensus.core.transport.rights import MANAGE_KEYS, ROBOT
+from swarm_consensus.core.base.graph.name_rules import NameKind, name_problem
+from swarm_consensus.core.radio.keys import curve
+from swarm_consensus.core.radio.keys.keyring import KeyHolder, Keyring
+from swarm_consensus.core.radio.keys.rights import MANAGE_KEYS, ROBOT
 from swarm_consensus.features.access.history.changes import digest, is_signed_by
 from swarm_consensus.features.access.history.messages import KeyringChange
 

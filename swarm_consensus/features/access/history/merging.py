@@ -11,7 +11,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.transport.keyring import Keyring
+from swarm_consensus.core.radio.keys.keyring import Keyring
 from swarm_consensus.features.access.history.changes import describe, digest
 from swarm_consensus.features.access.history.key_history import KeyHistory
 from swarm_consensus.features.access.history.messages import KeyringChange

@@ -17,9 +17,9 @@ from typing import Any
 
 from mcp.server.mcpserver.exceptions import ToolError
 
-from swarm_consensus.core.cli.printing import escaped
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.client_errors import SwarmClientError
+from swarm_consensus.core.client.cli.printing import escaped
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.client_errors import SwarmClientError
 from swarm_consensus.features.agents.texts import quoted
 from swarm_consensus.features.event_log.client.values import LogRecord
 

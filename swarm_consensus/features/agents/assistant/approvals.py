@@ -18,9 +18,9 @@ from typing import Any
 import uuid
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.cli.printing import escaped
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.client_errors import SwarmClientError
+from swarm_consensus.core.client.cli.printing import escaped
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.client_errors import SwarmClientError
 from swarm_consensus.features.agents.manifest import APPROVALS, NO, YES
 from swarm_consensus.features.keyvalue.client.methods import AsyncioKeyValueMethods
 from swarm_consensus.features.keyvalue.client.values import KeyChange, KeyRange

@@ -5,7 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from swarm_consensus.core.base.names import folded
-from swarm_consensus.core.transport.rights import covers, format_right, missing_right, suggest_rules
+from swarm_consensus.core.radio.keys.rights import (
+    covers,
+    format_right,
+    missing_right,
+    suggest_rules,
+)
 from swarm_consensus.features.agents.texts import quoted
 
 

@@ -7,8 +7,8 @@ from contextlib import suppress
 
 from mcp.server.mcpserver.exceptions import ToolError
 
-from swarm_consensus.core.client.asyncio_base_client import AsyncioBaseClient
-from swarm_consensus.core.runtime_types.client_errors import SwarmClientError
+from swarm_consensus.core.client.api.asyncio_base_client import AsyncioBaseClient
+from swarm_consensus.core.loop.values.client_errors import SwarmClientError
 from swarm_consensus.features.agents.texts import quoted
 
 

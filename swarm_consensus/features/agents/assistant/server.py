@@ -11,7 +11,7 @@ from mcp.server.mcpserver import Context
 from mcp.server.mcpserver.exceptions import ToolError
 from mcp.types import CallToolResult, InputRequiredResult, ToolAnnotations
 
-from swarm_consensus.core.client.asyncio_base_client import AsyncioBaseClient
+from swarm_consensus.core.client.api.asyncio_base_client import AsyncioBaseClient
 from swarm_consensus.core.ros.message_fields import check_text
 from swarm_consensus.core.settings.problems import did_you_mean, listed
 from swarm_consensus.features.agents.assistant.answers import Result

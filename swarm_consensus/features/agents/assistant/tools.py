@@ -18,10 +18,10 @@ from mcp.server.mcpserver import Image
 from mcp.server.mcpserver.exceptions import ToolError
 
 from swarm_consensus.core.base.json_text import json_text
-from swarm_consensus.core.cli.arguments import place_or_name
-from swarm_consensus.core.cli.printing import escaped
-from swarm_consensus.core.client.asyncio_base_client import AsyncioBaseClient
+from swarm_consensus.core.client.api.asyncio_base_client import AsyncioBaseClient
 from swarm_consensus.core.client.attributes import methods_of
+from swarm_consensus.core.client.cli.arguments import place_or_name
+from swarm_consensus.core.client.cli.printing import escaped
 from swarm_consensus.features.agents.assistant.answers import (
     Result,
     answered,

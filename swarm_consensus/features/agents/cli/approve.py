@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING
 
 from rich.cells import chop_cells
 
-from swarm_consensus.core.cli.asking import add_robot_arguments, ask
-from swarm_consensus.core.cli.printing import escaped
+from swarm_consensus.core.client.cli.asking import add_robot_arguments, ask
+from swarm_consensus.core.client.cli.printing import escaped
 
 if TYPE_CHECKING:
     from swarm_consensus.features.agents.assistant.approvals import PendingApproval

@@ -6,9 +6,9 @@ import argparse
 import asyncio
 import sys
 
-from swarm_consensus.core.cli.asking import add_robot_arguments, choose_robot
-from swarm_consensus.core.processes.installation import install_command
-from swarm_consensus.core.runtime_types.client_errors import RobotNotFoundError
+from swarm_consensus.core.client.cli.asking import add_robot_arguments, choose_robot
+from swarm_consensus.core.loop.values.client_errors import RobotNotFoundError
+from swarm_consensus.core.ros.processes.installation import install_command
 from swarm_consensus.core.settings.swarm_checks import rule_warnings
 from swarm_consensus.features.agents.settings import AssistantSettings
 
@@ -38,7 +38,7 @@ def run(arguments: argparse.Namespace) -> int:
             raise
         print(f'swarm mcp needs the MCP SDK: {install_command("mcp~=2.4")}', file=sys.stderr)
         return 1
-    from swarm_consensus.core.client.asyncio_base_client import AsyncioBaseClient
+    from swarm_consensus.core.client.api.asyncio_base_client import AsyncioBaseClient
     from swarm_consensus.core.client.attributes import methods_of
     from swarm_consensus.features.agents.assistant.approvals import Approvals
     from swarm_consensus.features.agents.assistant.grants import Grants

@@ -8,7 +8,7 @@ import math
 from typing import Any
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.settings import SubjectSettings, serving
+from swarm_consensus.core.decide.policy.settings import SubjectSettings, serving
 from swarm_consensus.core.settings.draft import EntryDraft, SwarmDraft, plain_values, text, value_of
 from swarm_consensus.core.settings.problems import Problem
 from swarm_consensus.core.settings.schema import NodeList

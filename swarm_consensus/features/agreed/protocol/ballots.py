@@ -11,8 +11,8 @@ from typing import Annotated
 
 from swarm_consensus.core.base.bounds import SIGNED, Bounds
 from swarm_consensus.core.base.values import replace, value
-from swarm_consensus.core.decisions.tuning import PolicyTuning
-from swarm_consensus.core.decisions.types import ANY_REVISION, Decision, Level, Status
+from swarm_consensus.core.decide.policy.tuning import PolicyTuning
+from swarm_consensus.core.decide.values.types import ANY_REVISION, Decision, Level, Status
 
 REASON_CHARACTERS_MAX = 1024
 _REASON = Bounds(length_max=REASON_CHARACTERS_MAX)

@@ -25,7 +25,7 @@ def fixed_coin(round_: int) -> int | None:
 
 class CommonCoin(Protocol):
     """
-    A coin that the robots flip together, built from keys (core/transport/threshold_coin.py).
+    A coin that the robots flip together, built from keys (core/radio/keys/threshold_coin.py).
 
     :ivar threshold: number of shares needed to reveal the value: f + 1.
     """

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.tolerance import ROBOTS_MAX
+from swarm_consensus.core.decide.policy.tolerance import ROBOTS_MAX
 from swarm_consensus.features.agreed.protocol.broadcast import PieceRules
 from swarm_consensus.features.agreed.protocol.census import is_census
 from swarm_consensus.features.agreed.protocol.errors import AgreementConfigError

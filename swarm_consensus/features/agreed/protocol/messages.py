@@ -16,7 +16,7 @@ from typing import Annotated
 
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.tolerance import ROBOTS_MAX
+from swarm_consensus.core.decide.policy.tolerance import ROBOTS_MAX
 
 DIGEST_BYTES = 32
 ROUNDS_MAX = 10_000

@@ -8,7 +8,7 @@ crash faults only, any two majorities must overlap, which requires n >= 2f + 1.
 from __future__ import annotations
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.tolerance import quorum_problem
+from swarm_consensus.core.decide.policy.tolerance import quorum_problem
 from swarm_consensus.features.agreed.protocol.errors import AgreementConfigError
 
 

@@ -26,14 +26,21 @@ import numpy as np
 
 from swarm_consensus.core.base.confidence import format_confidence
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.arithmetic import normalise
-from swarm_consensus.core.decisions.contradiction import BestLabel, unless_rejected
-from swarm_consensus.core.decisions.entry_point import RuleError, call_rule
-from swarm_consensus.core.decisions.number_fusion import WeightedRow, fuse_numbers
-from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.pooling import Row, bounded, first_best, middle, one_hot, pool
-from swarm_consensus.core.decisions.rule_names import ANY, MIDDLES, POOLS, is_entry_point
-from swarm_consensus.core.decisions.types import ANY_REVISION, Status
+from swarm_consensus.core.decide.fusion.arithmetic import normalise
+from swarm_consensus.core.decide.fusion.contradiction import BestLabel, unless_rejected
+from swarm_consensus.core.decide.fusion.entry_point import RuleError, call_rule
+from swarm_consensus.core.decide.fusion.number_fusion import WeightedRow, fuse_numbers
+from swarm_consensus.core.decide.fusion.pooling import (
+    Row,
+    bounded,
+    first_best,
+    middle,
+    one_hot,
+    pool,
+)
+from swarm_consensus.core.decide.policy.policy import Policy
+from swarm_consensus.core.decide.values.rule_names import ANY, MIDDLES, POOLS, is_entry_point
+from swarm_consensus.core.decide.values.types import ANY_REVISION, Status
 from swarm_consensus.features.agreed.protocol.ballots import (
     REASON_CHARACTERS_MAX,
     Ballot,

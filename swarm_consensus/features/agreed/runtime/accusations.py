@@ -13,15 +13,15 @@ from operator import xor
 
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.raft.raft import Raft
-from swarm_consensus.core.raft.status import Role
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.runtime_types.events import Misbehaved, Notice, Output
-from swarm_consensus.core.runtime_types.request_ids import RequestIds
-from swarm_consensus.core.transport.codec import Codec
-from swarm_consensus.core.transport.errors import MalformedError
-from swarm_consensus.core.transport.frame import Frame
-from swarm_consensus.core.transport.signing import SignedFrame, Verifier
+from swarm_consensus.core.log.raft.raft import Raft
+from swarm_consensus.core.log.raft.status import Role
+from swarm_consensus.core.log.request_ids import RequestIds
+from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.loop.values.events import Misbehaved, Notice, Output
+from swarm_consensus.core.radio.keys.signing import SignedFrame, Verifier
+from swarm_consensus.core.radio.wire.codec import Codec
+from swarm_consensus.core.radio.wire.errors import MalformedError
+from swarm_consensus.core.radio.wire.frame import Frame
 from swarm_consensus.features.agreed.protocol.agreement import Agreement
 from swarm_consensus.features.agreed.protocol.effects import Contradiction
 from swarm_consensus.features.agreed.protocol.messages import Piece, Statement

@@ -13,19 +13,19 @@ from dataclasses import dataclass
 from typing import Any
 
 from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record
-from swarm_consensus.core.decisions.types import Level
+from swarm_consensus.core.decide.beliefs.messages import DecisionMade, DecisionRepeated
+from swarm_consensus.core.decide.values.types import Level
 from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.runtime.agreed_level import AgreedLevel
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.features import ticks_until
-from swarm_consensus.core.runtime.wire import MESSAGES, record_codec
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.runtime_types.events import Notice, Output
+from swarm_consensus.core.loop.interface.agreed_level import AgreedLevel
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.features import ticks_until
+from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.loop.values.events import Notice, Output
+from swarm_consensus.core.radio.guard import Receipt
+from swarm_consensus.core.radio.keys.threshold_coin import ThresholdCoin
+from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES, record_codec
+from swarm_consensus.core.radio.wire.frame import Frame, TrafficClass, batch_bytes_max
 from swarm_consensus.core.storage.errors import StorageFull
-from swarm_consensus.core.subjects.messages import DecisionMade, DecisionRepeated
-from swarm_consensus.core.transport.frame import Frame, TrafficClass, batch_bytes_max
-from swarm_consensus.core.transport.guard import Receipt
-from swarm_consensus.core.transport.threshold_coin import ThresholdCoin
 from swarm_consensus.features.agreed.manifest import MANIFEST
 from swarm_consensus.features.agreed.protocol.agreement import Agreement
 from swarm_consensus.features.agreed.protocol.config import AgreementConfig

@@ -8,12 +8,12 @@ from dataclasses import replace
 from functools import partial
 from typing import TypeVar
 
-from swarm_consensus.core.decisions.contradiction import BestLabel
-from swarm_consensus.core.decisions.electorate import Electorate
-from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.rule_names import POOLS, is_entry_point
-from swarm_consensus.core.decisions.table import AgreedRule
-from swarm_consensus.core.decisions.types import Level, RobotEvidence, Status, Vote
+from swarm_consensus.core.decide.fusion.contradiction import BestLabel
+from swarm_consensus.core.decide.fusion.table import AgreedRule
+from swarm_consensus.core.decide.policy.electorate import Electorate
+from swarm_consensus.core.decide.policy.policy import Policy
+from swarm_consensus.core.decide.values.rule_names import POOLS, is_entry_point
+from swarm_consensus.core.decide.values.types import Level, RobotEvidence, Status, Vote
 from swarm_consensus.features.agreed.protocol.ballots import (
     Ballot,
     EpochOutcome,

@@ -10,9 +10,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.transport.codec import Codec
-from swarm_consensus.core.transport.errors import MalformedError
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.radio.wire.codec import Codec
+from swarm_consensus.core.radio.wire.errors import MalformedError
 from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome, TunedBallot
 
 # Maximum serialized size of an outcome, excluding the decided value.

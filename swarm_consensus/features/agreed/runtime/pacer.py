@@ -14,9 +14,9 @@ from random import Random
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.runtime.sender import Sender
-from swarm_consensus.core.transport.frame import TrafficClass
-from swarm_consensus.core.transport.outbox import HEADER_BYTES
+from swarm_consensus.core.radio.outbox import HEADER_BYTES
+from swarm_consensus.core.radio.runtime.sender import Sender
+from swarm_consensus.core.radio.wire.frame import TrafficClass
 from swarm_consensus.features.agreed.protocol.agreement import Agreement
 from swarm_consensus.features.agreed.protocol.effects import AgreementEffects, AgreementSend
 from swarm_consensus.features.agreed.protocol.messages import (

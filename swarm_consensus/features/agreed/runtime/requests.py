@@ -13,16 +13,22 @@ from collections.abc import Callable
 from dataclasses import replace
 
 from swarm_consensus.core.base.reasons import EXPIRED, MAY_BE_DECIDED
-from swarm_consensus.core.decisions.types import ANY_REVISION, Decision, Level, Status, no_answer
-from swarm_consensus.core.runtime_types.events import Output
-from swarm_consensus.core.state.seen_ids import SeenIds, position_of
-from swarm_consensus.core.subjects.messages import (
+from swarm_consensus.core.decide.beliefs.messages import (
     DecisionReadRequest,
     DecisionReadResponse,
     ProposeRequest,
     ProposeResponse,
 )
-from swarm_consensus.core.transport.errors import EncodeError
+from swarm_consensus.core.decide.values.types import (
+    ANY_REVISION,
+    Decision,
+    Level,
+    Status,
+    no_answer,
+)
+from swarm_consensus.core.log.state.seen_ids import SeenIds, position_of
+from swarm_consensus.core.loop.values.events import Output
+from swarm_consensus.core.radio.wire.errors import EncodeError
 from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome, answer, in_force
 from swarm_consensus.features.agreed.protocol.census import life_of
 from swarm_consensus.features.agreed.runtime.outcomes import BALLOTS, REQUEST_ID_BYTES_MAX

@@ -16,8 +16,8 @@ from typing import Annotated
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.policy import Policies
-from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.decide.policy.policy import Policies
+from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.features.agreed.protocol.agreement import Agreement
 from swarm_consensus.features.agreed.protocol.census import census_of, subject_key
 

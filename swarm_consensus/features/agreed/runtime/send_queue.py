@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
 from swarm_consensus.features.agreed.protocol.effects import AgreementSend
 from swarm_consensus.features.agreed.protocol.messages import Message, Statement
 

@@ -11,10 +11,10 @@ from dataclasses import dataclass, field, replace
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.estimates import is_within_tolerance
-from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.subjects.messages import DecisionReadRequest, ProposeRequest
+from swarm_consensus.core.decide.beliefs.messages import DecisionReadRequest, ProposeRequest
+from swarm_consensus.core.decide.policy.policy import Policy
+from swarm_consensus.core.decide.values.estimates import is_within_tolerance
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome
 from swarm_consensus.features.agreed.runtime.beliefs import OwnBelief, OwnEvidence
 

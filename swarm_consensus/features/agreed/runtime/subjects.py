@@ -21,20 +21,20 @@ from collections.abc import Callable, Collection
 from dataclasses import replace
 from functools import partial
 
-from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.subjects import EvidenceResult
-from swarm_consensus.core.decisions.tuning import tuned_policy
-from swarm_consensus.core.decisions.types import Decision, Level, RoundView
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.runtime_types.events import Output
-from swarm_consensus.core.subjects.coordinator import DecisionCoordinator
-from swarm_consensus.core.subjects.messages import (
+from swarm_consensus.core.decide.beliefs.messages import (
     BeliefSeen,
     DecisionMade,
     DecisionReadRequest,
     ProposeRequest,
 )
-from swarm_consensus.core.transport.errors import MalformedError
+from swarm_consensus.core.decide.coordinator import DecisionCoordinator
+from swarm_consensus.core.decide.fusion.open_subjects import EvidenceResult
+from swarm_consensus.core.decide.policy.policy import Policy
+from swarm_consensus.core.decide.policy.tuning import tuned_policy
+from swarm_consensus.core.decide.values.types import Decision, Level, RoundView
+from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.loop.values.events import Output
+from swarm_consensus.core.radio.wire.errors import MalformedError
 from swarm_consensus.features.agreed.protocol.agreement import Agreement
 from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome, in_force
 from swarm_consensus.features.agreed.protocol.census import life_of

@@ -1,5 +1,5 @@
 """
-Connects the tables of newest beliefs (core/subjects) to the epochs of `revise: on_change`.
+Connects the tables of newest beliefs (core/decide/answers) to the epochs of `revise: on_change`.
 
 A table decides nothing, because a liar can give each robot another one. But after a subject's first
 round, evidence starts an epoch only while the table has a verdict that would change the answer.
@@ -10,12 +10,12 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.rule_names import is_entry_point
-from swarm_consensus.core.decisions.table import AgreedRule
-from swarm_consensus.core.decisions.types import Decision, Level, Status, Verdict
-from swarm_consensus.core.subjects.coordinator import DecisionCoordinator
-from swarm_consensus.core.subjects.support import Support
+from swarm_consensus.core.decide.answers.support import Support
+from swarm_consensus.core.decide.coordinator import DecisionCoordinator
+from swarm_consensus.core.decide.fusion.table import AgreedRule
+from swarm_consensus.core.decide.policy.policy import Policy
+from swarm_consensus.core.decide.values.rule_names import is_entry_point
+from swarm_consensus.core.decide.values.types import Decision, Level, Status, Verdict
 from swarm_consensus.features.agreed.protocol.agreement import Agreement
 from swarm_consensus.features.agreed.protocol.ballots import EpochOutcome, in_force
 from swarm_consensus.features.agreed.runtime.beliefs import Beliefs, OwnBelief

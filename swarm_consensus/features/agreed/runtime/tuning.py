@@ -11,7 +11,7 @@ from collections import Counter
 from collections.abc import Mapping
 
 from swarm_consensus.core.base.values import fields_of, value
-from swarm_consensus.core.decisions.tuning import PolicyTuning
+from swarm_consensus.core.decide.policy.tuning import PolicyTuning
 from swarm_consensus.features.agreed.protocol.ballots import Ballot, TunedBallot
 
 SWITCHING = 'the robots are switching to another policy (swarm tune)'

@@ -9,13 +9,13 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
-from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.rule_names import MIDDLES, is_entry_point
-from swarm_consensus.core.decisions.tuning import PoliciesInForce
-from swarm_consensus.core.decisions.types import Level, Status, no_answer
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.runtime_types.events import Output
-from swarm_consensus.core.subjects.messages import DecisionMade
+from swarm_consensus.core.decide.beliefs.messages import DecisionMade
+from swarm_consensus.core.decide.policy.policy import Policy
+from swarm_consensus.core.decide.policy.tuning import PoliciesInForce
+from swarm_consensus.core.decide.values.rule_names import MIDDLES, is_entry_point
+from swarm_consensus.core.decide.values.types import Level, Status, no_answer
+from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.features.agreed.protocol.agreement import Agreement
 from swarm_consensus.features.agreed.protocol.ballots import EpochOutcome, TunedBallot
 from swarm_consensus.features.agreed.runtime.limit import limit_reason

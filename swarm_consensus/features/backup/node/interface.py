@@ -6,7 +6,7 @@ from pathlib import Path
 import shutil
 from typing import TYPE_CHECKING, Any
 
-from swarm_consensus.core.node.node_part import LazyPart, PartContext
+from swarm_consensus.core.ros.node.node_part import LazyPart, PartContext
 from swarm_consensus.srv import Backup
 
 if TYPE_CHECKING:

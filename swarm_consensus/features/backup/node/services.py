@@ -14,9 +14,9 @@ from rclpy.timer import Timer
 
 from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.node.node_part import NodePart, PartContext
-from swarm_consensus.core.patches.parking import YieldingFuture
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.ros.node.node_part import NodePart, PartContext
+from swarm_consensus.core.ros.patches.parking import YieldingFuture
 from swarm_consensus.features.backup.capture import CaptureFailure, PartCapture
 from swarm_consensus.features.backup.messages import BackupRequest, BackupResponse
 from swarm_consensus.features.backup.part import PartSummary

@@ -9,8 +9,8 @@ from __future__ import annotations
 
 import math
 
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.features.charging.protocol.sag import SAG_MAX
 
 # A measurement needs this much distance and charge, and more charge the more the level sags.

@@ -23,9 +23,9 @@ from dataclasses import dataclass
 from enum import Enum, auto
 import math
 
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.features.charging.protocol.battery import FULL_MIN, BatteryGauge
 from swarm_consensus.features.charging.protocol.dock import AWAY_M, DockBelief, UndockAnswer
 from swarm_consensus.features.charging.protocol.errand import Errand, ErrandKind

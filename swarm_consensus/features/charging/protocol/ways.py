@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterable, Sequence
 import math
 from typing import TYPE_CHECKING
 
-from swarm_consensus.core.geometry.types import Point
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.features.site.blockages import BlockedFloor
 from swarm_consensus.features.site.locations import Location
 

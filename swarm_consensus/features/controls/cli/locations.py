@@ -5,8 +5,8 @@ from __future__ import annotations
 import argparse
 from typing import Any
 
-from swarm_consensus.core.cli.arguments import Parser, place_or_name
-from swarm_consensus.core.cli.asking import add_robot_actions, ask, exit_code, use_robot
+from swarm_consensus.core.client.cli.arguments import Parser, place_or_name
+from swarm_consensus.core.client.cli.asking import add_robot_actions, ask, exit_code, use_robot
 from swarm_consensus.features.controls.locations_yaml import locations_yaml
 from swarm_consensus.features.site.checks import heading_from
 

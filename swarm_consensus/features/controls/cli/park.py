@@ -6,8 +6,8 @@ import argparse
 import sys
 from typing import Any
 
-from swarm_consensus.core.cli.asking import add_robot_arguments, ask, exit_code
-from swarm_consensus.core.cli.printing import escaped
+from swarm_consensus.core.client.cli.asking import add_robot_arguments, ask, exit_code
+from swarm_consensus.core.client.cli.printing import escaped
 
 GROUP = 'operate'
 MANUAL = 'controls.md#park-all'

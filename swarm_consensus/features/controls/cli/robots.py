@@ -6,9 +6,9 @@ import argparse
 import sys
 from typing import Any
 
-from swarm_consensus.core.cli.arguments import Parser, place_or_name
-from swarm_consensus.core.cli.asking import add_robot_actions, ask, exit_code
-from swarm_consensus.core.cli.printing import escaped
+from swarm_consensus.core.client.cli.arguments import Parser, place_or_name
+from swarm_consensus.core.client.cli.asking import add_robot_actions, ask, exit_code
+from swarm_consensus.core.client.cli.printing import escaped
 
 GROUP = 'operate'
 MANUAL = 'controls.md#one-robot'

@@ -13,7 +13,7 @@ from typing import Any, Self, TypeVar
 
 from swarm_consensus.core.base.images import ImageError
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.state.replicated_type import ReplicatedType
+from swarm_consensus.core.log.state.replicated_type import ReplicatedType
 from swarm_consensus.features.missions.protocol.state import StateWithMissions
 from swarm_consensus.features.site.locations import Location, is_location_name
 from swarm_consensus.features.tasks.protocol.allocation.values import ONE_ROBOT

@@ -13,7 +13,7 @@ from typing import Annotated, Any, Self
 from swarm_consensus.core.base.bounds import Bounds, Kinds
 from swarm_consensus.core.base.images import ImageError
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.state.replicated_type import (
+from swarm_consensus.core.log.state.replicated_type import (
     OperationCommand,
     OperationOutcome,
     ReplicatedType,

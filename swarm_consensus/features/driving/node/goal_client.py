@@ -10,8 +10,8 @@ from rclpy.callback_groups import CallbackGroup
 from rclpy.node import Node
 from rclpy.qos import QoSProfile, ReliabilityPolicy
 
-from swarm_consensus.core.patches.action_client import goal_id
-from swarm_consensus.core.patches.node_internals import HiddenSubscription
+from swarm_consensus.core.ros.patches.action_client import goal_id
+from swarm_consensus.core.ros.patches.node_internals import HiddenSubscription
 
 NEWEST = QoSProfile(depth=1, reliability=ReliabilityPolicy.BEST_EFFORT)
 # In a request to cancel, the zero id stands for the goals of all clients.

@@ -11,11 +11,15 @@ from rclpy.callback_groups import CallbackGroup
 from rclpy.node import Node
 from rclpy.qos import QoSProfile
 
+from swarm_consensus.core.base.geometry.rigid import Transform, matrix_yaw
+from swarm_consensus.core.base.geometry.transforms import (
+    BASE_FRAMES,
+    NoTransformError,
+    TransformBuffer,
+)
+from swarm_consensus.core.base.geometry.types import Pose, Vector
 from swarm_consensus.core.base.problems import PerceptionError, Problems
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.geometry.rigid import Transform, matrix_yaw
-from swarm_consensus.core.geometry.transforms import BASE_FRAMES, NoTransformError, TransformBuffer
-from swarm_consensus.core.geometry.types import Pose, Vector
 from swarm_consensus.core.ros.transform_topics import feed_transforms
 from swarm_consensus.features.driving.protocol.dock_odometry import DockArea, DockOdometry
 from swarm_consensus.features.driving.protocol.motion import RobotLocation

@@ -20,7 +20,7 @@ from rclpy.node import Node
 from rclpy.qos import DurabilityPolicy, QoSProfile, qos_profile_action_status_default
 from std_msgs.msg import Float64
 
-from swarm_consensus.core.geometry.types import Point3
+from swarm_consensus.core.base.geometry.types import Point3
 from swarm_consensus.features.driving.node.calls import ActionCall, ServerPresence
 from swarm_consensus.features.driving.node.goal_client import GoalClient
 from swarm_consensus.features.driving.protocol.calls import CallEnd

@@ -12,8 +12,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 import math
 
+from swarm_consensus.core.base.geometry.types import Point, Pose
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Point, Pose
 from swarm_consensus.features.driving.protocol.motion import REST_M, REST_RAD, RobotLocation
 
 # This allows for docking, undocking and one retry of both.

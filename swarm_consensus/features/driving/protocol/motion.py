@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections import deque
 import math
 
+from swarm_consensus.core.base.geometry.types import Point, Pose
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Point, Pose
 
 # A robot is at rest if it stays within these limits for REST_NS, with enough samples.
 REST_NS = 2 * SECOND // 5

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import NamedTuple, Protocol
 
+from swarm_consensus.core.base.geometry.types import Point3
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.geometry.types import Point3
 from swarm_consensus.features.driving.protocol.calls import CallEnd, EndCallback, error_text
 from swarm_consensus.features.driving.protocol.nav2_codes import Nav2Code
 from swarm_consensus.features.driving.protocol.refusal import BLIND, TaskRefusal

@@ -17,11 +17,11 @@ from typing import TYPE_CHECKING, Any
 
 from swarm_consensus.core.base.json_text import json_text
 from swarm_consensus.core.base.quantities import read_time
-from swarm_consensus.core.cli.arguments import file_name
-from swarm_consensus.core.cli.asking import add_robot_actions, ask
-from swarm_consensus.core.cli.input import SETTINGS_FILE, read_file
-from swarm_consensus.core.cli.printing import escaped, print_json
-from swarm_consensus.core.processes.installation import install_command
+from swarm_consensus.core.client.cli.arguments import file_name
+from swarm_consensus.core.client.cli.asking import add_robot_actions, ask
+from swarm_consensus.core.client.cli.input import SETTINGS_FILE, read_file
+from swarm_consensus.core.client.cli.printing import escaped, print_json
+from swarm_consensus.core.ros.processes.installation import install_command
 from swarm_consensus.features.keyvalue.cli import shown
 
 _ADDRESS = re.compile(r'kafka://(?P<servers>[^/@\s]+)/(?P<topic>[A-Za-z0-9._-]{1,249})')

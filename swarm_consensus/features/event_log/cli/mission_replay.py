@@ -17,8 +17,8 @@ import msgspec
 from rclpy.serialization import deserialize_message
 
 from swarm_consensus.core.base.confidence import format_confidence
-from swarm_consensus.core.decisions.estimates import parse_estimates
-from swarm_consensus.core.decisions.types import Level
+from swarm_consensus.core.decide.values.estimates import parse_estimates
+from swarm_consensus.core.decide.values.types import Level
 from swarm_consensus.core.ros.convert import decision_from_message
 from swarm_consensus.core.ros.definitions import type_name
 from swarm_consensus.features.event_log.messages import StepRecord

@@ -18,8 +18,8 @@ import uuid
 
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.client.loops import Job, Loop, wait_for_all
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.client_errors import LockLostError, RobotNotFoundError
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.client_errors import LockLostError, RobotNotFoundError
 from swarm_consensus.features.event_log.client.values import LogPage, LogRecord, RecordsGoneError
 from swarm_consensus.features.event_log.protocol.records import Reason
 from swarm_consensus.features.keyvalue.client.locks import HANG_TIMEOUT_S, Lock

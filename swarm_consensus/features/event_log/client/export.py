@@ -12,11 +12,11 @@ from rclpy.node import Node
 
 from swarm_consensus.core.base.json_text import valid_json
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.patches.dds_writes import retrying
-from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.core.ros.context import make_context
 from swarm_consensus.core.ros.definitions import message_type
 from swarm_consensus.core.ros.offered_qos import playback_qos
+from swarm_consensus.core.ros.patches.dds_writes import retrying
+from swarm_consensus.core.ros.patches.participant import destroy_last_node
 from swarm_consensus.features.event_log.client.methods import AsyncioEventLog
 from swarm_consensus.features.event_log.client.shared_log import SharedLog
 from swarm_consensus.features.event_log.client.values import LogRecord, RecordsGoneError

@@ -5,8 +5,8 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Sequence
 
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.client_errors import RobotNotFoundError
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.client_errors import RobotNotFoundError
 from swarm_consensus.features.event_log.client.consumers import PAUSE_S, WAIT_S, is_away
 from swarm_consensus.features.event_log.client.kafka_topic import (
     Exported,

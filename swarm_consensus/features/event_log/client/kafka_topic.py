@@ -19,7 +19,7 @@ from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, Topi
 
 from swarm_consensus.core.base.json_text import valid_json
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.runtime_types.client_errors import SwarmClientError
+from swarm_consensus.core.loop.values.client_errors import SwarmClientError
 from swarm_consensus.features.event_log.client.values import LogRecord
 
 # Number of messages in the first scan; each further scan doubles it.

@@ -15,13 +15,13 @@ from swarm_consensus.core.client.given import checked_text
 from swarm_consensus.core.client.limits import NAME_CHARACTERS_MAX, Measure, measure_text
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.twins import Twin, awaited, service_twin, unchanged
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.patches.polling_future import PollingFuture
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.client_errors import NoAnswerError
 from swarm_consensus.core.ros.convert import seconds_to_ns
 from swarm_consensus.core.ros.definitions import type_name
 from swarm_consensus.core.ros.message_fields import utf8
+from swarm_consensus.core.ros.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.same_fields import to_message
-from swarm_consensus.core.runtime_types.client_errors import NoAnswerError
 from swarm_consensus.core.settings.size_limits import SizeLimit
 from swarm_consensus.features.event_log.channel import (
     APPEND,

@@ -7,7 +7,7 @@ from collections.abc import AsyncIterator, Awaitable
 from typing import Any, Protocol
 
 from swarm_consensus.core.client.loops import Loop
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.features.event_log.client.consumers import PAUSE_S, WAIT_S, is_away
 from swarm_consensus.features.event_log.client.values import LogPage, LogRecord, RecordsGoneError
 from swarm_consensus.features.event_log.protocol.records import Reason

@@ -9,8 +9,8 @@ from typing import Any
 
 from swarm_consensus.core.client.given import checked_text
 from swarm_consensus.core.client.loops import Deadline, Loop
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.client_errors import NoAnswerError, RobotNotFoundError
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.client_errors import NoAnswerError, RobotNotFoundError
 from swarm_consensus.features.event_log.client.consumers import Consumer
 from swarm_consensus.features.event_log.client.epochs import SHARED, Epochs
 from swarm_consensus.features.event_log.client.producers import Lanes

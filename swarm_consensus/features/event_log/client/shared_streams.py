@@ -16,8 +16,8 @@ from typing import Any, Protocol
 
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.client.loops import Deadline, Loop
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.client_errors import NoAnswerError, RobotNotFoundError
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.client_errors import NoAnswerError, RobotNotFoundError
 from swarm_consensus.features.event_log.client import consumers as log_consumers
 from swarm_consensus.features.event_log.client.consumers import PAUSE_S, Sources, is_away
 from swarm_consensus.features.event_log.client.epochs import Epoch, Epochs, ProducerProgress

@@ -9,10 +9,10 @@ from typing import Any
 from rclpy.serialization import deserialize_message
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.answers import Answer, Outcome, content
+from swarm_consensus.core.loop.values.client_errors import SwarmClientError
 from swarm_consensus.core.ros.definitions import message_type
-from swarm_consensus.core.runtime_types.answers import Answer, Outcome, content
-from swarm_consensus.core.runtime_types.client_errors import SwarmClientError
 from swarm_consensus.features.event_log.channel import AppendRecordsResponse
 from swarm_consensus.features.event_log.protocol.records import Missing, StreamRecord
 from swarm_consensus.srv import AppendRecords

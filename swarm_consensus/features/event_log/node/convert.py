@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from itertools import accumulate
 from typing import TypeAlias
 
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.ros.convert import stamp_from_ns, stamp_to_ns
 from swarm_consensus.core.ros.definitions import definition
 from swarm_consensus.core.ros.same_fields import from_message, to_message

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from swarm_consensus.core.decisions.policy import Policies, Policy
-from swarm_consensus.core.decisions.types import Level, Status
+from swarm_consensus.core.decide.policy.policy import Policies, Policy
+from swarm_consensus.core.decide.values.types import Level, Status
 from swarm_consensus.msg import Decision
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from swarm_consensus.core.node.node_part import LazyPart, PartContext
+from swarm_consensus.core.ros.node.node_part import LazyPart, PartContext
 from swarm_consensus.features.event_log.settings import is_audited
 from swarm_consensus.srv import AppendRecords, ReadRecords
 

@@ -10,9 +10,9 @@ from typing import Any
 
 from rclpy.node import Node
 
-from swarm_consensus.core.patches.packet_marks import pause_marks_for
 from swarm_consensus.core.ros.definitions import message_type
 from swarm_consensus.core.ros.offered_qos import playback_qos
+from swarm_consensus.core.ros.patches.packet_marks import pause_marks_for
 from swarm_consensus.core.storage.turns import start_thread
 from swarm_consensus.features.event_log.protocol.records import (
     Channel,

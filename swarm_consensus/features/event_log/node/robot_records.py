@@ -8,7 +8,7 @@ from typing import Any
 
 import msgspec
 
-from swarm_consensus.core.geometry.types import Point3
+from swarm_consensus.core.base.geometry.types import Point3
 from swarm_consensus.features.event_log.protocol.records import Channel, NewRecord, RecordAppend
 
 POSITIONS = Channel('/positions', 'json')

@@ -20,12 +20,12 @@ from rclpy.clock import Clock, ClockType
 from rclpy.timer import Timer
 
 from swarm_consensus.core.base.reasons import INACTIVE
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.loop.driver import Driver
-from swarm_consensus.core.node.node_part import NodePart, PartContext
-from swarm_consensus.core.patches.packet_marks import pause_marks_for
-from swarm_consensus.core.patches.parking import YieldingFuture
+from swarm_consensus.core.ros.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.offered_qos import qos_text
+from swarm_consensus.core.ros.patches.packet_marks import pause_marks_for
+from swarm_consensus.core.ros.patches.parking import YieldingFuture
 from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.features.event_log.channel import (
     AppendRecordsResponse,
@@ -57,7 +57,7 @@ from swarm_consensus.msg import StopState
 from swarm_consensus.srv import AppendRecords, ReadRecords
 
 if TYPE_CHECKING:
-    from swarm_consensus.core.geometry.types import Point3
+    from swarm_consensus.core.base.geometry.types import Point3
     from swarm_consensus.features.event_log.node.streams import Sources, StreamStore
 
 FOLDER = 'streams'

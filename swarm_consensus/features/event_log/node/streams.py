@@ -15,10 +15,10 @@ import msgspec
 from rclpy.node import Node
 from rclpy.serialization import deserialize_message, serialize_message
 
-from swarm_consensus.core.decisions.types import Level, Status
-from swarm_consensus.core.geometry.types import Point3
+from swarm_consensus.core.base.geometry.types import Point3
+from swarm_consensus.core.decide.values.types import Level, Status
+from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.core.ros.definitions import type_name
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.features.event_log.channel import (
     AppendRecordsResponse,
     ListedStream,

@@ -7,11 +7,11 @@ import math
 import msgspec
 
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.decisions.estimates import Quantity, measured_pairs
-from swarm_consensus.core.decisions.policy import Policies
-from swarm_consensus.core.decisions.summary import BEST_LABELS, WHOLE_LABELS_MAX
-from swarm_consensus.core.decisions.types import Decision, Level, Vote
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.core.decide.fusion.summary import BEST_LABELS, WHOLE_LABELS_MAX
+from swarm_consensus.core.decide.policy.policy import Policies
+from swarm_consensus.core.decide.values.estimates import Quantity, measured_pairs
+from swarm_consensus.core.decide.values.types import Decision, Level, Vote
+from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.features.event_log.messages import EvidenceNotification, JsonRecords, StepBatch
 from swarm_consensus.features.event_log.protocol.evidence import (
     EvidenceRecord,

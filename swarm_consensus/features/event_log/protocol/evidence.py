@@ -6,8 +6,8 @@ from collections.abc import Iterable
 import math
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.estimates import Quantity
-from swarm_consensus.core.decisions.types import Gossip, Level, Status
+from swarm_consensus.core.decide.values.estimates import Quantity
+from swarm_consensus.core.decide.values.types import Gossip, Level, Status
 
 # An object is recorded again when its probability has changed by this much.
 PROBABILITY_STEP = 0.05

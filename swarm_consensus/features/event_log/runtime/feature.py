@@ -7,13 +7,13 @@ are queued here until the lowest traffic class has capacity.
 
 from __future__ import annotations
 
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.features import NEVER, Feature
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.runtime_types.events import Output
-from swarm_consensus.core.transport.budget import Budget
-from swarm_consensus.core.transport.frame import TrafficClass
-from swarm_consensus.core.transport.guard import Receipt
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.features import NEVER, Feature
+from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.loop.values.events import Output
+from swarm_consensus.core.radio.guard import Receipt
+from swarm_consensus.core.radio.pacing.budget import Budget
+from swarm_consensus.core.radio.wire.frame import TrafficClass
 from swarm_consensus.features.event_log.messages import (
     StreamLetters,
     StreamMessageReceived,

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.types import Decision, Vote
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.features import NEVER, Feature
-from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.decide.policy.policy import Policy
+from swarm_consensus.core.decide.values.types import Decision, Vote
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.features import NEVER, Feature
+from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.features.event_log.messages import (
     EvidenceNotification,
     TrailQueue,

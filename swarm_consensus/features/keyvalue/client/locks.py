@@ -31,8 +31,8 @@ from swarm_consensus.core.client.loops import (
     wait_for_all,
     wait_for_first,
 )
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.client_errors import (
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.client_errors import (
     LockLostError,
     OverrunError,
     SwarmClientError,

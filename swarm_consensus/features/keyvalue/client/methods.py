@@ -13,8 +13,8 @@ from swarm_consensus.core.client.loops import Job
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.twins import Twin, iterated, service_twin, unchanged
 from swarm_consensus.core.client.watches import Watch, WatchIterator, as_subscription
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.patches.polling_future import PollingFuture
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.ros.patches.polling_future import PollingFuture
 from swarm_consensus.features.keyvalue.client.changes import (
     AtomicChange,
     KeyRequest,

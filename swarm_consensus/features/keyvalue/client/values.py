@@ -5,9 +5,9 @@ from __future__ import annotations
 from enum import IntEnum
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.answers import Answer, Outcome, content
 from swarm_consensus.core.ros.same_fields import from_message
-from swarm_consensus.core.runtime_types.answers import Answer, Outcome, content
 from swarm_consensus.features.keyvalue.messages import KeyValueResponse, RangeResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Item, ResultStatus
 from swarm_consensus.msg import KeyEvent as KeyEventMessage

@@ -13,9 +13,9 @@ from typing import Any, ClassVar
 
 from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.loop.driver import Driver
-from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.ros.node.node_part import NodePart, PartContext
 from swarm_consensus.features.keyvalue.messages import (
     KeyValueRequest,
     KeyValueResponse,

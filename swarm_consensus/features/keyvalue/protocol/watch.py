@@ -14,7 +14,7 @@ from enum import Enum
 import itertools
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.runtime_types.feature_values import FeatureOutput
+from swarm_consensus.core.loop.values.feature_values import FeatureOutput
 from swarm_consensus.features.keyvalue.protocol.operations import Event
 
 EVENTS_MAX = 10_000

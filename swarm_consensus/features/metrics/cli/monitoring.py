@@ -9,7 +9,7 @@ import sys
 import yaml
 
 from swarm_consensus.core.base.json_text import json_text
-from swarm_consensus.core.cli.arguments import file_name
+from swarm_consensus.core.client.cli.arguments import file_name
 from swarm_consensus.core.settings.problems import SwarmFileError, listed
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import load_swarm

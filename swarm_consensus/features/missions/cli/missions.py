@@ -10,8 +10,8 @@ import sys
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.json_text import json_text
-from swarm_consensus.core.cli.asking import add_robot_actions, ask
-from swarm_consensus.core.cli.printing import escaped, print_json
+from swarm_consensus.core.client.cli.asking import add_robot_actions, ask
+from swarm_consensus.core.client.cli.printing import escaped, print_json
 
 if TYPE_CHECKING:
     from swarm_consensus.features.missions.client.methods import AsyncioMissionMethods

@@ -21,9 +21,9 @@ from swarm_consensus.core.client.loops import Loop, race
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.twins import Twin, awaited, coroutine_twin, iterated
 from swarm_consensus.core.client.watches import WatchIterator
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.patches.polling_future import PollingFuture
-from swarm_consensus.core.runtime_types.client_errors import SwarmClientError
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.client_errors import SwarmClientError
+from swarm_consensus.core.ros.patches.polling_future import PollingFuture
 from swarm_consensus.core.settings.size_limits import SizeLimit
 from swarm_consensus.features.missions.client.pages import MissionPages
 from swarm_consensus.features.missions.client.values import (

@@ -6,10 +6,10 @@ import json
 
 from swarm_consensus.action import RunMission
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.answers import Answer, Outcome, content
+from swarm_consensus.core.loop.values.client_errors import NoAnswerError
 from swarm_consensus.core.ros.same_fields import from_message
-from swarm_consensus.core.runtime_types.answers import Answer, Outcome, content
-from swarm_consensus.core.runtime_types.client_errors import NoAnswerError
 from swarm_consensus.features.missions.messages import (
     MissionQueryResponse,
     MissionResponse,

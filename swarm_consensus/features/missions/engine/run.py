@@ -11,7 +11,7 @@ from swarm_consensus.features.missions.engine.signals import Signals
 from swarm_consensus.features.site.locations import Location
 
 if TYPE_CHECKING:
-    from swarm_consensus.core.runtime.core import Core
+    from swarm_consensus.core.loop.interface.core import Core
 
 
 class MissionExecution(Engine):

@@ -15,7 +15,7 @@ from swarm_consensus.features.search.protocol.rows import SearchPhase, SeenObjec
 from swarm_consensus.features.search.protocol.table import SEARCHES_MAX, SearchTable
 
 if TYPE_CHECKING:
-    from swarm_consensus.core.runtime.core import Core
+    from swarm_consensus.core.loop.interface.core import Core
 
 # Leaves room for the envelope of a side effect.
 _BYTES_MAX = PAYLOAD_BYTES_MAX - 100

@@ -6,7 +6,7 @@ import importlib
 import re
 from typing import Any
 
-from swarm_consensus.core.graph.topic_names import validate_topic
+from swarm_consensus.core.base.graph.topic_names import validate_topic
 from swarm_consensus.features.missions.engine.registry import RegistryError
 
 _ACTION = re.compile(r'action:([^:]+):(\w+)/action/(\w+)(?: *\{(\w+): *\$token\})?')

@@ -25,10 +25,10 @@ from rclpy.clock import Clock, ClockType
 from rclpy.node import Node
 
 from swarm_consensus.core.base.backoff import Backoff
-from swarm_consensus.core.patches.action_client import ActionClient, goal_id
+from swarm_consensus.core.loop.values.events import Input
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.ros.message_fields import fill, plain
-from swarm_consensus.core.runtime_types.events import Input
+from swarm_consensus.core.ros.patches.action_client import ActionClient, goal_id
 from swarm_consensus.core.storage.files import Folder
 from swarm_consensus.features.missions.engine.errors import MissionError
 from swarm_consensus.features.missions.engine.payload import pack

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 import threading
 
-from swarm_consensus.core.runtime_types.events import Input
+from swarm_consensus.core.loop.values.events import Input
 from swarm_consensus.features.missions.engine.registry import Registry
 from swarm_consensus.features.missions.messages import (
     ActivityJob,

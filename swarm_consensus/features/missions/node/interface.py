@@ -10,8 +10,8 @@ from rclpy.event_handler import PublisherEventCallbacks, QoSPublisherMatchedInfo
 
 from swarm_consensus.action import RunMission
 from swarm_consensus.core.loop.driver import Driver
-from swarm_consensus.core.node.node_part import LazyPart, PartContext
 from swarm_consensus.core.ros.managed import StartError
+from swarm_consensus.core.ros.node.node_part import LazyPart, PartContext
 from swarm_consensus.core.ros.qos import REQUESTS, reliable_qos
 from swarm_consensus.features.missions.node import EVENTS_KEY, GOALS_DIRECTORY
 from swarm_consensus.msg import MissionState

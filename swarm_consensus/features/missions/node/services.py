@@ -21,11 +21,11 @@ from rclpy.timer import Timer
 from swarm_consensus.action import RunMission
 from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.loop.driver import Driver
-from swarm_consensus.core.node.node_part import NodePart, PartContext
-from swarm_consensus.core.patches.parking import YieldingFuture
 from swarm_consensus.core.ros.managed import StartError
+from swarm_consensus.core.ros.node.node_part import NodePart, PartContext
+from swarm_consensus.core.ros.patches.parking import YieldingFuture
 from swarm_consensus.features.missions.engine.registry import (
     Registry,
     RegistryError,

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.state.replicated_type import OperationCommand
+from swarm_consensus.core.log.state.replicated_type import OperationCommand
 from swarm_consensus.features.missions.protocol.operations import (
     AnyOperation,
     EndActivity,

@@ -14,7 +14,7 @@ from typing import Annotated
 
 from swarm_consensus.core.base.bounds import Bounds, Kinds
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.state.replicated_type import OperationOutcome
+from swarm_consensus.core.log.state.replicated_type import OperationOutcome
 from swarm_consensus.features.missions.protocol.bounds import (
     APPEND_EVENTS_MAX,
     AttemptNumber,

@@ -11,9 +11,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime_types.events import Notice, Output
-from swarm_consensus.core.state.replicated import Outcome
+from swarm_consensus.core.log.state.replicated import Outcome
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.values.events import Notice, Output
 from swarm_consensus.features.missions.engine.registry import Registry
 from swarm_consensus.features.missions.engine.texts import short
 from swarm_consensus.features.missions.messages import (

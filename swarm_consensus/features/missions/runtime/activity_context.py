@@ -12,7 +12,7 @@ from collections.abc import Callable
 import threading
 from typing import Any
 
-from swarm_consensus.core.runtime_types.events import Input
+from swarm_consensus.core.loop.values.events import Input
 from swarm_consensus.features.missions.engine.errors import MissionError
 from swarm_consensus.features.missions.engine.payload import pack, unpack
 from swarm_consensus.features.missions.engine.registry import Registry

@@ -15,11 +15,11 @@ from itertools import count
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.features import Feature, ticks_until
-from swarm_consensus.core.runtime_types.events import Notice, Output
-from swarm_consensus.core.state.replicated import Applied, Outcome
-from swarm_consensus.core.transport.errors import EncodeError
+from swarm_consensus.core.log.state.replicated import Applied, Outcome
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.features import Feature, ticks_until
+from swarm_consensus.core.loop.values.events import Notice, Output
+from swarm_consensus.core.radio.wire.errors import EncodeError
 from swarm_consensus.features.missions.engine.errors import NonDeterminismError
 from swarm_consensus.features.missions.engine.handles import ANY_STEP, TimerHandle
 from swarm_consensus.features.missions.engine.interpreter import Interpreter

@@ -9,8 +9,8 @@ from typing import NamedTuple
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.findings import acknowledged, and_more, first_seen
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.findings import acknowledged, and_more, first_seen
 from swarm_consensus.features.missions.finding_kinds import MISSION_FAILED, MISSION_STALLED
 from swarm_consensus.features.missions.protocol.activity_policy import (
     ANY_ROBOT,

@@ -8,7 +8,7 @@ itself only if no robot with a worker may have code. Robots without code say so 
 from __future__ import annotations
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.features.keyvalue.protocol.operations import Delete, Put
 from swarm_consensus.features.keyvalue.runtime import KEY_VALUE
 from swarm_consensus.features.missions.protocol.activity_policy import ROBOT_ACTIVITY

@@ -8,8 +8,8 @@ boot are revoked immediately, so that dependent work does not have to wait.
 from __future__ import annotations
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.runtime.proposals import Proposals
-from swarm_consensus.core.state.replicated import Outcome
+from swarm_consensus.core.log.proposals import Proposals
+from swarm_consensus.core.log.state.replicated import Outcome
 from swarm_consensus.features.keyvalue.protocol.operations import (
     Grant,
     KeepAlive,

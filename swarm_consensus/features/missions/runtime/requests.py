@@ -7,11 +7,11 @@ import dataclasses
 from dataclasses import replace
 
 from swarm_consensus.core.base.reasons import EXPIRED
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.membership.log_members import LogMembers
-from swarm_consensus.core.runtime.proposals import OperationKind, Proposals
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.log.proposals import OperationKind, Proposals
+from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.loop.values.events import Output
+from swarm_consensus.core.members.log_members import LogMembers
 from swarm_consensus.features.missions.engine.errors import MissionError
 from swarm_consensus.features.missions.engine.interpreter import Interpreter
 from swarm_consensus.features.missions.engine.registry import Registry

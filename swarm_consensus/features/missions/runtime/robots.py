@@ -16,8 +16,8 @@ import hashlib
 import json
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.runtime.proposals import Proposals
-from swarm_consensus.core.state.replicated import Outcome
+from swarm_consensus.core.log.proposals import Proposals
+from swarm_consensus.core.log.state.replicated import Outcome
 from swarm_consensus.features.missions.protocol.activity_policy import OFF_DUTY, ROBOT_ACTIVITY
 from swarm_consensus.features.missions.protocol.events import ActivityStarted
 from swarm_consensus.features.missions.protocol.operations import (

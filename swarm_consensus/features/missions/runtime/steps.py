@@ -8,7 +8,7 @@ from typing import Any
 import msgspec
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.features.event_log.messages import StepBatch, StepRecord, TrailQueue
 from swarm_consensus.features.missions.engine.texts import describe
 from swarm_consensus.features.missions.protocol.events import Event, Recorded

@@ -10,7 +10,7 @@ from typing import Any
 
 from swarm_consensus.core.base.blobs import CHUNK_BYTES
 from swarm_consensus.core.base.problems import ParametersError
-from swarm_consensus.core.processes.installation import install_command
+from swarm_consensus.core.ros.processes.installation import install_command
 from swarm_consensus.core.settings.problems import MachineError
 from swarm_consensus.features.models.node.worker import SharedModel
 from swarm_consensus.features.models.protocol.merge import Rule, RuleKind

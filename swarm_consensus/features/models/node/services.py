@@ -20,18 +20,18 @@ from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.problems import ParametersError
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import Decision, Level, Status, no_answer
-from swarm_consensus.core.loop.driver import Driver
-from swarm_consensus.core.node.node_part import NodePart, PartContext
-from swarm_consensus.core.patches.parking import YieldingFuture
-from swarm_consensus.core.ros import convert
-from swarm_consensus.core.ros.managed import StartError
-from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
-from swarm_consensus.core.subjects.messages import (
+from swarm_consensus.core.decide.beliefs.messages import (
     DecisionReadRequest,
     ProposeRequest,
     ProposeResponse,
 )
+from swarm_consensus.core.decide.values.types import Decision, Level, Status, no_answer
+from swarm_consensus.core.loop.driver import Driver
+from swarm_consensus.core.ros import convert
+from swarm_consensus.core.ros.managed import StartError
+from swarm_consensus.core.ros.node.node_part import NodePart, PartContext
+from swarm_consensus.core.ros.patches.parking import YieldingFuture
+from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
 from swarm_consensus.features.models.messages import (
     ModelApplied,
     ModelCheckRequest,

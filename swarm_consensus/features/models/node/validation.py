@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.features.models.node.config import models_from, trials_from
 
 

@@ -15,7 +15,7 @@ import threading
 from swarm_consensus.core.base.blobs import HASH_BYTES, Blob, cut, join
 from swarm_consensus.core.base.problems import ParametersError
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.runtime_types.events import Input
+from swarm_consensus.core.loop.values.events import Input
 from swarm_consensus.core.storage.files import atomic_write
 from swarm_consensus.core.storage.turns import start_thread
 from swarm_consensus.features.models.chunks import FolderChunks

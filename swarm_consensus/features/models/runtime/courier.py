@@ -7,9 +7,9 @@ from random import Random
 
 from swarm_consensus.core.base.blobs import CHUNK_BYTES
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.transport.budget import TokenBucket
-from swarm_consensus.core.transport.frame import TrafficClass
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.radio.pacing.budget import TokenBucket
+from swarm_consensus.core.radio.wire.frame import TrafficClass
 from swarm_consensus.features.models.chunks import Chunks
 from swarm_consensus.features.models.protocol.effects import Arrived, MalformedBlob
 from swarm_consensus.features.models.protocol.messages import Chunk, Message

@@ -14,12 +14,12 @@ from dataclasses import replace
 from swarm_consensus.core.base.blobs import Blob, chunks_of
 from swarm_consensus.core.base.problems import ParametersError
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.raft.raft import Raft
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.features import Feature, ticks_until
-from swarm_consensus.core.runtime_types.events import Notice, Output
-from swarm_consensus.core.transport.guard import Receipt
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.log.raft.raft import Raft
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.features import Feature, ticks_until
+from swarm_consensus.core.loop.values.events import Notice, Output
+from swarm_consensus.core.radio.guard import Receipt
 from swarm_consensus.features.models.chunks import Chunks, MemoryChunks
 from swarm_consensus.features.models.messages import (
     ModelApplied,

@@ -8,9 +8,9 @@ import sys
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.confidence import format_confidence
-from swarm_consensus.core.cli.arguments import metres
-from swarm_consensus.core.cli.asking import add_robot_arguments, ask
-from swarm_consensus.core.cli.printing import escaped
+from swarm_consensus.core.client.cli.arguments import metres
+from swarm_consensus.core.client.cli.asking import add_robot_arguments, ask
+from swarm_consensus.core.client.cli.printing import escaped
 
 if TYPE_CHECKING:
     from swarm_consensus.features.objects.client import (

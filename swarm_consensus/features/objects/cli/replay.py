@@ -7,8 +7,8 @@ from collections.abc import Iterable, Iterator
 import msgspec
 
 from swarm_consensus.core.base.problems import PerceptionError
-from swarm_consensus.core.recording.content import RecordedStep
-from swarm_consensus.core.transport.errors import MalformedError
+from swarm_consensus.core.loop.recording.content import RecordedStep
+from swarm_consensus.core.radio.wire.errors import MalformedError
 from swarm_consensus.features.objects.map.object_map import MapSettings, ObjectMap
 from swarm_consensus.features.objects.messages import ObjectPageNotification
 from swarm_consensus.features.objects.runtime.labels import object_name

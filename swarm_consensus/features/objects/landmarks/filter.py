@@ -15,7 +15,7 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.core.geometry.rigid import Floats
+from swarm_consensus.core.base.geometry.rigid import Floats
 
 # State entries before the landmarks: x, y, heading, and the distance and rotation scale errors.
 BASE = 5

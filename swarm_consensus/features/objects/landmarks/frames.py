@@ -19,7 +19,7 @@ from itertools import combinations
 
 import numpy as np
 
-from swarm_consensus.core.geometry.rigid import Floats
+from swarm_consensus.core.base.geometry.rigid import Floats
 from swarm_consensus.features.objects.landmarks.ghosts import PeerLandmarks
 from swarm_consensus.features.objects.map.alignment import (
     Alignment,

@@ -19,7 +19,7 @@ import math
 
 import numpy as np
 
-from swarm_consensus.core.geometry.rigid import Floats
+from swarm_consensus.core.base.geometry.rigid import Floats
 from swarm_consensus.features.objects.landmarks.map import PARTNER_M, LandmarkMap
 from swarm_consensus.features.objects.landmarks.sightings import same
 from swarm_consensus.features.objects.map.alignment import (

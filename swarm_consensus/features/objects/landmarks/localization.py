@@ -14,8 +14,8 @@ import math
 
 import numpy as np
 
+from swarm_consensus.core.base.geometry.rigid import Floats
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.geometry.rigid import Floats
 from swarm_consensus.features.objects.landmarks.filter import rotation
 from swarm_consensus.features.objects.landmarks.frames import Frames, SavedLandmarks
 from swarm_consensus.features.objects.landmarks.slam import LandmarkSlam, Sector, SlamSettings

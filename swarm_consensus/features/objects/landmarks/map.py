@@ -19,8 +19,8 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.geometry.rigid import Floats
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.geometry.rigid import Floats
 from swarm_consensus.features.objects.landmarks.filter import (
     LandmarkFilter,
     OdometryError,

@@ -22,7 +22,7 @@ import math
 
 import numpy as np
 
-from swarm_consensus.core.geometry.rigid import Floats
+from swarm_consensus.core.base.geometry.rigid import Floats
 from swarm_consensus.features.objects.landmarks import ghosts
 from swarm_consensus.features.objects.landmarks.filter import OdometryError, OdometryStep, rotation
 from swarm_consensus.features.objects.landmarks.map import ODDS_SEEN, LandmarkMap, news

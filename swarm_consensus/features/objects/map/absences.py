@@ -14,7 +14,7 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.core.geometry.rigid import Floats
+from swarm_consensus.core.base.geometry.rigid import Floats
 from swarm_consensus.features.objects.map.pages import DENIED_MAX, ODDS_STEP, Denial
 from swarm_consensus.features.objects.perception.detections import FieldOfView
 from swarm_consensus.features.objects.perception.evidence import NEW_VIEWPOINT

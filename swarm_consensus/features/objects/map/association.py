@@ -19,7 +19,7 @@ import math
 
 import numpy as np
 
-from swarm_consensus.core.geometry.rigid import Floats
+from swarm_consensus.core.base.geometry.rigid import Floats
 from swarm_consensus.features.objects.map.estimates import Estimates, Flags, Integers
 from swarm_consensus.features.objects.perception.assignment import assign
 from swarm_consensus.features.objects.perception.gaussians import (

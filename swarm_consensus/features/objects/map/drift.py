@@ -17,7 +17,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from swarm_consensus.core.geometry.rigid import Floats
+from swarm_consensus.core.base.geometry.rigid import Floats
 from swarm_consensus.features.objects.map.alignment import AlignmentSettings
 from swarm_consensus.features.objects.map.estimates import Flags, Integers
 

@@ -17,7 +17,7 @@ from operator import itemgetter
 
 import numpy as np
 
-from swarm_consensus.core.geometry.rigid import Floats
+from swarm_consensus.core.base.geometry.rigid import Floats
 from swarm_consensus.features.objects.map.estimates import Flags, Integers
 from swarm_consensus.features.objects.map.pages import ALIASES_MAX, ID_MAX
 

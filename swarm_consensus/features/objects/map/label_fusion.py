@@ -1,5 +1,5 @@
 """
-Fusion of the robots' labels of each object, by the rules of a subject (core/decisions/).
+Fusion of the robots' labels of each object, by the rules of a subject (core/decide/fusion/).
 
 Evidence is held as odds, as in perception/evidence.py. A detector gives most labels no score, so a
 label's log-likelihood is log(1 + odds): the plain odds would let each robot veto all other labels.
@@ -9,9 +9,9 @@ from __future__ import annotations
 
 import numpy as np
 
-from swarm_consensus.core.decisions.contradiction import is_rejected
-from swarm_consensus.core.decisions.fusion import design_effect
-from swarm_consensus.core.geometry.rigid import Floats
+from swarm_consensus.core.base.geometry.rigid import Floats
+from swarm_consensus.core.decide.fusion.contradiction import is_rejected
+from swarm_consensus.core.decide.fusion.rules import design_effect
 from swarm_consensus.features.objects.map.association import totals
 from swarm_consensus.features.objects.map.estimates import Integers
 from swarm_consensus.features.objects.perception import evidence

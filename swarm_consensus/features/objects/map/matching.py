@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from swarm_consensus.core.geometry.rigid import Floats
+from swarm_consensus.core.base.geometry.rigid import Floats
 from swarm_consensus.features.objects.map import drift
 from swarm_consensus.features.objects.map.association import AssociationSettings, fused, totals
 from swarm_consensus.features.objects.map.estimates import US, Estimates, Flags, Integers

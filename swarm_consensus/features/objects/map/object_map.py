@@ -13,10 +13,10 @@ import math
 
 import numpy as np
 
+from swarm_consensus.core.base.geometry.rigid import Floats
 from swarm_consensus.core.base.problems import PerceptionError, Problems
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.settings import CORRELATION
-from swarm_consensus.core.geometry.rigid import Floats
+from swarm_consensus.core.decide.policy.settings import CORRELATION
 from swarm_consensus.features.objects.map.absences import Absences, Visibility
 from swarm_consensus.features.objects.map.alignment import Alignment
 from swarm_consensus.features.objects.map.association import AssociationSettings, returns

@@ -14,7 +14,7 @@ from collections.abc import Mapping
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.core.geometry.rigid import Floats
+from swarm_consensus.core.base.geometry.rigid import Floats
 from swarm_consensus.features.objects.map.alignment import Alignment
 from swarm_consensus.features.objects.map.pages import LENGTH_M, MapPage
 from swarm_consensus.features.objects.perception.tracker import Tracks

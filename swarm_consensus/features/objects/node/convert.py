@@ -11,9 +11,9 @@ from rclpy.time import Time
 from std_msgs.msg import Header
 from tf2_msgs.msg import TFMessage
 
+from swarm_consensus.core.base.geometry.rigid import Floats, matrices
 from swarm_consensus.core.base.problems import PerceptionError
-from swarm_consensus.core.decisions.types import Level
-from swarm_consensus.core.geometry.rigid import Floats, matrices
+from swarm_consensus.core.decide.values.types import Level
 from swarm_consensus.core.ros.cdr import CdrWriter, open_reader
 from swarm_consensus.features.objects.map.alignment import Alignment
 from swarm_consensus.features.objects.map.matching import LikelyObjects

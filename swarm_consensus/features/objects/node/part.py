@@ -27,13 +27,13 @@ from tf2_msgs.msg import TFMessage
 from vision_msgs.msg import Detection3DArray
 
 from swarm_consensus.core.base.problems import PerceptionError, Problems
-from swarm_consensus.core.decisions.policy import Policies
-from swarm_consensus.core.decisions.settings import CORRELATION
+from swarm_consensus.core.decide.policy.policy import Policies
+from swarm_consensus.core.decide.policy.settings import CORRELATION
 from swarm_consensus.core.loop.driver import Driver
-from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.loop.values.events import Input
 from swarm_consensus.core.ros.matched_subscription import MatchedSubscription
+from swarm_consensus.core.ros.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.transform_topics import DEPTH, StampedTransform, feed_transforms
-from swarm_consensus.core.runtime_types.events import Input
 from swarm_consensus.features.objects.landmarks.slam import SlamSettings
 from swarm_consensus.features.objects.map.absences import Visibility
 from swarm_consensus.features.objects.map.identities import Remembered

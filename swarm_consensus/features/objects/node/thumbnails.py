@@ -10,8 +10,8 @@ import numpy as np
 from rclpy.serialization import deserialize_message
 from std_msgs.msg import Header
 
+from swarm_consensus.core.base.geometry.transforms import TransformBuffer
 from swarm_consensus.core.base.problems import PerceptionError, Problems
-from swarm_consensus.core.geometry.transforms import TransformBuffer
 from swarm_consensus.core.ros.convert import stamp_to_ns
 from swarm_consensus.features.recall.protocol.messages import PICTURE_BYTES_MAX
 from swarm_consensus.features.recall.store.sightings import ObjectSighting

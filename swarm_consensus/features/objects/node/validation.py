@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from swarm_consensus.core.decisions.policy import Policies
-from swarm_consensus.core.graph.topic_names import validate_topic
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.core.base.graph.topic_names import validate_topic
+from swarm_consensus.core.decide.policy.policy import Policies
+from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.core.settings.problems import did_you_mean, listed
 
 

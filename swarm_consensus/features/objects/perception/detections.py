@@ -9,8 +9,8 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.geometry.rigid import Floats
 from swarm_consensus.core.base.problems import PerceptionError
-from swarm_consensus.core.geometry.rigid import Floats
 
 Flags = NDArray[np.bool_]
 # Takes x and y of a sensor and of points [n, 2], and returns which points are behind a wall.

@@ -12,7 +12,7 @@ import math
 
 import numpy as np
 
-from swarm_consensus.core.geometry.rigid import Floats
+from swarm_consensus.core.base.geometry.rigid import Floats
 
 # 99.9 % gate on the squared distance between two positions of one object (chi-square, 3 degrees of
 # freedom).

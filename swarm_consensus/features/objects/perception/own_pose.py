@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import numpy as np
 
+from swarm_consensus.core.base.geometry.rigid import Floats
 from swarm_consensus.core.base.problems import PerceptionError
-from swarm_consensus.core.geometry.rigid import Floats
 
 # Drivers report larger variances for unmeasured axes, such as a ground robot's height.
 MEASURED_MAX = 1e3

@@ -22,9 +22,9 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.geometry.rigid import Floats
 from swarm_consensus.core.base.problems import PerceptionError, Problems
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.geometry.rigid import Floats
 from swarm_consensus.features.objects.perception import evidence
 from swarm_consensus.features.objects.perception.assignment import assign
 from swarm_consensus.features.objects.perception.detections import Detections, FieldOfView, usable

@@ -13,16 +13,16 @@ import math
 
 import numpy as np
 
-from swarm_consensus.core.base.problems import PerceptionError
-from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.rigid import Floats, Transform, matrix_yaw
-from swarm_consensus.core.geometry.transforms import (
+from swarm_consensus.core.base.geometry.rigid import Floats, Transform, matrix_yaw
+from swarm_consensus.core.base.geometry.transforms import (
     BASE_FRAMES,
     NoTransformError,
     TransformBuffer,
     is_named,
 )
+from swarm_consensus.core.base.problems import PerceptionError
+from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.objects.perception.detections import (
     Detections,
     FieldOfView,

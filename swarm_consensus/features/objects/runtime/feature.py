@@ -7,10 +7,10 @@ longer than a step may.
 
 from __future__ import annotations
 
-from swarm_consensus.core.fusion.protocol.messages import RelayItem
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.features import Feature
-from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.decide.protocol.messages import RelayItem
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.features import Feature
+from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.features.objects.messages import (
     ObjectInput,
     ObjectPageNotification,

@@ -13,10 +13,10 @@ from dataclasses import replace
 import numpy as np
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.types import Decision, Level, Status, no_answer
-from swarm_consensus.core.subjects.belief_problems import age_limit
-from swarm_consensus.core.subjects.messages import BeliefSeen
+from swarm_consensus.core.decide.beliefs.belief_problems import age_limit
+from swarm_consensus.core.decide.beliefs.messages import BeliefSeen
+from swarm_consensus.core.decide.policy.policy import Policy
+from swarm_consensus.core.decide.values.types import Decision, Level, Status, no_answer
 from swarm_consensus.features.objects.map.identities import Identity
 from swarm_consensus.features.objects.map.matching import LikelyObjects
 from swarm_consensus.features.objects.messages import ObjectSubjectsUpdate

@@ -12,7 +12,7 @@ from collections.abc import Callable
 from concurrent.futures import Future
 import math
 
-from swarm_consensus.core.runtime_types.events import Input
+from swarm_consensus.core.loop.values.events import Input
 from swarm_consensus.features.objects.landmarks.frames import SavedLandmarks
 from swarm_consensus.features.objects.landmarks.localization import (
     LandmarkLocalization,

@@ -13,13 +13,13 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 import math
 
+from swarm_consensus.core.base.geometry.rigid import matrix_yaw
+from swarm_consensus.core.base.geometry.transforms import BASE_FRAMES, is_named
 from swarm_consensus.core.base.problems import PerceptionError, Problems
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.geometry.rigid import matrix_yaw
-from swarm_consensus.core.geometry.transforms import BASE_FRAMES, is_named
-from swarm_consensus.core.runtime_types.events import Input
-from swarm_consensus.core.subjects.messages import DecisionReadRequest
+from swarm_consensus.core.decide.beliefs.messages import DecisionReadRequest
+from swarm_consensus.core.decide.policy.policy import Policy
+from swarm_consensus.core.loop.values.events import Input
 from swarm_consensus.features.objects.landmarks.localization import LocalizationResult, OdometryLook
 from swarm_consensus.features.objects.landmarks.slam import SlamSettings
 from swarm_consensus.features.objects.map.alignment import Alignment

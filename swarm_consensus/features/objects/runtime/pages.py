@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from contextlib import suppress
 
-from swarm_consensus.core.transport.codec import Codec
-from swarm_consensus.core.transport.errors import MalformedError
+from swarm_consensus.core.radio.wire.codec import Codec
+from swarm_consensus.core.radio.wire.errors import MalformedError
 from swarm_consensus.features.objects.map.pages import MapPage, is_wide
 
 # Page body kinds: 32-bit coordinates and wider coordinates.

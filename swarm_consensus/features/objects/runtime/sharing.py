@@ -11,9 +11,9 @@ from collections.abc import Callable, Sequence
 import math
 
 from swarm_consensus.core.base.problems import PerceptionError, Problems
-from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.runtime_types.events import Input
-from swarm_consensus.core.transport.errors import MalformedError
+from swarm_consensus.core.decide.policy.policy import Policy
+from swarm_consensus.core.loop.values.events import Input
+from swarm_consensus.core.radio.wire.errors import MalformedError
 from swarm_consensus.features.objects.map.frames import MAP_FRAME, FrameName
 from swarm_consensus.features.objects.map.identities import Identity, Remembered
 from swarm_consensus.features.objects.map.matching import LikelyObjects

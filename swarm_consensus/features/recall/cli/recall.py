@@ -13,9 +13,9 @@ from typing import TYPE_CHECKING
 from swarm_consensus.core.base.confidence import format_confidence_percent
 from swarm_consensus.core.base.private_files import create_private, make_private_folder
 from swarm_consensus.core.base.quantities import read_time
-from swarm_consensus.core.cli.arguments import metres, place_or_name
-from swarm_consensus.core.cli.asking import add_robot_arguments, ask
-from swarm_consensus.core.cli.printing import escaped
+from swarm_consensus.core.client.cli.arguments import metres, place_or_name
+from swarm_consensus.core.client.cli.asking import add_robot_arguments, ask
+from swarm_consensus.core.client.cli.printing import escaped
 
 if TYPE_CHECKING:
     from swarm_consensus.features.recall.client import AsyncioMemories, MemoryList, RecalledMemory

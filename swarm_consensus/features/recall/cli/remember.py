@@ -7,10 +7,10 @@ from pathlib import Path
 import sys
 from typing import TYPE_CHECKING
 
-from swarm_consensus.core.cli.arguments import file_name, place_or_name
-from swarm_consensus.core.cli.asking import add_robot_arguments, ask
-from swarm_consensus.core.cli.input import PICTURE_FILE, read_file
-from swarm_consensus.core.cli.printing import escaped
+from swarm_consensus.core.client.cli.arguments import file_name, place_or_name
+from swarm_consensus.core.client.cli.asking import add_robot_arguments, ask
+from swarm_consensus.core.client.cli.input import PICTURE_FILE, read_file
+from swarm_consensus.core.client.cli.printing import escaped
 
 if TYPE_CHECKING:
     from swarm_consensus.features.recall.client import AsyncioMemories

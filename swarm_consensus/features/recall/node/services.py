@@ -15,11 +15,11 @@ from typing import Any, ClassVar
 from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.client.decision_watch.changes import TRACKED_SUBJECTS_MAX
-from swarm_consensus.core.decisions.policy import Policies, Policy
-from swarm_consensus.core.decisions.types import Level, Status
-from swarm_consensus.core.node.node_part import NodePart, PartContext
-from swarm_consensus.core.patches.packet_marks import pause_marks_for
-from swarm_consensus.core.patches.parking import YieldingFuture
+from swarm_consensus.core.decide.policy.policy import Policies, Policy
+from swarm_consensus.core.decide.values.types import Level, Status
+from swarm_consensus.core.ros.node.node_part import NodePart, PartContext
+from swarm_consensus.core.ros.patches.packet_marks import pause_marks_for
+from swarm_consensus.core.ros.patches.parking import YieldingFuture
 from swarm_consensus.core.settings.problems import did_you_mean
 from swarm_consensus.features.recall.messages import (
     MemoryCheck,

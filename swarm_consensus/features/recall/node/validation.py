@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from swarm_consensus.core.graph.topic_names import validate_topic
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.core.base.graph.topic_names import validate_topic
+from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.features.recall.settings import memory_parameter_name
 
 

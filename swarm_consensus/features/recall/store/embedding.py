@@ -14,8 +14,8 @@ from typing import Any
 import numpy as np
 import onnxruntime
 
-from swarm_consensus.core.processes.installation import install_command
-from swarm_consensus.core.processes.progress import PROGRESS
+from swarm_consensus.core.ros.processes.installation import install_command
+from swarm_consensus.core.ros.processes.progress import PROGRESS
 from swarm_consensus.features.recall.store.errors import LanguageModelError
 
 Vectors = np.ndarray[tuple[int, int], np.dtype[np.float32]]

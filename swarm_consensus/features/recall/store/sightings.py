@@ -11,9 +11,9 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 import math
 
+from swarm_consensus.core.base.geometry.types import Vector
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Vector
 from swarm_consensus.features.recall.protocol.messages import (
     NAME_MAX,
     OBJECT_KIND,

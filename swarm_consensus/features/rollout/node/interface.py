@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from std_msgs.msg import String
 
-from swarm_consensus.core.node.node_part import LazyPart, PartContext
+from swarm_consensus.core.ros.node.node_part import LazyPart, PartContext
 from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
 from swarm_consensus.features.rollout.manifest import DIRECTORY
 from swarm_consensus.srv import ChangeModel, ListModels

@@ -15,11 +15,11 @@ from swarm_consensus import msg
 from swarm_consensus.core.base.blobs import CHUNK_BYTES, chunk_hash
 from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.loop.driver import Driver
-from swarm_consensus.core.node.audit import audit_change
-from swarm_consensus.core.node.node_part import NodePart, PartContext
-from swarm_consensus.core.patches.parking import YieldingFuture
+from swarm_consensus.core.ros.node.audit import audit_change
+from swarm_consensus.core.ros.node.node_part import NodePart, PartContext
+from swarm_consensus.core.ros.patches.parking import YieldingFuture
 from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.features.rollout import messages
 from swarm_consensus.features.rollout.manifest import DIRECTORY

@@ -14,7 +14,7 @@ from typing import Self
 
 from swarm_consensus.core.base.images import ImageError
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.state.replicated_type import ReplicatedType
+from swarm_consensus.core.log.state.replicated_type import ReplicatedType
 from swarm_consensus.features.rollout.protocol.values import (
     VERDICT_CHARACTERS_MAX,
     EndTrial,

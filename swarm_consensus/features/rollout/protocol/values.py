@@ -10,7 +10,7 @@ from typing import Annotated
 from swarm_consensus.core.base.blobs import BLOB_BYTES_MAX, Blob
 from swarm_consensus.core.base.bounds import Bounds, Kinds
 from swarm_consensus.core.base.values import replace, value
-from swarm_consensus.core.state.replicated_type import OperationCommand, OperationOutcome
+from swarm_consensus.core.log.state.replicated_type import OperationCommand, OperationOutcome
 
 # The first format with weight files, several blobs, kept preprocessing and held trials.
 EXTENDED_FORMAT = 33

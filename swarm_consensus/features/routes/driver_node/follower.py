@@ -12,7 +12,7 @@ from nav_msgs.msg import Path
 from rclpy.callback_groups import CallbackGroup
 from rclpy.node import Node
 
-from swarm_consensus.core.geometry.types import Pose
+from swarm_consensus.core.base.geometry.types import Pose
 from swarm_consensus.features.driving.node.navigator import Navigator, stamped_pose
 from swarm_consensus.features.routes.driving.controller import SpeedCap
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 import math
 
+from swarm_consensus.core.base.geometry.types import Point, Point3
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.geometry.types import Point, Point3
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.features.driving.protocol.calls import CallEnd
 from swarm_consensus.features.driving.protocol.motion import RobotLocation

@@ -13,7 +13,7 @@ from rclpy.callback_groups import CallbackGroup
 from rclpy.clock import Clock, ClockType
 from rclpy.node import Node
 
-from swarm_consensus.core.geometry.occupancy import FREE, OCCUPIED
+from swarm_consensus.core.base.geometry.occupancy import FREE, OCCUPIED
 from swarm_consensus.core.health.finding import Finding, Severity, findings_to_text
 from swarm_consensus.core.ros.qos import latched_qos
 from swarm_consensus.core.ros.silent_topics import findings_value

@@ -11,9 +11,9 @@ from rclpy.qos import QoSProfile, ReliabilityPolicy
 from rclpy.serialization import deserialize_message
 from sensor_msgs.msg import LaserScan
 
+from swarm_consensus.core.base.geometry.rigid import Transform
 from swarm_consensus.core.base.problems import PerceptionError
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.geometry.rigid import Transform
 from swarm_consensus.features.routes.driving.scan import FloorScan
 
 # An older scan is not used.

@@ -13,7 +13,7 @@ from rclpy.action import ActionServer, CancelResponse, GoalResponse
 from rclpy.callback_groups import CallbackGroup
 from rclpy.node import Node
 
-from swarm_consensus.core.patches.parking import YieldingFuture
+from swarm_consensus.core.ros.patches.parking import YieldingFuture
 from swarm_consensus.features.driving.node.goal_client import GoalClient
 from swarm_consensus.features.driving.protocol.calls import CallEnd, error_text
 from swarm_consensus.features.driving.protocol.nav2_driver import ROUTE_ACTION

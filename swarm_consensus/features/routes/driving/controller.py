@@ -17,9 +17,9 @@ from enum import Enum, auto
 import math
 from typing import NamedTuple, Protocol
 
+from swarm_consensus.core.base.geometry.types import Point, Pose, bearing
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Point, Pose, bearing
 from swarm_consensus.features.driving.protocol.calls import CallEnd
 from swarm_consensus.features.driving.protocol.nav2_codes import Nav2Code
 from swarm_consensus.features.routes.driving import legs

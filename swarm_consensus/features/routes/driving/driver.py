@@ -11,8 +11,8 @@ from collections.abc import Callable, Sequence
 from itertools import pairwise
 import math
 
+from swarm_consensus.core.base.geometry.types import Point, Point3, Pose
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.geometry.types import Point, Point3, Pose
 from swarm_consensus.features.driving.protocol.calls import CallEnd, EndCallback
 from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.driving.protocol.nav2_codes import Nav2Code

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from swarm_consensus.core.base.geometry.types import Point, point_to_metres, point_to_mm
 from swarm_consensus.core.base.units import SECOND, to_mm
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Point, point_to_metres, point_to_mm
 from swarm_consensus.features.driving.protocol.calls import CallEnd, EndCallback
 from swarm_consensus.features.driving.protocol.nav2_codes import Nav2Code
 from swarm_consensus.features.routes.driving.requests import GoalSender

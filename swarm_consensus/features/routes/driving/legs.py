@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from itertools import pairwise
 import math
 
+from swarm_consensus.core.base.geometry.types import Point, Pose, bearing
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Point, Pose, bearing
 
 # Pure pursuit cuts a right angle by 0.14 m and a U by 0.27 m. So a leg ends where the path has
 # turned by more than SHARP_RAD plus what an arc of RADIUS_M turns after its first chord, or by

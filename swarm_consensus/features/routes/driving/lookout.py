@@ -13,8 +13,8 @@ from collections.abc import Callable, Sequence
 import math
 from typing import NamedTuple
 
-from swarm_consensus.core.geometry.types import Point
-from swarm_consensus.core.geometry.uncertainty import error_m
+from swarm_consensus.core.base.geometry.types import Point
+from swarm_consensus.core.base.geometry.uncertainty import error_m
 from swarm_consensus.features.routes.driving.scan import ObstacleFinder, PathView
 from swarm_consensus.features.routes.driving.sightings import StandingThings
 from swarm_consensus.features.routes.messages import (

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import math
 
-from swarm_consensus.core.geometry.types import Point, Pose
+from swarm_consensus.core.base.geometry.types import Point, Pose
 from swarm_consensus.features.routes.driving.legs import angle
 
 # A robot counts as standing while it moves and turns less than these thresholds.

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 import math
 
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.features.routes.driving.controller import PathController
 from swarm_consensus.features.routes.messages import (
     HeldPath,

@@ -10,9 +10,9 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.geometry.types import Point
+from swarm_consensus.core.base.geometry.uncertainty import error_m
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Point
-from swarm_consensus.core.geometry.uncertainty import error_m
 from swarm_consensus.features.routes.driving import legs
 from swarm_consensus.features.routes.messages import Corners
 from swarm_consensus.features.site.graph.grid import FloorGrid

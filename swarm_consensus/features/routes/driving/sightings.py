@@ -6,8 +6,8 @@ from collections.abc import Sequence
 import math
 from typing import NamedTuple
 
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.features.routes.messages import Corners
 
 # The interval of the looks ahead. A person walks about 0.6 m in this time.

@@ -65,8 +65,8 @@ import math
 from random import Random
 from typing import TYPE_CHECKING
 
+from swarm_consensus.core.base.geometry.types import Point, PointMm, point_to_metres
 from swarm_consensus.core.base.units import MM_PER_M
-from swarm_consensus.core.geometry.types import Point, PointMm, point_to_metres
 from swarm_consensus.features.routes.protocol import operations as ops
 from swarm_consensus.features.routes.protocol.agent_claims import FloorClaims
 from swarm_consensus.features.routes.protocol.agent_effects import (

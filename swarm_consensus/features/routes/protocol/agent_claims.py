@@ -5,10 +5,10 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
+from swarm_consensus.core.base.geometry.segments import Segment
+from swarm_consensus.core.base.geometry.types import PointMm, point_to_metres
+from swarm_consensus.core.base.geometry.uncertainty import error_m
 from swarm_consensus.core.base.units import MM_PER_M, to_mm
-from swarm_consensus.core.geometry.segments import Segment
-from swarm_consensus.core.geometry.types import PointMm, point_to_metres
-from swarm_consensus.core.geometry.uncertainty import error_m
 from swarm_consensus.features.routes.protocol import operations as ops
 from swarm_consensus.features.routes.protocol.agent_position import (
     DockLine,

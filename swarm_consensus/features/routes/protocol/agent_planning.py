@@ -7,9 +7,9 @@ from functools import partial
 from random import Random
 from typing import TYPE_CHECKING
 
+from swarm_consensus.core.base.geometry.segments import Segment, rows_of
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.core.base.units import MS_PER_S
-from swarm_consensus.core.geometry.segments import Segment, rows_of
-from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.features.routes.protocol import operations as ops
 from swarm_consensus.features.routes.protocol.agent_state import (
     IMPROVE_S,

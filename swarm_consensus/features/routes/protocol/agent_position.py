@@ -6,8 +6,8 @@ from collections.abc import Iterable
 from enum import Enum, auto
 import math
 
+from swarm_consensus.core.base.geometry.types import Point, PointMm, point_to_mm
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Point, PointMm, point_to_mm
 from swarm_consensus.features.routes.protocol.agent_tracker import nearest
 from swarm_consensus.features.routes.protocol.operations import in_range_m
 from swarm_consensus.features.site.locations import Location

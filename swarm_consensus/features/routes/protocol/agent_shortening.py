@@ -14,9 +14,9 @@ from __future__ import annotations
 
 import math
 
+from swarm_consensus.core.base.geometry.types import PointMm
 from swarm_consensus.core.base.units import MM_PER_M
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import PointMm
 from swarm_consensus.features.routes.protocol.agent_position import RobotPosition
 from swarm_consensus.features.routes.protocol.agent_tracker import PathTracker
 

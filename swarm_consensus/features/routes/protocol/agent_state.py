@@ -12,9 +12,9 @@ import math
 from random import Random
 
 from swarm_consensus.core.base.backoff import Backoff
+from swarm_consensus.core.base.geometry.types import Point, PointMm
 from swarm_consensus.core.base.units import to_metres
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Point, PointMm
 from swarm_consensus.features.routes.protocol.agent_effects import (
     AgentEffect,
     AgentStatus,

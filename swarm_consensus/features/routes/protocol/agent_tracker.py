@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from itertools import pairwise
 import math
 
-from swarm_consensus.core.geometry.types import PointMm
+from swarm_consensus.core.base.geometry.types import PointMm
 
 # A step doubles back if the cosine of its turn is less: the turn is sharper than 139 degrees.
 _TURN_BACK_COSINE = -0.75

@@ -18,7 +18,7 @@ from __future__ import annotations
 from collections.abc import Callable
 import math
 
-from swarm_consensus.core.geometry.types import PointMm
+from swarm_consensus.core.base.geometry.types import PointMm
 from swarm_consensus.features.routes.protocol.agent_state import ActiveRoute, AgentGoal, RouteKind
 from swarm_consensus.features.routes.protocol.agent_tracker import nearest
 from swarm_consensus.features.routes.protocol.clearance import ClearanceRule, RobotClearance

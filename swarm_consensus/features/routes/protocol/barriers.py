@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Protocol
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.core.geometry.segments import Ints, Mask, Segment, rows_of
-from swarm_consensus.core.geometry.types import PointMm, point_to_metres, point_to_mm
+from swarm_consensus.core.base.geometry.segments import Ints, Mask, Segment, rows_of
+from swarm_consensus.core.base.geometry.types import PointMm, point_to_metres, point_to_mm
 from swarm_consensus.features.routes.protocol.closures import closed_by, contains_closed
 from swarm_consensus.features.routes.protocol.obstacles import axis_gaps_mm, centre_of, obstacles_in
 from swarm_consensus.features.routes.protocol.operations import FloorClosure

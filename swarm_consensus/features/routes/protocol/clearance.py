@@ -14,10 +14,10 @@ from __future__ import annotations
 
 import math
 
+from swarm_consensus.core.base.geometry.types import PointMm
+from swarm_consensus.core.base.geometry.uncertainty import error_m
 from swarm_consensus.core.base.units import to_metres, to_mm
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import PointMm
-from swarm_consensus.core.geometry.uncertainty import error_m
 from swarm_consensus.features.routes.protocol.operations import CLEARANCE_MAX_MM
 from swarm_consensus.features.site.settings import MARGIN_MIN_M
 

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 
 import numpy as np
 
-from swarm_consensus.core.geometry.segments import (
+from swarm_consensus.core.base.geometry.segments import (
     Ints,
     Mask,
     Segment,

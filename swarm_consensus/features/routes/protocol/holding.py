@@ -13,8 +13,8 @@ from math import isqrt
 
 import numpy as np
 
+from swarm_consensus.core.base.geometry.segments import Ints, Mask
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.geometry.segments import Ints, Mask
 from swarm_consensus.features.routes.protocol.closures import closed_by
 from swarm_consensus.features.routes.protocol.operations import (
     ROBOTS_MAX,

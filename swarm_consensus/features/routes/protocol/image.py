@@ -6,8 +6,8 @@ from collections.abc import Mapping, Sequence
 
 import numpy as np
 
+from swarm_consensus.core.base.geometry.segments import Ints
 from swarm_consensus.core.base.images import ImageError
-from swarm_consensus.core.geometry.segments import Ints
 from swarm_consensus.features.routes.protocol.operations import in_range
 from swarm_consensus.features.routes.protocol.ordering import NO_ARRAYS, is_circular, steps_of
 from swarm_consensus.features.routes.protocol.view import KEY, RobotRoute, RoutesImage, RouteView

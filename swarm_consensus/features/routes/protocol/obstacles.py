@@ -13,8 +13,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from swarm_consensus.core.base.geometry.types import PointMm
 from swarm_consensus.core.base.units import MINUTE_S, MS_PER_S
-from swarm_consensus.core.geometry.types import PointMm
 from swarm_consensus.features.routes.protocol import operations as ops
 from swarm_consensus.features.routes.protocol.view import RouteView
 

@@ -11,10 +11,10 @@ from enum import IntEnum
 from typing import Annotated
 
 from swarm_consensus.core.base.bounds import Bounds, Kinds
+from swarm_consensus.core.base.geometry.types import PointMm
 from swarm_consensus.core.base.units import MM_PER_M
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import PointMm
-from swarm_consensus.core.state.replicated_type import OperationCommand, OperationOutcome
+from swarm_consensus.core.log.state.replicated_type import OperationCommand, OperationOutcome
 
 ROBOTS_MAX = 256
 # The most points of one route.

@@ -59,9 +59,9 @@ import numpy as np
 from scipy.sparse import csr_matrix
 from scipy.sparse.csgraph import connected_components
 
+from swarm_consensus.core.base.geometry.segments import Ints, Mask, box_pairs, contacts
+from swarm_consensus.core.base.geometry.types import PointMm
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.geometry.segments import Ints, Mask, box_pairs, contacts
-from swarm_consensus.core.geometry.types import PointMm
 from swarm_consensus.features.routes.protocol.operations import POINTS_MAX, ROBOTS_MAX, ProposeRoute
 from swarm_consensus.features.routes.protocol.view import (
     CLEARANCE,

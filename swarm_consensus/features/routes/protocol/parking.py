@@ -8,8 +8,8 @@ import math
 
 import numpy as np
 
-from swarm_consensus.core.geometry.segments import Segment, close_pairs, rows_of
-from swarm_consensus.core.geometry.types import PointMm
+from swarm_consensus.core.base.geometry.segments import Segment, close_pairs, rows_of
+from swarm_consensus.core.base.geometry.types import PointMm
 from swarm_consensus.features.routes.protocol.agent_tracker import nearest
 from swarm_consensus.features.routes.protocol.closures import closed_by
 from swarm_consensus.features.routes.protocol.operations import STEP_MAX_MM

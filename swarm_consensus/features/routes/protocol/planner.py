@@ -18,9 +18,9 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy.spatial import KDTree
 
+from swarm_consensus.core.base.geometry.segments import Segment
+from swarm_consensus.core.base.geometry.types import PointMm, bearing, point_to_mm
 from swarm_consensus.core.base.units import HOUR_MS, MS_PER_S, to_mm
-from swarm_consensus.core.geometry.segments import Segment
-from swarm_consensus.core.geometry.types import PointMm, bearing, point_to_mm
 from swarm_consensus.features.routes.protocol.agent_state import LARGE_FLEET
 from swarm_consensus.features.routes.protocol.barriers import lookouts
 from swarm_consensus.features.routes.protocol.operations import POINTS_MAX, RouteStatus

@@ -12,10 +12,10 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.geometry.segments import Mask, Segment, close_pairs, rows_of
+from swarm_consensus.core.base.geometry.types import PointMm, point_to_metres, point_to_mm
 from swarm_consensus.core.base.units import to_metres
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.geometry.segments import Mask, Segment, close_pairs, rows_of
-from swarm_consensus.core.geometry.types import PointMm, point_to_metres, point_to_mm
 from swarm_consensus.features.routes.protocol.closures import closed_by, contains_closed
 from swarm_consensus.features.routes.protocol.obstacles import axis_gaps_mm
 from swarm_consensus.features.routes.protocol.operations import (

@@ -14,10 +14,10 @@ from scipy.sparse import csr_matrix
 from scipy.sparse.csgraph import dijkstra
 from scipy.spatial import KDTree
 
+from swarm_consensus.core.base.geometry.segments import Segment, close_pairs
+from swarm_consensus.core.base.geometry.types import PointMm, point_to_metres
 from swarm_consensus.core.base.units import MM_PER_M
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.segments import Segment, close_pairs
-from swarm_consensus.core.geometry.types import PointMm, point_to_metres
 from swarm_consensus.features.site.graph.curves import wall_room_m
 from swarm_consensus.features.site.graph.lanes import PLAIN_LANE, LaneRule
 from swarm_consensus.features.site.graph.roadmap import Roadmap

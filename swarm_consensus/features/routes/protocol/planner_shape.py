@@ -13,9 +13,9 @@ from itertools import pairwise
 import math
 from typing import NamedTuple
 
+from swarm_consensus.core.base.geometry.segments import Segment
+from swarm_consensus.core.base.geometry.types import PointMm, point_to_metres, point_to_mm
 from swarm_consensus.core.base.units import MS_PER_S
-from swarm_consensus.core.geometry.segments import Segment
-from swarm_consensus.core.geometry.types import PointMm, point_to_metres, point_to_mm
 from swarm_consensus.features.routes.protocol.closures import is_near_closure
 from swarm_consensus.features.routes.protocol.operations import FloorClosure
 from swarm_consensus.features.routes.protocol.planner_times import Timetable

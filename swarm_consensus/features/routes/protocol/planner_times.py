@@ -13,9 +13,9 @@ import math
 
 import numpy as np
 
+from swarm_consensus.core.base.geometry.segments import Segment, close_pairs, rows_of
+from swarm_consensus.core.base.geometry.types import PointMm
 from swarm_consensus.core.base.units import MM_PER_M, MS_PER_S
-from swarm_consensus.core.geometry.segments import Segment, close_pairs, rows_of
-from swarm_consensus.core.geometry.types import PointMm
 from swarm_consensus.features.routes.protocol.ordering import NO_ARRAYS
 from swarm_consensus.features.routes.protocol.planner_graph import Part, PlannerGraph
 from swarm_consensus.features.routes.protocol.view import RobotRoute, RouteView

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from enum import Enum
 
+from swarm_consensus.core.base.geometry.types import Point, PointMm
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Point, PointMm
 from swarm_consensus.features.routes.protocol.operations import POINTS_MAX, ProposeRoute
 
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Self
 
-from swarm_consensus.core.state.replicated_type import ReplicatedType
+from swarm_consensus.core.log.state.replicated_type import ReplicatedType
 from swarm_consensus.features.routes.protocol import operations as ops
 from swarm_consensus.features.routes.protocol.operations import RouteOutcome, RouteStatus
 from swarm_consensus.features.routes.protocol.view import RoutesImage, RouteView

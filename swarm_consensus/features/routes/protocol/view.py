@@ -13,8 +13,8 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Annotated, NamedTuple
 
 from swarm_consensus.core.base.bounds import Bounds
+from swarm_consensus.core.base.geometry.types import PointMm
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import PointMm
 from swarm_consensus.features.routes.protocol.operations import (
     AMOUNT_MAX,
     CLEARANCE_MAX_MM,
@@ -29,7 +29,7 @@ from swarm_consensus.features.routes.protocol.operations import (
 )
 
 if TYPE_CHECKING:
-    from swarm_consensus.core.geometry.segments import Ints
+    from swarm_consensus.core.base.geometry.segments import Ints
 
 # The distance between the keys of two slots. It is greater than the number of any step.
 STRIDE = 2 * POINTS_MAX

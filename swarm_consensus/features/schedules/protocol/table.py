@@ -16,7 +16,7 @@ import numpy as np
 from swarm_consensus.core.base.bounds import Bounds, Kinds
 from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.base.values import replace, value
-from swarm_consensus.core.state import replicated_type as base
+from swarm_consensus.core.log.state import replicated_type as base
 from swarm_consensus.features.missions.protocol.bounds import Name, Payload
 from swarm_consensus.features.missions.protocol.operations import BeginMission, CancelMission
 from swarm_consensus.features.missions.protocol.state import StateWithMissions

@@ -9,8 +9,8 @@ from typing import Any
 from urllib.parse import quote
 
 from swarm_consensus.core.base.private_files import create_private, make_private_folder
-from swarm_consensus.core.cli.asking import add_robot_arguments, ask
-from swarm_consensus.core.cli.printing import escaped
+from swarm_consensus.core.client.cli.asking import add_robot_arguments, ask
+from swarm_consensus.core.client.cli.printing import escaped
 from swarm_consensus.features.search.cli.search import object_text
 from swarm_consensus.features.search.listing import QuestionState
 from swarm_consensus.features.search.protocol.rows import QuestionImage

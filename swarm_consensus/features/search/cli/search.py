@@ -9,10 +9,10 @@ from typing import Any
 
 from swarm_consensus.core.base.confidence import format_confidence_percent
 from swarm_consensus.core.base.json_text import json_text
-from swarm_consensus.core.cli.arguments import metres, seconds
-from swarm_consensus.core.cli.asking import add_robot_arguments, ask
-from swarm_consensus.core.cli.printing import escaped, print_json
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.client.cli.arguments import metres, seconds
+from swarm_consensus.core.client.cli.asking import add_robot_arguments, ask
+from swarm_consensus.core.client.cli.printing import escaped, print_json
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.features.search.listing import SearchState
 from swarm_consensus.features.search.protocol.rows import LIKELY_ABOVE, SearchPhase, SeenObject
 

@@ -10,13 +10,13 @@ import zlib
 from sensor_msgs.msg import LaserScan
 from std_msgs.msg import Header
 
+from swarm_consensus.core.base.geometry.rigid import Floats
+from swarm_consensus.core.base.geometry.transforms import NoTransformError
 from swarm_consensus.core.base.problems import PerceptionError
 from swarm_consensus.core.base.units import MILLISECOND
-from swarm_consensus.core.geometry.rigid import Floats
-from swarm_consensus.core.geometry.transforms import NoTransformError
-from swarm_consensus.core.node.node_part import PartContext
+from swarm_consensus.core.loop.values.events import Input
 from swarm_consensus.core.ros.convert import stamp_to_ns
-from swarm_consensus.core.runtime_types.events import Input
+from swarm_consensus.core.ros.node.node_part import PartContext
 from swarm_consensus.features.search.messages import ScoutNotification
 from swarm_consensus.features.search.scouting.scout import Scout
 from swarm_consensus.features.search.settings import SearchSettings

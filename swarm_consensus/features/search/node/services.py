@@ -9,9 +9,9 @@ from std_msgs.msg import Header
 from swarm_consensus import msg
 from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.node.node_part import NodePart, PartContext
-from swarm_consensus.core.patches.packet_marks import pause_marks_for
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.ros.node.node_part import NodePart, PartContext
+from swarm_consensus.core.ros.patches.packet_marks import pause_marks_for
 from swarm_consensus.core.ros.qos import reliable_qos
 from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.features.search import messages

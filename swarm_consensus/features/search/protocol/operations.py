@@ -8,7 +8,7 @@ from typing import Annotated
 from swarm_consensus.core.base.bounds import Bounds, Kinds
 from swarm_consensus.core.base.units import HOUR_MS
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.state.replicated_type import OperationCommand, OperationOutcome
+from swarm_consensus.core.log.state.replicated_type import OperationCommand, OperationOutcome
 from swarm_consensus.features.search.protocol import rows
 
 DURATION_MS_MAX = 24 * HOUR_MS

@@ -13,8 +13,8 @@ from typing import Any, Self
 from swarm_consensus.core.base.images import ImageError
 from swarm_consensus.core.base.units import HOUR_MS, MS_PER_S
 from swarm_consensus.core.base.values import replace, value
-from swarm_consensus.core.state.replicated_type import ReplicatedType
-from swarm_consensus.core.state.storage_format import ApplyRules
+from swarm_consensus.core.log.state.replicated_type import ReplicatedType
+from swarm_consensus.core.log.state.storage_format import ApplyRules
 from swarm_consensus.features.search.protocol import operations as op
 from swarm_consensus.features.search.protocol.operations import SearchStatus
 from swarm_consensus.features.search.protocol.rows import (

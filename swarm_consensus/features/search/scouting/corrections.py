@@ -13,7 +13,7 @@ import math
 
 import numpy as np
 
-from swarm_consensus.core.geometry.rigid import Floats
+from swarm_consensus.core.base.geometry.rigid import Floats
 from swarm_consensus.features.objects.map.matching import LikelyObjects
 from swarm_consensus.features.objects.perception.labels import SCORE_MAX
 from swarm_consensus.features.objects.perception.tracker import Tracks

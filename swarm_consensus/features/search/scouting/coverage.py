@@ -10,7 +10,7 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.core.geometry.rigid import Floats
+from swarm_consensus.core.base.geometry.rigid import Floats
 from swarm_consensus.features.objects.perception.detections import FieldOfView, Flags
 from swarm_consensus.features.search.cells import centres, unpacked
 from swarm_consensus.features.search.protocol.operations import RUNS_MAX

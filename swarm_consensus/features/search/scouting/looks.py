@@ -6,8 +6,8 @@ from dataclasses import dataclass
 
 import numpy as np
 
+from swarm_consensus.core.base.geometry.rigid import Floats
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.geometry.rigid import Floats
 from swarm_consensus.features.search.protocol.rows import SAME_M, LookResult, SeenObject, Viewpoint
 from swarm_consensus.features.search.scouting import visibility
 from swarm_consensus.features.search.scouting.visibility import RobotCamera

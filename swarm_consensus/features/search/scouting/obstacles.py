@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from swarm_consensus.core.geometry.rigid import Floats
+from swarm_consensus.core.base.geometry.rigid import Floats
 from swarm_consensus.features.objects.runtime.sharing import MapSharing
 from swarm_consensus.features.search.scouting import visibility
 from swarm_consensus.features.search.scouting.visibility import RobotCamera

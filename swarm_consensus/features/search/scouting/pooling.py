@@ -19,9 +19,9 @@ from typing import NamedTuple
 
 import numpy as np
 
-from swarm_consensus.core.decisions.contradiction import is_rejected
-from swarm_consensus.core.decisions.fusion import design_effect
-from swarm_consensus.core.geometry.rigid import Floats
+from swarm_consensus.core.base.geometry.rigid import Floats
+from swarm_consensus.core.decide.fusion.contradiction import is_rejected
+from swarm_consensus.core.decide.fusion.rules import design_effect
 from swarm_consensus.features.objects.perception.labels import SCORE_MAX
 from swarm_consensus.features.search.protocol.scores import (
     PERCENT,

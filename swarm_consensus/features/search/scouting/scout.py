@@ -13,10 +13,10 @@ import math
 
 import numpy as np
 
+from swarm_consensus.core.base.geometry.rigid import Floats
+from swarm_consensus.core.base.geometry.types import Pose
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.geometry.rigid import Floats
-from swarm_consensus.core.geometry.types import Pose
-from swarm_consensus.core.runtime_types.events import Input
+from swarm_consensus.core.loop.values.events import Input
 from swarm_consensus.features.objects.perception.detections import FieldOfView
 from swarm_consensus.features.objects.perception.tracker import Tracks
 from swarm_consensus.features.objects.runtime.sharing import MapSharing

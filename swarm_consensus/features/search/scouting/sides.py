@@ -8,7 +8,7 @@ import math
 
 import numpy as np
 
-from swarm_consensus.core.geometry.rigid import Floats
+from swarm_consensus.core.base.geometry.rigid import Floats
 from swarm_consensus.features.objects.perception.detections import Detections
 from swarm_consensus.features.objects.perception.evidence import IMAGES_MAX
 from swarm_consensus.features.search.protocol import scores as wire

@@ -8,7 +8,7 @@ import math
 
 import numpy as np
 
-from swarm_consensus.core.geometry.rigid import Floats
+from swarm_consensus.core.base.geometry.rigid import Floats
 from swarm_consensus.features.objects.perception.tracker import Tracks
 from swarm_consensus.features.recall.store.sightings import ObjectSighting
 from swarm_consensus.features.search.protocol.rows import (

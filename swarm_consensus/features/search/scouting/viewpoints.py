@@ -6,8 +6,8 @@ import math
 
 import numpy as np
 
+from swarm_consensus.core.base.geometry.rigid import Floats
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.rigid import Floats
 from swarm_consensus.features.objects.perception.detections import Flags
 from swarm_consensus.features.search.protocol.rows import SAME_M, QuestionRow, Viewpoint
 from swarm_consensus.features.search.scouting import visibility

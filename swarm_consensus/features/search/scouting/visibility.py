@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from swarm_consensus.core.geometry.rigid import Floats, matrix_yaw
+from swarm_consensus.core.base.geometry.rigid import Floats, matrix_yaw
 from swarm_consensus.features.objects.perception.detections import FieldOfView, Flags
 from swarm_consensus.features.search.protocol.rows import Viewpoint
 from swarm_consensus.features.site.graph.grid import FloorGrid

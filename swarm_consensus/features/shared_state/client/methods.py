@@ -17,8 +17,8 @@ from swarm_consensus.core.client.limits import (
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.twins import Twin, awaited, iterated, service_twin
 from swarm_consensus.core.client.watches import Watch, WatchIterator
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.patches.polling_future import PollingFuture
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.ros.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.core.settings.size_limits import VALUE, SizeLimit
 from swarm_consensus.features.shared_state.client.values import (

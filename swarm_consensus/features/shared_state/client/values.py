@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.answers import Answer, Outcome, content
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.answers import Answer, Outcome, content
 from swarm_consensus.features.shared_state.messages import SharedResponse
 from swarm_consensus.features.shared_state.node.convert import item_from_message
 from swarm_consensus.features.shared_state.protocol.kinds import SharedKind

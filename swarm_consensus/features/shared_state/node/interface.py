@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from rclpy.event_handler import PublisherEventCallbacks, QoSPublisherMatchedInfo
 
-from swarm_consensus.core.node.node_part import LazyPart, PartContext
+from swarm_consensus.core.ros.node.node_part import LazyPart, PartContext
 from swarm_consensus.core.ros.qos import reliable_qos
 from swarm_consensus.msg import SharedEvent
 from swarm_consensus.srv import SharedChange, SharedRead

@@ -15,9 +15,9 @@ from rclpy.event_handler import QoSPublisherMatchedInfo
 from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.loop.driver import Driver
-from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.ros.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.features.shared_state.messages import (
     SharedNotification,

@@ -18,15 +18,15 @@ from collections.abc import Callable, Iterable
 
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.base.units import MILLISECOND
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.raft.status import Role
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.features import Feature
-from swarm_consensus.core.runtime_types.events import Notice, Output
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.log.raft.status import Role
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.features import Feature
+from swarm_consensus.core.loop.values.events import Notice, Output
+from swarm_consensus.core.radio.guard import Receipt
+from swarm_consensus.core.radio.wire.errors import EncodeError, MalformedError
+from swarm_consensus.core.radio.wire.frame import TrafficClass
 from swarm_consensus.core.storage.errors import StorageFull
-from swarm_consensus.core.transport.errors import EncodeError, MalformedError
-from swarm_consensus.core.transport.frame import TrafficClass
-from swarm_consensus.core.transport.guard import Receipt
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest
 from swarm_consensus.features.keyvalue.protocol.operations import Expected, Put
 from swarm_consensus.features.keyvalue.runtime import KEY_VALUE

@@ -14,8 +14,8 @@ from typing import Annotated
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.runtime.wire import record_codec
-from swarm_consensus.core.transport.codec import Codec
+from swarm_consensus.core.radio.runtime.message_kinds import record_codec
+from swarm_consensus.core.radio.wire.codec import Codec
 from swarm_consensus.features.shared_state.manifest import MANIFEST
 from swarm_consensus.features.shared_state.protocol.effects import (
     Image,

@@ -15,10 +15,10 @@ from collections.abc import Iterable
 from swarm_consensus.core.base.images import ImageError
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.runtime.wire import record_codec
-from swarm_consensus.core.state.seen_ids import IdPosition, SeenIds, position_of
-from swarm_consensus.core.transport.codec import Codec
-from swarm_consensus.core.transport.errors import MalformedError
+from swarm_consensus.core.log.state.seen_ids import IdPosition, SeenIds, position_of
+from swarm_consensus.core.radio.runtime.message_kinds import record_codec
+from swarm_consensus.core.radio.wire.codec import Codec
+from swarm_consensus.core.radio.wire.errors import MalformedError
 from swarm_consensus.features.shared_state.manifest import MANIFEST
 
 PREFIX = 'shared_request/'

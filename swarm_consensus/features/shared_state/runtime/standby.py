@@ -6,12 +6,12 @@ from collections.abc import Callable
 from typing import Any
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.loop.feature_loader import UnloadedFeature
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.feature_loader import UnloadedFeature
+from swarm_consensus.core.loop.interface.features import Feature
+from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.core.manifest import Manifest, RuntimePart
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.features import Feature
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.features.shared_state.protocol.config import BACKOFF_MAX, ReplicaConfig
 from swarm_consensus.features.shared_state.settings import SharedStateSettings
 

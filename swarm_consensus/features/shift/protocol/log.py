@@ -7,9 +7,9 @@ from dataclasses import dataclass, field
 import math
 from typing import Protocol
 
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.core.base.units import HOUR_S, SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.features.keyvalue.protocol.operations import Delete, Expected, Item, Put
 from swarm_consensus.features.shift.protocol.clock import ShiftClock
 from swarm_consensus.features.shift.protocol.figures import (

@@ -14,7 +14,7 @@ import math
 
 import numpy as np
 
-from swarm_consensus.core.geometry.types import Point, bearing
+from swarm_consensus.core.base.geometry.types import Point, bearing
 from swarm_consensus.features.site.graph.outline import WALL_GAP_M
 from swarm_consensus.features.site.graph.roadmap import LATTICE_M, Roadmap
 from swarm_consensus.features.site.graph.waypoints import PASSAGE, WaypointGraph

@@ -11,7 +11,7 @@ import logging
 import os
 from pathlib import Path
 
-from swarm_consensus.core.geometry.types import Point
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.core.storage.files import atomic_write
 from swarm_consensus.features.site.graph.approaches import with_approaches
 from swarm_consensus.features.site.graph.build import build_graph

@@ -13,7 +13,7 @@ from itertools import pairwise
 import math
 from typing import NamedTuple
 
-from swarm_consensus.core.geometry.types import Point
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.features.site.graph.roadmap import Roadmap
 
 # A shortcut spans at most this many spacings, because it takes two lanes of an aisle.

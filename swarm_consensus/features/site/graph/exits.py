@@ -5,7 +5,7 @@ from __future__ import annotations
 import cmath
 import math
 
-from swarm_consensus.core.geometry.types import Point, Pose, bearing
+from swarm_consensus.core.base.geometry.types import Point, Pose, bearing
 from swarm_consensus.features.site.graph.roadmap import Roadmap
 
 # A robot leaves a keepout zone by itself if free floor is this near.

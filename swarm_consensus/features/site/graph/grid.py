@@ -13,8 +13,8 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.core.geometry.occupancy import FREE, OCCUPIED
-from swarm_consensus.core.geometry.types import Point, Pose
+from swarm_consensus.core.base.geometry.occupancy import FREE, OCCUPIED
+from swarm_consensus.core.base.geometry.types import Point, Pose
 from swarm_consensus.features.site.graph.map_file import MapCells, read_map_cells
 
 Mask = NDArray[np.bool_]

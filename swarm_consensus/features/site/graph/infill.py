@@ -15,7 +15,7 @@ import math
 import numpy as np
 from scipy.spatial import KDTree
 
-from swarm_consensus.core.geometry.types import Point
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.features.site.graph.curves import wall_room_m
 from swarm_consensus.features.site.graph.parking import ParkingPlan
 from swarm_consensus.features.site.graph.roadmap import Roadmap

@@ -8,8 +8,8 @@ import math
 
 import numpy as np
 
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.features.site.graph.grid import digest_of
 
 # A step that is not in the graph belongs to an edge if both of its ends are this near to it.

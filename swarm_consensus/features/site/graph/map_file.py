@@ -15,9 +15,9 @@ from numpy.typing import NDArray
 from PIL import Image
 import yaml
 
+from swarm_consensus.core.base.geometry.occupancy import FREE, OCCUPIED, UNKNOWN
+from swarm_consensus.core.base.geometry.types import Pose
 from swarm_consensus.core.base.typed_text import decode_text
-from swarm_consensus.core.geometry.occupancy import FREE, OCCUPIED, UNKNOWN
-from swarm_consensus.core.geometry.types import Pose
 
 # Reading takes up to 20 bytes for each cell.
 CELLS_MAX = 64_000_000

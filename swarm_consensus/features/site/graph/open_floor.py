@@ -18,8 +18,7 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy.sparse.csgraph import connected_components, dijkstra
 
-from swarm_consensus.core.base.units import MM_PER_M
-from swarm_consensus.core.geometry.segments import (
+from swarm_consensus.core.base.geometry.segments import (
     Ints,
     Mask,
     Segment,
@@ -28,7 +27,8 @@ from swarm_consensus.core.geometry.segments import (
     rows_of,
     same_as,
 )
-from swarm_consensus.core.geometry.types import Point, PointMm, point_to_mm
+from swarm_consensus.core.base.geometry.types import Point, PointMm, point_to_mm
+from swarm_consensus.core.base.units import MM_PER_M
 from swarm_consensus.features.site.blockages import Blockage, BlockageKind, BlockedFloor
 from swarm_consensus.features.site.graph.paths import EdgeMatrix
 from swarm_consensus.features.site.graph.roadmap import Roadmap

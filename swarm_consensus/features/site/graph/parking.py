@@ -12,8 +12,8 @@ import math
 
 import numpy as np
 
+from swarm_consensus.core.base.geometry.types import FloorRectangle, Point
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import FloorRectangle, Point
 from swarm_consensus.features.site.graph.crevices import is_easily_reached, with_straight_driveways
 from swarm_consensus.features.site.graph.grid import Mask
 from swarm_consensus.features.site.graph.parking_lot import Hindrance, ParkingLot

@@ -12,7 +12,7 @@ from numpy.typing import NDArray
 from scipy.sparse.csgraph import connected_components
 from scipy.spatial import KDTree
 
-from swarm_consensus.core.geometry.types import Point
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.features.site.graph.grid import FloorGrid, digest_of
 from swarm_consensus.features.site.graph.lanes import RouteLanes
 from swarm_consensus.features.site.graph.outline import RobotOutline, drive_radius_m, stand_radius_m

@@ -11,8 +11,8 @@ from typing import Any, NamedTuple
 import msgspec
 import numpy as np
 
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.core.base.typed_text import decode_text
-from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.features.site.graph.build import classify
 from swarm_consensus.features.site.graph.clearance import ClearanceField
 from swarm_consensus.features.site.graph.grid import FloorGrid

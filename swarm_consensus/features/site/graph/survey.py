@@ -9,8 +9,8 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy import ndimage
 
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.features.site.graph.clearance import FINE, ClearanceField
 from swarm_consensus.features.site.graph.grid import Mask
 from swarm_consensus.features.site.graph.roadmap import Roadmap

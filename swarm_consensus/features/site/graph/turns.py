@@ -16,7 +16,7 @@ import numpy as np
 from scipy.sparse import csr_matrix
 from scipy.sparse.csgraph import connected_components
 
-from swarm_consensus.core.geometry.types import bearing
+from swarm_consensus.core.base.geometry.types import bearing
 from swarm_consensus.features.site.graph.grid import Mask
 from swarm_consensus.features.site.graph.outline import WALL_GAP_M, RobotOutline
 from swarm_consensus.features.site.graph.roadmap import LATTICE_M, Roadmap

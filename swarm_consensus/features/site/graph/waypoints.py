@@ -10,8 +10,8 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.geometry.types import Point, Pose, bearing
 from swarm_consensus.core.base.units import to_mm
-from swarm_consensus.core.geometry.types import Point, Pose, bearing
 from swarm_consensus.features.site.graph.grid import digest_of
 
 # Waypoints are stored in whole micrometres (um), so that all processors have the same numbers.

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 import itertools
 
-from swarm_consensus.core.runtime_types.events import Input
+from swarm_consensus.core.loop.values.events import Input
 from swarm_consensus.features.stations.endpoints import Endpoint
 from swarm_consensus.features.stations.messages import AbandonCall, CallEnded, ItemArrived, OpenCall
 

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 
 from rclpy.node import Node, NodeNameNonExistentError
 
-from swarm_consensus.core.graph.name import CONSENSUS_NODE
+from swarm_consensus.core.base.graph.name import CONSENSUS_NODE
 
 MIRROR_NODE = 'station_mirror'
 

@@ -12,8 +12,8 @@ from collections.abc import Callable, Sequence
 from rclpy.node import Node
 from rclpy.parameter import Parameter
 
+from swarm_consensus.core.base.graph.name import InterfaceKind
 from swarm_consensus.core.client.discovery import SERVICE_TYPE
-from swarm_consensus.core.graph.name import InterfaceKind
 from swarm_consensus.features.stations.endpoints import Endpoint
 from swarm_consensus.features.stations.node.attempts import RequestAttempts
 from swarm_consensus.features.stations.node.calls import StationCalls

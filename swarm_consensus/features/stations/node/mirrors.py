@@ -7,8 +7,8 @@ import time
 
 from rclpy.node import Node
 
-from swarm_consensus.core.graph.name_rules import NameKind, name_problem
-from swarm_consensus.core.runtime_types.events import Input
+from swarm_consensus.core.base.graph.name_rules import NameKind, name_problem
+from swarm_consensus.core.loop.values.events import Input
 from swarm_consensus.core.settings.swarm import Robot, Swarm
 from swarm_consensus.core.settings.swarm_file import guest_of
 from swarm_consensus.features.stations.endpoints import Endpoint, mirrored_endpoints

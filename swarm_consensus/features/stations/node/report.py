@@ -9,10 +9,10 @@ from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus, KeyValue
 from rclpy.node import Node
 
 from swarm_consensus.core.client.refusals import REFUSALS_TOPIC
-from swarm_consensus.core.processes.host_names import HostNames
+from swarm_consensus.core.radio.keys.keyring import Keyring
+from swarm_consensus.core.radio.keys.rights import RIGHTS, STOP_ROBOTS
+from swarm_consensus.core.ros.processes.host_names import HostNames
 from swarm_consensus.core.ros.qos import reliable_qos
-from swarm_consensus.core.transport.keyring import Keyring
-from swarm_consensus.core.transport.rights import RIGHTS, STOP_ROBOTS
 from swarm_consensus.features.access.messages import announcement_label
 from swarm_consensus.features.stations.node.mirrors import RobotMirrors
 from swarm_consensus.features.stations.protocol.caller import SILENT

@@ -17,20 +17,20 @@ import sys
 
 from rclpy.clock import Clock, ClockType
 
-from swarm_consensus.core.link.port import FrameLink, open_link
 from swarm_consensus.core.loop.driver import Driver, MonotonicClock
-from swarm_consensus.core.processes.domains import link_domain
-from swarm_consensus.core.processes.parameter_file import lasting_tool_environment
+from swarm_consensus.core.loop.values.events import Notice, Output
+from swarm_consensus.core.radio.keys.keys import Keys
+from swarm_consensus.core.radio.link.port import FrameLink, open_link
 from swarm_consensus.core.ros.executor import node_main
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
-from swarm_consensus.core.runtime_types.events import Notice, Output
+from swarm_consensus.core.ros.processes.domains import link_domain
+from swarm_consensus.core.ros.processes.parameter_file import lasting_tool_environment
 from swarm_consensus.core.settings.consensus import ConsensusSettings
 from swarm_consensus.core.settings.network_parameters import NetworkSettings, link_parameters
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import load_swarm
-from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.features.access.messages import KeyChangeAnnounced
 from swarm_consensus.features.stations.identity import station_identity
 from swarm_consensus.features.stations.manifest import STATION_NODE

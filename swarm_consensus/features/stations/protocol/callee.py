@@ -15,9 +15,9 @@ from itertools import count
 
 from swarm_consensus.core.base.calls import CallStatus
 from swarm_consensus.core.base.units import MICROSECOND, SECOND
-from swarm_consensus.core.transport.budget import TokenBucket
-from swarm_consensus.core.transport.chunks import OPENING, UnitFragment, UnitKind, end_unit
-from swarm_consensus.core.transport.errors import MalformedError
+from swarm_consensus.core.radio.pacing.budget import TokenBucket
+from swarm_consensus.core.radio.wire.chunks import OPENING, UnitFragment, UnitKind, end_unit
+from swarm_consensus.core.radio.wire.errors import MalformedError
 from swarm_consensus.features.stations.messages import CallClosed, CallItem, CallOpened, EndCall
 from swarm_consensus.features.stations.protocol.calls import CALL_BOUNDS, oversize
 from swarm_consensus.features.stations.protocol.messages import (

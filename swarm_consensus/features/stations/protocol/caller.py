@@ -14,14 +14,14 @@ from random import Random
 
 from swarm_consensus.core.base.calls import CallStatus
 from swarm_consensus.core.base.units import MICROSECOND, SECOND
-from swarm_consensus.core.transport.chunks import (
+from swarm_consensus.core.radio.wire.chunks import (
     OPENING,
     UnitFragment,
     UnitKind,
     end_unit,
     read_end,
 )
-from swarm_consensus.core.transport.errors import MalformedError
+from swarm_consensus.core.radio.wire.errors import MalformedError
 from swarm_consensus.features.stations.messages import (
     CallEnded,
     ItemArrived,

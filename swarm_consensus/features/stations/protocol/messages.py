@@ -11,7 +11,7 @@ from typing import Annotated
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.calls import REASON_CHARACTERS_MAX
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.transport.pieces import BatchPiece, PieceAck
+from swarm_consensus.core.radio.pieces import BatchPiece, PieceAck
 
 _Reason = Annotated[str, Bounds(length_max=REASON_CHARACTERS_MAX)]
 

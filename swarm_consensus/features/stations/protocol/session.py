@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from swarm_consensus.core.base.units import MICROSECOND
-from swarm_consensus.core.transport.budget import TokenBucket
-from swarm_consensus.core.transport.chunks import (
+from swarm_consensus.core.radio.pacing.budget import TokenBucket
+from swarm_consensus.core.radio.pieces import BatchPiece, IncomingLane, OutgoingLane, PieceAck
+from swarm_consensus.core.radio.wire.chunks import (
     CHUNK_BYTES_MAX,
     UnitAssembler,
     UnitFragment,
     UnitQueue,
     read_chunk,
 )
-from swarm_consensus.core.transport.frame import TrafficClass
-from swarm_consensus.core.transport.pieces import BatchPiece, IncomingLane, OutgoingLane, PieceAck
+from swarm_consensus.core.radio.wire.frame import TrafficClass
 from swarm_consensus.features.stations.protocol.calls import CALL_BOUNDS
 from swarm_consensus.features.stations.protocol.messages import SessionData
 

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.features import Feature, ticks_until
-from swarm_consensus.core.runtime_types.events import Notice, Output
-from swarm_consensus.core.transport.budget import TokenBucket
-from swarm_consensus.core.transport.frame import FrameHeader
-from swarm_consensus.core.transport.guard import NAME_CHARACTERS_MAX, FrameVerdict, Receipt
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.features import Feature, ticks_until
+from swarm_consensus.core.loop.values.events import Notice, Output
+from swarm_consensus.core.radio.guard import NAME_CHARACTERS_MAX, FrameVerdict, Receipt
+from swarm_consensus.core.radio.pacing.budget import TokenBucket
+from swarm_consensus.core.radio.wire.frame import FrameHeader
 from swarm_consensus.features.access.history.messages import KeyNews
 from swarm_consensus.features.stations.messages import CallItem, EndCall
 from swarm_consensus.features.stations.protocol.callee import Callee, spend

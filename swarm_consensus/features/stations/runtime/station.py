@@ -7,12 +7,15 @@ from random import Random
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.comparison.releases import UPDATE_FIX, other_release_text
-from swarm_consensus.core.runtime.ports import Clock, Transport
-from swarm_consensus.core.runtime.wire import MESSAGES
-from swarm_consensus.core.runtime_types.events import FrameArrived, FrameUnreadable, Input, Output
-from swarm_consensus.core.transport.encryption.key_requests import Decryptor
-from swarm_consensus.core.transport.frame import (
+from swarm_consensus.core.loop.values.events import FrameArrived, FrameUnreadable, Input, Output
+from swarm_consensus.core.loop.values.ports import Clock, Transport
+from swarm_consensus.core.members.comparison.releases import UPDATE_FIX, other_release_text
+from swarm_consensus.core.radio.framer import Framer
+from swarm_consensus.core.radio.guard import FrameVerdict, Guard
+from swarm_consensus.core.radio.keys.key_requests import Decryptor
+from swarm_consensus.core.radio.keys.keys import Keys
+from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
+from swarm_consensus.core.radio.wire.frame import (
     DIRECT_MARK,
     STATION_INCARNATION,
     VERSION,
@@ -21,10 +24,7 @@ from swarm_consensus.core.transport.frame import (
     FrameHeader,
     TrafficClass,
 )
-from swarm_consensus.core.transport.framer import Framer
-from swarm_consensus.core.transport.guard import FrameVerdict, Guard
-from swarm_consensus.core.transport.hashes import recovery_hash, same_swarm, swarm_hash
-from swarm_consensus.core.transport.keys import Keys
+from swarm_consensus.core.radio.wire.hashes import recovery_hash, same_swarm, swarm_hash
 from swarm_consensus.features.access.follower import KeyFollower
 from swarm_consensus.features.stations.messages import AbandonCall, OpenCall
 from swarm_consensus.features.stations.protocol.caller import ALL_ROBOTS, Caller, Request

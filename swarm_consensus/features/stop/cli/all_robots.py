@@ -8,12 +8,12 @@ import time
 from typing import Generic, TypeVar
 
 from swarm_consensus.core.base.requester import user_at_host
-from swarm_consensus.core.cli.own_node import create_own_node
+from swarm_consensus.core.client.api.base_client import BaseClient
 from swarm_consensus.core.client.attributes import methods_of
-from swarm_consensus.core.client.base_client import BaseClient
+from swarm_consensus.core.client.cli.own_node import create_own_node
 from swarm_consensus.core.client.discovery import SETTLED_S, discovered_namespaces
-from swarm_consensus.core.patches.polling_future import PollingFuture
-from swarm_consensus.core.runtime_types.client_errors import SwarmClientError
+from swarm_consensus.core.loop.values.client_errors import SwarmClientError
+from swarm_consensus.core.ros.patches.polling_future import PollingFuture
 from swarm_consensus.features.stop.client import Fleet
 from swarm_consensus.features.stop.protocol.messages import FLOODING_ROBOTS_MAX
 

@@ -15,14 +15,14 @@ import time
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.garbage import paused_garbage_collector
-from swarm_consensus.core.cli.arguments import seconds
-from swarm_consensus.core.cli.asking import add_file_arguments
-from swarm_consensus.core.cli.printing import escaped
-from swarm_consensus.core.cli.silence import silence_hint
+from swarm_consensus.core.client.cli.arguments import seconds
+from swarm_consensus.core.client.cli.asking import add_file_arguments
+from swarm_consensus.core.client.cli.printing import escaped
+from swarm_consensus.core.client.cli.silence import silence_hint
 from swarm_consensus.features.stop.stop_socket import send_local_stops
 
 if TYPE_CHECKING:
-    from swarm_consensus.core.patches.polling_future import PollingFuture
+    from swarm_consensus.core.ros.patches.polling_future import PollingFuture
     from swarm_consensus.features.stop.client import Fleet, FleetMotion
 
 GROUP = 'operate'
@@ -104,7 +104,7 @@ def _send_to_all(
     """
     # Imported late, and with only the message types in use: a remote robot still awaits the stop.
     with paused_garbage_collector():
-        from swarm_consensus.core.patches import interface_imports
+        from swarm_consensus.core.ros.patches import interface_imports
 
         interface_imports.import_types_on_use()
         interface_imports.import_type_support_alone()
@@ -243,10 +243,10 @@ async def _release_at(
     :param failed: the errors so far.
     """
     from swarm_consensus.core.base.requester import user_at_host
-    from swarm_consensus.core.client.asyncio_base_client import AsyncioBaseClient
+    from swarm_consensus.core.client.api.asyncio_base_client import AsyncioBaseClient
     from swarm_consensus.core.client.attributes import methods_of
-    from swarm_consensus.core.decisions.types import Status
-    from swarm_consensus.core.runtime_types.client_errors import SwarmClientError
+    from swarm_consensus.core.decide.values.types import Status
+    from swarm_consensus.core.loop.values.client_errors import SwarmClientError
     from swarm_consensus.features.stop.client import AsyncioFleet
 
     released: set[str] = set()

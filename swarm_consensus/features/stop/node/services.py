@@ -15,11 +15,11 @@ from rclpy.utilities import get_rmw_implementation_identifier
 from std_msgs.msg import Bool, String
 
 from swarm_consensus.core.base.calls import duration_ns
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.loop.driver import Driver
-from swarm_consensus.core.node.local_channel import is_offered
-from swarm_consensus.core.node.node_part import NodePart, PartContext
-from swarm_consensus.core.processes.middleware import ROS_DEFAULT
+from swarm_consensus.core.ros.node.local_channel import is_offered
+from swarm_consensus.core.ros.node.node_part import NodePart, PartContext
+from swarm_consensus.core.ros.processes.middleware import ROS_DEFAULT
 from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
 from swarm_consensus.core.ros.state_subscriptions import StateSubscriptions
 from swarm_consensus.features.stop.messages import (

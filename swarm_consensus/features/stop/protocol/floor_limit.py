@@ -12,10 +12,10 @@ from collections.abc import Sequence
 from itertools import chain, pairwise
 import math
 
+from swarm_consensus.core.base.geometry.types import Point, Pose
+from swarm_consensus.core.base.geometry.uncertainty import error_m
 from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Point, Pose
-from swarm_consensus.core.geometry.uncertainty import error_m
 
 # Forwards and to the left in m/s, and the turn rate in rad/s.
 BodyVelocity = tuple[float, float, float]

@@ -8,7 +8,7 @@ from typing import Annotated, Self
 
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.state.replicated_type import (
+from swarm_consensus.core.log.state.replicated_type import (
     OperationCommand,
     OperationOutcome,
     ReplicatedType,

@@ -14,9 +14,9 @@ turn therefore never waits for another robot.
 from __future__ import annotations
 
 from swarm_consensus.core.base.units import MILLISECOND
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.transport.frame import TrafficClass
-from swarm_consensus.core.transport.marks import dscp_by_class
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.radio.pacing.marks import dscp_by_class
+from swarm_consensus.core.radio.wire.frame import TrafficClass
 from swarm_consensus.features.stop.protocol.messages import HoldNews, Stop, StopNews
 from swarm_consensus.features.stop.runtime.routes import StopRoutes
 from swarm_consensus.features.stop.runtime.turns import turn_delay_ns

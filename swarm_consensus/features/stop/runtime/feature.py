@@ -13,15 +13,15 @@ from dataclasses import replace
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.membership.protocol.messages import Ping
-from swarm_consensus.core.membership.reach import NUMBER_BASE
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.features import NEVER, Feature
-from swarm_consensus.core.runtime.proposals import OperationKind
-from swarm_consensus.core.runtime_types.events import Notice, Output
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.log.proposals import OperationKind
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.features import NEVER, Feature
+from swarm_consensus.core.loop.values.events import Notice, Output
+from swarm_consensus.core.members.leader.reach import NUMBER_BASE
+from swarm_consensus.core.members.protocol.messages import Ping
+from swarm_consensus.core.radio.guard import Receipt
 from swarm_consensus.core.storage.errors import StorageFull
-from swarm_consensus.core.transport.guard import Receipt
 from swarm_consensus.features.stop.messages import (
     ButtonUpdate,
     GateUpdate,

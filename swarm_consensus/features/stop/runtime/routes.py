@@ -21,7 +21,7 @@ import heapq
 from typing import NamedTuple
 
 from swarm_consensus.core.base.units import MILLISECOND
-from swarm_consensus.core.membership.overlay import Overlay
+from swarm_consensus.core.members.overlay import Overlay
 from swarm_consensus.features.stop.protocol.messages import (
     FLOODING_ROBOTS_MAX,
     MotionQuery,

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Awaitable, Iterable
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.answers import Answer, content
-from swarm_consensus.core.runtime_types.client_errors import SwarmClientError
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.answers import Answer, content
+from swarm_consensus.core.loop.values.client_errors import SwarmClientError
 from swarm_consensus.features.tasks.protocol.explanations import (
     TaskCause,
     TaskExplanation,

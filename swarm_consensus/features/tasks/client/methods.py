@@ -23,11 +23,11 @@ from swarm_consensus.core.client.loops import Loop
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.twins import Twin, awaited, coroutine_twin, iterated
 from swarm_consensus.core.client.watches import WatchIterator
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.patches.polling_future import PollingFuture
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.answers import Outcome
 from swarm_consensus.core.ros.message_fields import fit
+from swarm_consensus.core.ros.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.same_fields import from_message, to_message
-from swarm_consensus.core.runtime_types.answers import Outcome
 from swarm_consensus.core.settings.size_limits import VALUE
 from swarm_consensus.features.keyvalue.client.methods import KeyValueMethods
 from swarm_consensus.features.keyvalue.client.values import KeyRange

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.answers import Answer, content
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.answers import Answer, content
 from swarm_consensus.features.tasks.protocol.record import TaskStatus
 
 

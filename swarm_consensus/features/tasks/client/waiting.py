@@ -6,9 +6,9 @@ from typing import Any
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.client.loops import Deadline, Loop
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.answers import Answer
-from swarm_consensus.core.runtime_types.client_errors import RobotNotFoundError
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.answers import Answer
+from swarm_consensus.core.loop.values.client_errors import RobotNotFoundError
 from swarm_consensus.features.keyvalue.client.values import KeyRange
 from swarm_consensus.features.tasks.client.state import TaskList, TaskState
 from swarm_consensus.features.tasks.protocol.operations import REASONS, TaskResultStatus

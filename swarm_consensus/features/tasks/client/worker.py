@@ -17,8 +17,8 @@ from typing import Any, ParamSpec
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.client.loops import Job, Loop, finally_await, race, wait_for_all
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.client_errors import SwarmClientError
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.client_errors import SwarmClientError
 from swarm_consensus.features.tasks.client.worker_calls import Handler, WorkerCalls
 from swarm_consensus.features.tasks.node.convert import SEE_STEP
 from swarm_consensus.features.tasks.protocol.execution.assignment import AssignedTask, TaskEnd

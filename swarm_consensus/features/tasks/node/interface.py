@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
-from swarm_consensus.core.node.node_part import LazyPart, PartContext
+from swarm_consensus.core.ros.node.node_part import LazyPart, PartContext
 from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
 from swarm_consensus.core.ros.state_subscriptions import StateSubscriptions
 from swarm_consensus.msg import (

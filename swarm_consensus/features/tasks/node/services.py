@@ -14,11 +14,11 @@ from typing import Any, ClassVar, get_args
 
 from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.loop.driver import Driver
-from swarm_consensus.core.node.audit import audit_change
-from swarm_consensus.core.node.departure import DepartureDeadline
-from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.ros.node.audit import audit_change
+from swarm_consensus.core.ros.node.departure import DepartureDeadline
+from swarm_consensus.core.ros.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.features.tasks.messages import (
     DirectiveChanged,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 
-from swarm_consensus.core.geometry.types import Point
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.features.charging.protocol.status import CHARGING_CODES
 from swarm_consensus.features.tasks.protocol.directive import PARK_ALL_CODE
 from swarm_consensus.features.tasks.protocol.itinerary import Itinerary

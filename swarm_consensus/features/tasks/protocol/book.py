@@ -28,9 +28,9 @@ import math
 from typing import Annotated, Any
 
 from swarm_consensus.core.base.bounds import SIGNED, Bounds
+from swarm_consensus.core.base.geometry.types import Point3
 from swarm_consensus.core.base.images import ImageError
 from swarm_consensus.core.base.values import fields_of, replace, value
-from swarm_consensus.core.geometry.types import Point3
 from swarm_consensus.features.tasks.protocol.allocation.values import (
     NUMBER_MAX,
     TIME_MS_MAX,

@@ -6,7 +6,7 @@ from typing import Annotated
 
 from swarm_consensus.core.base.bounds import Kinds
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.state.replicated_type import OperationCommand
+from swarm_consensus.core.log.state.replicated_type import OperationCommand
 from swarm_consensus.features.tasks.protocol.operations import (
     AddTask,
     AddTaskAtObject,

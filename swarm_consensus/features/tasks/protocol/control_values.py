@@ -7,7 +7,7 @@ from typing import Annotated
 
 from swarm_consensus.core.base.bounds import Bounds, Kinds
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.state.replicated_type import OperationCommand, OperationOutcome
+from swarm_consensus.core.log.state.replicated_type import OperationCommand, OperationOutcome
 from swarm_consensus.features.tasks.protocol.allocation.errors import AllocationError
 from swarm_consensus.features.tasks.protocol.allocation.values import ID_CHARACTERS_MAX, ONE_ROBOT
 from swarm_consensus.features.tasks.protocol.itinerary import (

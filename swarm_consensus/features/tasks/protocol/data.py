@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from swarm_consensus.core.state.storage_format import ApplyRules
+from swarm_consensus.core.log.state.storage_format import ApplyRules
 from swarm_consensus.features.keyvalue.protocol.operations import Delete, Event, Put, ResultStatus
 from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
 from swarm_consensus.features.tasks.protocol.book import TaskBook, placed

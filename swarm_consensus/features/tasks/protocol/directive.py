@@ -5,8 +5,8 @@ from __future__ import annotations
 from enum import IntEnum
 from typing import NamedTuple
 
+from swarm_consensus.core.base.geometry.types import Pose
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Pose
 from swarm_consensus.features.tasks.protocol.control_values import OrderState
 from swarm_consensus.features.tasks.protocol.itinerary import TaskPlace
 

@@ -6,9 +6,9 @@ from bisect import bisect_right
 from collections.abc import Callable, Collection, Iterable
 import difflib
 
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.base.values import replace, value
-from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.features.charging.protocol.status import CHARGING_CODES
 from swarm_consensus.features.tasks.protocol.absence import absence
 from swarm_consensus.features.tasks.protocol.allocation.distances import (

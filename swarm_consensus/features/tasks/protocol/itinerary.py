@@ -13,8 +13,8 @@ from enum import IntEnum
 from typing import Annotated
 
 from swarm_consensus.core.base.bounds import Bounds
+from swarm_consensus.core.base.geometry.types import Point3
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Point3
 from swarm_consensus.features.tasks.protocol.allocation.errors import AllocationError
 from swarm_consensus.features.tasks.protocol.allocation.values import (
     CAPABILITIES_MAX,

@@ -11,7 +11,7 @@ from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.state.replicated_type import OperationOutcome
+from swarm_consensus.core.log.state.replicated_type import OperationOutcome
 from swarm_consensus.features.tasks.protocol.allocation.errors import AllocationError
 from swarm_consensus.features.tasks.protocol.allocation.values import (
     ID_CHARACTERS_MAX,

@@ -17,7 +17,7 @@ from typing import Self
 from swarm_consensus.core.base.images import ImageError
 from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.state.replicated_type import ReplicatedType
+from swarm_consensus.core.log.state.replicated_type import ReplicatedType
 from swarm_consensus.features.tasks.protocol.allocation.distances import TaskDistances
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
 from swarm_consensus.features.tasks.protocol.book import ROBOTS_MAX, Changes, TaskBook

@@ -13,7 +13,7 @@ from typing import NamedTuple
 import numpy as np
 from scipy.sparse.csgraph import connected_components
 
-from swarm_consensus.core.geometry.types import Point, Point3
+from swarm_consensus.core.base.geometry.types import Point, Point3
 from swarm_consensus.features.site.blockages import Blockage, BlockedFloor
 from swarm_consensus.features.site.graph.open_floor import OpenFloor, open_floor
 from swarm_consensus.features.site.graph.paths import EdgeMatrix

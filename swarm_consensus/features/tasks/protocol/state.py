@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Protocol, TypeVar, cast
 
-from swarm_consensus.core.state.replicated_type import ReplicatedType
-from swarm_consensus.core.state.storage_format import ApplyRules
+from swarm_consensus.core.log.state.replicated_type import ReplicatedType
+from swarm_consensus.core.log.state.storage_format import ApplyRules
 from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
 from swarm_consensus.features.tasks.protocol.book import TaskBook
 from swarm_consensus.features.tasks.protocol.operator_controls import OperatorControls

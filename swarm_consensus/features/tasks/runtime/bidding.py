@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime_types.events import Notice, Output
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.values.events import Notice, Output
 from swarm_consensus.features.site.blockages import FloorState
 from swarm_consensus.features.tasks.protocol.allocation.bidder import Bidder
 from swarm_consensus.features.tasks.protocol.allocation.errors import ScoringError

@@ -11,8 +11,8 @@ from collections.abc import Callable
 
 from swarm_consensus.core.base.units import MS_PER_S, SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.state.replicated import Outcome
+from swarm_consensus.core.log.state.replicated import Outcome
+from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.features.tasks.protocol.allocation.bidder import Bidder
 from swarm_consensus.features.tasks.protocol.allocation.messages import Bids
 from swarm_consensus.features.tasks.protocol.allocation.values import Worker

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime.proposals import OperationKind
-from swarm_consensus.core.state.commands import AnyCommand
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.log.proposals import OperationKind
+from swarm_consensus.core.log.state.commands import AnyCommand
 from swarm_consensus.features.tasks.messages import TaskResponse
 from swarm_consensus.features.tasks.protocol.commands import (
     ObjectTaskCommand,

@@ -6,8 +6,8 @@ import math
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.state.replicated import Outcome
+from swarm_consensus.core.log.state.replicated import Outcome
+from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.features.tasks.messages import WorkerConditionUpdate
 from swarm_consensus.features.tasks.protocol.allocation.distances import position
 from swarm_consensus.features.tasks.protocol.allocation.values import Worker

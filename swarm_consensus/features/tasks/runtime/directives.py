@@ -10,8 +10,8 @@ from __future__ import annotations
 import math
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.features.tasks.messages import DirectiveChanged
 from swarm_consensus.features.tasks.protocol.allocation.distances import position
 from swarm_consensus.features.tasks.protocol.allocation.values import Worker

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.features.site.blockages import FloorState
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.tasks.protocol.allocation.distances import STRAIGHT, TaskDistances

@@ -15,8 +15,8 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.state.replicated import Outcome
+from swarm_consensus.core.log.state.replicated import Outcome
+from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.features.tasks.protocol.operations import Renew, TaskResult, TaskResultStatus
 from swarm_consensus.features.tasks.runtime.commands import TASKS
 from swarm_consensus.features.tasks.runtime.held_tasks import HeldTask

@@ -6,10 +6,10 @@ from dataclasses import replace
 import shlex
 
 from swarm_consensus.core.base.units import MILLISECOND
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.proposals import OperationKind
-from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.log.proposals import OperationKind
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.features.site.blockages import FloorState
 from swarm_consensus.features.tasks.protocol.absence import absence
 from swarm_consensus.features.tasks.protocol.explainer import WorkExplainer

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections import deque
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.features.tasks.messages import ExplainRequest, ExplainResponse, TasksRequest
 from swarm_consensus.features.tasks.protocol.explainer import WorkExplainer
 from swarm_consensus.features.tasks.protocol.explanations import TaskExplanation

@@ -35,11 +35,11 @@ from typing import Any
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.features import NEVER, Feature, ticks_until
-from swarm_consensus.core.runtime_types.events import Output
-from swarm_consensus.core.state.replicated import Applied
-from swarm_consensus.core.transport.guard import Receipt
+from swarm_consensus.core.log.state.replicated import Applied
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.features import NEVER, Feature, ticks_until
+from swarm_consensus.core.loop.values.events import Output
+from swarm_consensus.core.radio.guard import Receipt
 from swarm_consensus.features.tasks.messages import (
     DrainRequest,
     ExplainRequest,

@@ -10,9 +10,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.findings import first_seen
-from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.findings import first_seen
+from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.features.tasks.protocol.allocation.distances import DistancesPending
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
 from swarm_consensus.features.tasks.protocol.itinerary import APPROACH

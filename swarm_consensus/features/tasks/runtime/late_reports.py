@@ -9,8 +9,8 @@ reports the result.
 from __future__ import annotations
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.state.replicated import Outcome
+from swarm_consensus.core.log.state.replicated import Outcome
+from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.features.tasks.messages import TaskEnded
 from swarm_consensus.features.tasks.protocol.itinerary import PICKUP, Itinerary
 from swarm_consensus.features.tasks.protocol.operations import Award, ReportKind

@@ -11,9 +11,9 @@ from collections.abc import Iterator
 
 from swarm_consensus.core.base.records import generation_start
 from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.findings import acknowledged
-from swarm_consensus.core.runtime.own_record import OwnRecord
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.findings import acknowledged
+from swarm_consensus.core.loop.interface.own_record import OwnRecord
 from swarm_consensus.features.tasks.finding_kinds import LOAD_UNKNOWN
 from swarm_consensus.features.tasks.manifest import LOAD_KEY, MANIFEST, NEW_DISK_KEY
 from swarm_consensus.features.tasks.protocol.itinerary import DISOWNED

@@ -11,8 +11,8 @@ from collections.abc import Iterator
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime_types.events import Notice, Output
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.values.events import Notice, Output
 from swarm_consensus.features.tasks.messages import DrainRequest, DrainResponse
 from swarm_consensus.features.tasks.protocol.allocation.values import Worker
 from swarm_consensus.features.tasks.protocol.explanations import WorkerSummary

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.features.site.locations import Location
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.tasks.protocol.control_values import SetLocation

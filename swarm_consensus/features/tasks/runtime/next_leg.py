@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.features.tasks.protocol.allocation.distances import end_position
 from swarm_consensus.features.tasks.protocol.allocation.values import Worker
 from swarm_consensus.features.tasks.protocol.itinerary import DROPOFF, PICKUP

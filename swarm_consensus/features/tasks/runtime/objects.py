@@ -11,11 +11,11 @@ from dataclasses import replace
 import math
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.raft.status import Role
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.features import Feature, ticks_until
-from swarm_consensus.core.runtime_types.events import Notice, Output
-from swarm_consensus.core.state.replicated import Outcome
+from swarm_consensus.core.log.raft.status import Role
+from swarm_consensus.core.log.state.replicated import Outcome
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.features import Feature, ticks_until
+from swarm_consensus.core.loop.values.events import Notice, Output
 from swarm_consensus.features.site.object_places import ObjectPlace, ObjectPlaceListener
 from swarm_consensus.features.tasks.messages import TaskAtObjectRequest
 from swarm_consensus.features.tasks.protocol.objects import tasks_at_objects

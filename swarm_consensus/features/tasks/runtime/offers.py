@@ -14,7 +14,7 @@ import math
 
 from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.base.values import fields_of, replace
-from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.features.tasks.protocol.allocation.bidder import Bidder
 from swarm_consensus.features.tasks.protocol.allocation.values import (
     NUMBER_MAX,

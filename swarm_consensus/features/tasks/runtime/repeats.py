@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.runtime.findings import acknowledged, and_more
+from swarm_consensus.core.loop.interface.findings import acknowledged, and_more
 from swarm_consensus.features.tasks.finding_kinds import TRANSPORT_MAY_REPEAT
 from swarm_consensus.features.tasks.protocol.explainer import MAY_REPEAT
 from swarm_consensus.features.tasks.protocol.state import RESTORED_MISSIONS_KEY, StateWithTasks

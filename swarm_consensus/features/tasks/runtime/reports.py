@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
-from swarm_consensus.core.runtime_types.events import Notice, Output
+from swarm_consensus.core.loop.values.events import Notice, Output
 from swarm_consensus.features.tasks.protocol.allocation.bidder import Bidder
 from swarm_consensus.features.tasks.protocol.allocation.bundle import Bend
 from swarm_consensus.features.tasks.protocol.allocation.scoring import Scoring, UserPathScoring

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.proposals import OperationKind
-from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.log.proposals import OperationKind
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.core.settings.problems import did_you_mean
 from swarm_consensus.features.tasks.messages import (
     TaskChange,

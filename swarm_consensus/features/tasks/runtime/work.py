@@ -8,9 +8,9 @@ committed.
 from __future__ import annotations
 
 from swarm_consensus.core.base.units import MS_PER_S, SECOND
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime_types.events import Output
-from swarm_consensus.core.state.replicated import Outcome
+from swarm_consensus.core.log.state.replicated import Outcome
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.features.tasks.messages import (
     TaskEnded,
     TaskGo,

@@ -22,11 +22,11 @@ from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from sensor_msgs.msg import BatteryState
 from std_msgs.msg import String
 
+from swarm_consensus.core.client.api.base_client import BaseClient
 from swarm_consensus.core.client.attributes import methods_of
-from swarm_consensus.core.client.base_client import BaseClient
-from swarm_consensus.core.node.departure import DepartureDeadline
 from swarm_consensus.core.ros.executor import node_main
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
+from swarm_consensus.core.ros.node.departure import DepartureDeadline
 from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.core.ros.same_fields import from_message
 from swarm_consensus.core.ros.simulated_time import SimulatedClock

@@ -10,7 +10,7 @@ from rclpy.callback_groups import CallbackGroup
 from rclpy.client import Client
 from rclpy.node import Node
 
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.ros.same_fields import from_message
 from swarm_consensus.features.charging.protocol.board import PREFIX
 from swarm_consensus.features.keyvalue.client.changes import SingleChange

@@ -6,8 +6,8 @@ import asyncio
 from collections.abc import Callable, Sequence
 import functools
 
-from swarm_consensus.core.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.managed import ManagedNode
+from swarm_consensus.core.ros.patches.polling_future import PollingFuture
 from swarm_consensus.features.driving.node.calls import WorkCall
 from swarm_consensus.features.driving.protocol.calls import EndCallback
 from swarm_consensus.features.tasks.protocol.execution.assignment import AssignedTask, TaskEnd

@@ -11,7 +11,7 @@ import importlib
 from importlib.util import find_spec
 from typing import Any
 
-from swarm_consensus.core.graph.topic_names import validate_topic
+from swarm_consensus.core.base.graph.topic_names import validate_topic
 from swarm_consensus.core.ros.message_fields import fill
 from swarm_consensus.features.tasks.worker.works import (
     ARGUMENTS,

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from swarm_consensus.core.state.commands import AnyCommand
-from swarm_consensus.core.state.replicated import Applied
-from swarm_consensus.core.state.replicated_type import OperationCommand
+from swarm_consensus.core.log.state.commands import AnyCommand
+from swarm_consensus.core.log.state.replicated import Applied
+from swarm_consensus.core.log.state.replicated_type import OperationCommand
 from swarm_consensus.features.dispatch.protocol.table import Dispatch
 from swarm_consensus.features.missions.protocol.events import MissionCancelled, MissionFailed
 from swarm_consensus.features.missions.protocol.operations import (

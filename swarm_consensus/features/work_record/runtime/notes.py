@@ -16,12 +16,12 @@ import msgspec
 
 from swarm_consensus.core.base.backoff import Backoff
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.features import Feature, ticks_until
-from swarm_consensus.core.runtime.proposals import Request
-from swarm_consensus.core.runtime_types.events import Notice, Output
-from swarm_consensus.core.state.commands import AnyCommand, KeyValueCommand
-from swarm_consensus.core.state.replicated import Applied, Outcome
+from swarm_consensus.core.log.proposals import Request
+from swarm_consensus.core.log.state.commands import AnyCommand, KeyValueCommand
+from swarm_consensus.core.log.state.replicated import Applied, Outcome
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.features import Feature, ticks_until
+from swarm_consensus.core.loop.values.events import Notice, Output
 from swarm_consensus.features.keyvalue.protocol.operations import (
     Expected,
     Put,

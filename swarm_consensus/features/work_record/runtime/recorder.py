@@ -13,13 +13,13 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import Command
-from swarm_consensus.core.recovery.generation import stored_generation
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.features import Feature
-from swarm_consensus.core.runtime_types.events import Notice, Output
-from swarm_consensus.core.state.commands import AnyCommand, KeyValueCommand
-from swarm_consensus.core.state.replicated import Applied
+from swarm_consensus.core.decide.values.types import Command
+from swarm_consensus.core.log.state.commands import AnyCommand, KeyValueCommand
+from swarm_consensus.core.log.state.replicated import Applied
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.features import Feature
+from swarm_consensus.core.loop.values.events import Notice, Output
+from swarm_consensus.core.storage.generation import stored_generation
 from swarm_consensus.features.event_log.messages import JsonRecords
 from swarm_consensus.features.event_log.settings import WORK_RECORD
 from swarm_consensus.features.missions.protocol.state import with_missions

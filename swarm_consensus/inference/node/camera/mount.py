@@ -8,8 +8,8 @@ import threading
 from rclpy.callback_groups import CallbackGroup
 from rclpy.subscription import Subscription
 
+from swarm_consensus.core.base.geometry.transforms import TransformBuffer
 from swarm_consensus.core.base.problems import Problems
-from swarm_consensus.core.geometry.transforms import TransformBuffer
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.ros.qos import NO_EVENTS
 from swarm_consensus.core.ros.transform_topics import (

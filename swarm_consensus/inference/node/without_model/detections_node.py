@@ -19,9 +19,9 @@ from vision_msgs.msg import Detection2DArray
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.health.finding_kinds import TOPIC_SILENT
+from swarm_consensus.core.radio.wire.hashes import labels_hash
 from swarm_consensus.core.ros.convert import stamp_to_ns
 from swarm_consensus.core.ros.executor import node_main
-from swarm_consensus.core.transport.hashes import labels_hash
 from swarm_consensus.inference.finding_kinds import DETECTIONS_UNUSABLE, LABEL_NEVER_DETECTED
 from swarm_consensus.inference.manifest import DETECTIONS_NODE
 from swarm_consensus.inference.node.without_model.topic_node import SubjectStatus, TopicNode

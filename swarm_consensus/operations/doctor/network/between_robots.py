@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 
+from swarm_consensus.core.decide.beliefs.belief_health import listed
 from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.subjects.belief_health import listed
 from swarm_consensus.operations.doctor.network.host_causes import LOSS_FIX, LOSS_MIN
 from swarm_consensus.operations.finding_kinds import ONE_WAY, PACKET_LOSS, PARTITIONED
 from swarm_consensus.views.values import LinkDirection, SwarmView

@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 import os
 
+from swarm_consensus.core.decide.beliefs.belief_health import listed
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.health.finding_kinds import (
     LINK_PROBLEM,
@@ -13,10 +14,9 @@ from swarm_consensus.core.health.finding_kinds import (
     NO_QUORUM,
     NO_SPARE_VOTER,
 )
-from swarm_consensus.core.processes import cyclone
+from swarm_consensus.core.ros.processes import cyclone
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.core.subjects.belief_health import listed
 from swarm_consensus.operations.doctor.examination import Examination, Scope, absent_robots
 from swarm_consensus.operations.doctor.network import host_causes
 from swarm_consensus.operations.doctor.network.between_robots import link_findings

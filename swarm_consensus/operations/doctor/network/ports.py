@@ -5,9 +5,9 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Literal, NamedTuple
 
-from swarm_consensus.core.link.zenoh import addresses as zenoh
-from swarm_consensus.core.processes import middleware
-from swarm_consensus.core.processes.domains import dds_ports, link_domain
+from swarm_consensus.core.radio.link.zenoh import addresses as zenoh
+from swarm_consensus.core.ros.processes import middleware
+from swarm_consensus.core.ros.processes.domains import dds_ports, link_domain
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 
 # The multicast address of DDS discovery in all domains.

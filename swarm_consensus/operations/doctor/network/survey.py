@@ -7,8 +7,8 @@ from dataclasses import dataclass, field
 from functools import partial
 import time
 
-from swarm_consensus.core.processes.domains import DOMAIN_IDS
 from swarm_consensus.core.ros.host_addresses import interface_addresses
+from swarm_consensus.core.ros.processes.domains import DOMAIN_IDS
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.operations.doctor.examination import LISTEN_MIN_S, Scope
 from swarm_consensus.operations.doctor.network.evidence import HostEvidence

@@ -12,7 +12,7 @@ from pathlib import Path
 import socket
 import struct
 
-from swarm_consensus.core.processes.domains import dds_ports
+from swarm_consensus.core.ros.processes.domains import dds_ports
 from swarm_consensus.operations.doctor.network.packets import RTPS
 from swarm_consensus.operations.network_findings import is_own_address
 from swarm_consensus.operations.setup.from_robot.snapshot import RemoteHost

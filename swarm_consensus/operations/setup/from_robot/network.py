@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from swarm_consensus.core.processes import cyclone, middleware
+from swarm_consensus.core.ros.processes import cyclone, middleware
 from swarm_consensus.operations.setup.from_robot.report import SurveyReport
 from swarm_consensus.operations.setup.from_robot.robot_graph import RobotGraph
 from swarm_consensus.operations.setup.from_robot.snapshot import RobotSnapshot

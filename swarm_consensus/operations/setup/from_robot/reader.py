@@ -12,7 +12,7 @@ from nav_msgs.msg import OccupancyGrid
 from rclpy.impl.implementation_singleton import rclpy_implementation
 from rclpy.qos import DurabilityPolicy, QoSProfile
 
-from swarm_consensus.core.cli.own_node import create_own_node
+from swarm_consensus.core.client.cli.own_node import create_own_node
 from swarm_consensus.features.driving.node.parameter_reader import ABSENT, SILENT, ParameterReader
 from swarm_consensus.features.routes.nav2_check.sections import NodeValues
 from swarm_consensus.operations.setup.from_robot.announcements import AnnouncementListener

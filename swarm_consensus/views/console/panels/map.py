@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from aiohttp import web
 
-from swarm_consensus.core.geometry.occupancy import Rectangle
+from swarm_consensus.core.base.geometry.occupancy import Rectangle
 from swarm_consensus.views.console.panel import Collections, Panel, PanelContext
 from swarm_consensus.views.console.scene import SimulationScene
 from swarm_consensus.views.console.web_requests import refusal

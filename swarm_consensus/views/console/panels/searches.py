@@ -9,7 +9,7 @@ import uuid
 
 from aiohttp import web
 
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.views.console.panel import Panel, PanelContext
 from swarm_consensus.views.console.web_requests import json_response, refusal, request_fields
 

@@ -23,7 +23,7 @@ from swarm_consensus.client import (
     MissionStatus,
     TaskStatus,
 )
-from swarm_consensus.core.cli.arguments import place_or_name
+from swarm_consensus.core.client.cli.arguments import place_or_name
 from swarm_consensus.views.console.operation_adapter import OperationAdapter
 from swarm_consensus.views.console.panel import Collections, Panel, PanelContext
 from swarm_consensus.views.console.web_requests import (

@@ -12,7 +12,7 @@ from aiohttp import web
 import msgspec
 from msgspec import Meta
 
-from swarm_consensus.core.transport.rights import covers
+from swarm_consensus.core.radio.keys.rights import covers
 from swarm_consensus.features.dispatch.documents import EventPage, about
 from swarm_consensus.features.dispatch.messages import PAGE_ITEMS_MAX
 from swarm_consensus.features.dispatch.protocol.journal import EVENT_ID_PATTERN

@@ -6,7 +6,7 @@ from typing import Annotated
 
 from msgspec import Struct
 
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.features.controls.listing import ActivityCode, FleetListing, RobotSummary
 from swarm_consensus.features.dispatch.documents import (
     InputDocument,

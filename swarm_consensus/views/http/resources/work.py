@@ -9,8 +9,8 @@ from typing import Annotated, Any, Literal
 import msgspec
 from msgspec import Struct
 
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.transport.rights import covers
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.radio.keys.rights import covers
 from swarm_consensus.features.dispatch.documents import (
     InputDocument,
     MissionDocument,

@@ -22,8 +22,8 @@ from swarm_consensus.client import (
     SwarmClient,
     TaskStatus,
 )
-from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.core.ros.context import make_context
+from swarm_consensus.core.ros.patches.participant import destroy_last_node
 
 MODULE = 'swarm_consensus.examples.fetch_mission'
 YAML = f"""

@@ -25,9 +25,8 @@ print(json.dumps({{name: getattr(each, '__file__', None) for name, each in sys.m
 GENERATED = re.compile(r'swarm_consensus\.(msg|srv|action)\b')
 # Packages with a robot's behaviour, and the modules in them that hold only values.
 BEHAVIOUR = re.compile(
-    r'core\.(raft|storage|state|runtime|runtime_types|loop|transport|fusion|membership|decisions'
-    r'|subjects|node|recording)\.'
-    r'|features\.\w+\.(protocol|runtime|engine|store|node|map|landmarks)\b'
+    r'core\.(log|storage|loop|radio|members|decide|ros\.node)\.'
+    r'|features\.[\w.]+\.(protocol|runtime|engine|store|node|map|landmarks)\b'
 )
 VALUES = {
     *('activity_policy', 'bounds', 'convert', 'entry', 'errors', 'events', 'feature_values'),

@@ -24,8 +24,8 @@ from swarm_consensus.client import (
     SwarmClient,
 )
 from swarm_consensus.core.client.discovery import discovered_namespaces
-from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.core.ros.context import make_executor
+from swarm_consensus.core.ros.patches.participant import destroy_last_node
 
 YAML = """
 swarm: client_in_nodes_test

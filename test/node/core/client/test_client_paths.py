@@ -24,9 +24,9 @@ from swarm_testing.seeds import BASE, TIMES
 from fuzz.examples import examples
 from swarm_consensus.client import AsyncioSwarmClient, Status, SwarmClient
 from swarm_consensus.core.base.calls import CallStatus
-from swarm_consensus.core.channel.endpoint import channel_endpoints
-from swarm_consensus.core.channel.wire import ChannelOffer
 from swarm_consensus.core.client import calls as client_calls
+from swarm_consensus.core.client.channel.endpoint import channel_endpoints
+from swarm_consensus.core.client.channel.wire import ChannelOffer
 from swarm_consensus.core.ros.qos import latched_qos
 
 EXTREMES = {

@@ -22,14 +22,14 @@ from swarm_testing.seeds import BASE
 
 from swarm_consensus.client import Status, SwarmClient
 from swarm_consensus.core.base.calls import CallStatus
-from swarm_consensus.core.channel.endpoint import channel_endpoints
-from swarm_consensus.core.channel.server import OPEN_CALLS_MAX
-from swarm_consensus.core.channel.wire import ChannelOffer
 from swarm_consensus.core.client import calls as client_calls
+from swarm_consensus.core.client.channel.endpoint import channel_endpoints
+from swarm_consensus.core.client.channel.server import OPEN_CALLS_MAX
+from swarm_consensus.core.client.channel.wire import ChannelOffer
 from swarm_consensus.core.client.channels import Channels
 from swarm_consensus.core.client.service_calls import ServiceCall
+from swarm_consensus.core.radio.wire.codec import Codec
 from swarm_consensus.core.ros.qos import latched_qos
-from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest, RangeRequest
 from swarm_consensus.features.keyvalue.protocol.operations import Expected, Grant, Put, Revoke
 

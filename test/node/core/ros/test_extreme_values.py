@@ -36,8 +36,8 @@ from swarm_testing.topic_fuzzer import TopicFuzzer
 import yaml
 
 from swarm_consensus.core.base.node_spec import NodeSpec
-from swarm_consensus.core.processes.node_commands import node_commands
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.ros.processes.compose import compose
+from swarm_consensus.core.ros.processes.node_commands import node_commands
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.msg import Frame, ObjectMap, Task

@@ -11,9 +11,9 @@ from std_msgs.msg import Header
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.robot_processes import SWARM, RobotProcesses
 
+from swarm_consensus.core.radio.wire.frame import VERSION
+from swarm_consensus.core.radio.wire.hashes import swarm_hash
 from swarm_consensus.core.ros.convert import ROLES, status_from_message
-from swarm_consensus.core.transport.frame import VERSION
-from swarm_consensus.core.transport.hashes import swarm_hash
 from swarm_consensus.inference.node.sensors import stamp_and_frame
 from swarm_consensus.msg import Frame, PeerStatus, SwarmStatus
 

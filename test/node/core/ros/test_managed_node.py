@@ -15,10 +15,10 @@ from swarm_testing.node_probe import NodeProbe
 from swarm_testing.processes import Process, ProcessGroup
 from swarm_testing.seeds import rest_in_soak
 
-from swarm_consensus.core.patches.participant import destroy_last_node
-from swarm_consensus.core.processes.middleware import FASTDDS_PROFILES
 from swarm_consensus.core.ros.managed import EXIT_CONFIGURATION
 from swarm_consensus.core.ros.parameters import LISTS, NodeParameters
+from swarm_consensus.core.ros.patches.participant import destroy_last_node
+from swarm_consensus.core.ros.processes.middleware import FASTDDS_PROFILES
 from swarm_consensus.core.settings.schema import sections
 
 NODE = 'sample'
@@ -117,7 +117,7 @@ def test_node_activates_automatically_and_exits_on_a_signal(start):
 
 
 def test_fast_dds_type_lookup_is_disabled(processes: ProcessGroup, start):
-    """Fast DDS runs no type lookup thread, which can crash (core/processes/middleware.py)."""
+    """Fast DDS runs no type lookup thread, which can crash (core/ros/processes/middleware.py)."""
     for name in FASTDDS_PROFILES:
         (processes.environment or {}).pop(name, None)
     node = start()
@@ -261,7 +261,7 @@ PROGRAM = """
 from pathlib import Path
 import sys
 import time
-from swarm_consensus.core.node.consensus_node import ConsensusNode
+from swarm_consensus.core.ros.node.consensus_node import ConsensusNode
 from swarm_consensus.core.ros.executor import run
 
 def left():

@@ -9,11 +9,11 @@ from rclpy.utilities import get_rmw_implementation_identifier
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_probe import DECIDED, SwarmProbe
 
-from swarm_consensus.core.patches.catalog import OFF_VARIABLE
+from swarm_consensus.core.ros.patches.catalog import OFF_VARIABLE
 
 UNPATCHED = """
-from swarm_consensus.core.node.consensus_node import ConsensusNode
-from swarm_consensus.core.patches.node_internals import HiddenSubscription
+from swarm_consensus.core.ros.node.consensus_node import ConsensusNode
+from swarm_consensus.core.ros.patches.node_internals import HiddenSubscription
 from swarm_consensus.core.ros.context import init_ros, make_executor
 from swarm_consensus.core.ros.qos import latched_qos
 import os, rclpy.executors, std_msgs.msg
@@ -34,8 +34,8 @@ subscription.destroy()
 os._exit(0)
 """
 WITH_UNKNOWN_VERSION = """
-from swarm_consensus.core.node.consensus_node import main
-from swarm_consensus.core.patches import native
+from swarm_consensus.core.ros.node.consensus_node import main
+from swarm_consensus.core.ros.patches import native
 
 native.VERSION_MAX = (1, 0)
 raise SystemExit(main())

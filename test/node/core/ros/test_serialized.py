@@ -8,15 +8,15 @@ from random import Random
 import pytest
 from rclpy.serialization import serialize_message
 
+from swarm_consensus.core.decide.beliefs.messages import BeliefSeen, BeliefUnreadable
+from swarm_consensus.core.loop.values.events import FrameArrived, FrameUnreadable
+from swarm_consensus.core.radio.wire.frame import Frame, FrameHeader
+from swarm_consensus.core.radio.wire.hashes import labels_hash
 from swarm_consensus.core.ros.serialized import (
     belief_from_serialized,
     frame_from_serialized,
     frame_to_serialized,
 )
-from swarm_consensus.core.runtime_types.events import FrameArrived, FrameUnreadable
-from swarm_consensus.core.subjects.messages import BeliefSeen, BeliefUnreadable
-from swarm_consensus.core.transport.frame import Frame, FrameHeader
-from swarm_consensus.core.transport.hashes import labels_hash
 from swarm_consensus.msg import Belief
 from swarm_consensus.msg import Frame as FrameMessage
 

@@ -9,8 +9,8 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.robot_processes import LABELS, SWARM, RobotProcesses, names
 from swarm_testing.swarm_probe import DECIDED, LATCHED, SwarmProbe
 
-from swarm_consensus.core.transport.dealing import deal
-from swarm_consensus.core.transport.key_files import write_keys
+from swarm_consensus.core.radio.keys.dealing import deal
+from swarm_consensus.core.radio.keys.key_files import write_keys
 from swarm_consensus.msg import Decision, Misbehaviour
 
 LIAR = 'robot_4'

@@ -11,7 +11,7 @@ from sensor_msgs.msg import BatteryState
 from swarm_testing.docking_server import DockingServer
 from swarm_testing.node_probe import NodeProbe
 
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.msg import Task, TaskState
 from swarm_consensus.srv import AddTask, ListTasks
 

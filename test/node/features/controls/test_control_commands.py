@@ -22,7 +22,7 @@ import yaml
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.client import SwarmClient
-from swarm_consensus.core.processes.domains import reserve_domain_id
+from swarm_consensus.core.ros.processes.domains import reserve_domain_id
 from swarm_consensus.core.ros.qos import latched_qos
 
 SETTINGS = """

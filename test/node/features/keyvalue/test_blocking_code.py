@@ -13,8 +13,8 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.swarm_processes import shared_swarm
 
 from swarm_consensus.client import AsyncioSwarmClient, LockLostError, SwarmClient
-from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.core.ros.context import make_context, make_executor
+from swarm_consensus.core.ros.patches.participant import destroy_last_node
 
 YAML = """
 swarm: blocking_test

@@ -12,7 +12,7 @@ from rclpy.lifecycle import LifecycleNode
 from rclpy.qos import DurabilityPolicy, QoSProfile
 from swarm_testing.polling import spin_until
 
-from swarm_consensus.core.patches.participant import destroy_last_node
+from swarm_consensus.core.ros.patches.participant import destroy_last_node
 from swarm_consensus.features.keyvalue.node import convert
 from swarm_consensus.features.keyvalue.node.key_events import KeyEvents
 from swarm_consensus.features.keyvalue.protocol.operations import Event, EventKind

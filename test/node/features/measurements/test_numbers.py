@@ -28,9 +28,9 @@ from swarm_testing.smoke_swarms import run_command, wait_until_ready
 from swarm_testing.swarm_processes import shared_processes
 
 from swarm_consensus.client import AsyncioSwarmClient, Status
+from swarm_consensus.core.decide.answers.live_estimates import NOISE_ROOM
 from swarm_consensus.core.ros.convert import stamp_to_ns
 from swarm_consensus.core.ros.qos import latched_qos
-from swarm_consensus.core.subjects.live_estimates import NOISE_ROOM
 from swarm_consensus.msg import Decision, Estimate, FlowControl, Measurement
 
 ROBOTS = names(3)

@@ -7,7 +7,7 @@ from swarm_testing.node_probe import NodeProbe
 from swarm_testing.robot_processes import LONG_DUTY, RobotProcesses
 
 from swarm_consensus.client import Status, SwarmClient
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.ros.processes.compose import compose
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.features.tasks import cli
 

@@ -31,8 +31,8 @@ from swarm_testing.node_probe import NodeProbe
 from swarm_testing.seeds import seeds
 from vision_msgs.msg import Detection3DArray
 
-from swarm_consensus.core.node.node_part import PartContext
 from swarm_consensus.core.ros.managed import ManagedNode
+from swarm_consensus.core.ros.node.node_part import PartContext
 from swarm_consensus.core.settings.consensus_parameters import CONSENSUS_PARAMETERS
 from swarm_consensus.features.objects.messages import ObjectPageNotification, ObjectPagesUpdate
 from swarm_consensus.features.objects.node import part as object_part

@@ -23,7 +23,7 @@ from vision_msgs.msg import Detection3D, Detection3DArray, ObjectHypothesisWithP
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.client import SwarmClient
-from swarm_consensus.core.geometry.rigid import Transform, matrix
+from swarm_consensus.core.base.geometry.rigid import Transform, matrix
 from swarm_consensus.msg import ObjectMap
 from swarm_consensus.views.live.listener import Listener
 

@@ -25,7 +25,7 @@ from swarm_testing.seen_things import CAMERA, Thing, box_of, camera_at, cloud_of
 from tf2_msgs.msg import TFMessage
 from vision_msgs.msg import Detection3DArray
 
-from swarm_consensus.core.geometry.rigid import quaternion
+from swarm_consensus.core.base.geometry.rigid import quaternion
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.features.objects.node.part import ObjectPart
 from swarm_consensus.inference.detection.detector import Detector

@@ -17,8 +17,12 @@ from swarm_testing.processes import ProcessGroup
 from swarm_testing.sim_world import WorldTime, start_world
 from vision_msgs.msg import Detection3DArray
 
+from swarm_consensus.core.base.geometry.transforms import (
+    NoTransformError,
+    Transform,
+    TransformBuffer,
+)
 from swarm_consensus.core.base.problems import Problems
-from swarm_consensus.core.geometry.transforms import NoTransformError, Transform, TransformBuffer
 from swarm_consensus.core.ros.transform_topics import feed_transforms
 from swarm_consensus.simulation.embedded.arena import Arena
 from swarm_consensus.simulation.embedded.physics import missing

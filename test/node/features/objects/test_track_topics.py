@@ -18,7 +18,7 @@ from swarm_testing.robot_processes import RobotProcesses
 from tf2_msgs.msg import TFMessage
 from vision_msgs.msg import Detection3D, Detection3DArray, ObjectHypothesisWithPose
 
-from swarm_consensus.core.node.consensus_validation import enabled_parts
+from swarm_consensus.core.ros.node.consensus_validation import enabled_parts
 from swarm_consensus.features.objects.node.part import ObjectPart
 
 LATCHED = QoSProfile(depth=1, durability=DurabilityPolicy.TRANSIENT_LOCAL)

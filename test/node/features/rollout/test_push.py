@@ -15,8 +15,8 @@ from swarm_testing.polling import wait_until
 from swarm_testing.smoke_swarms import ready_swarm, run_command
 
 from swarm_consensus.client.swarm_client import SwarmClient
+from swarm_consensus.core.radio.wire.hashes import labels_hash
 from swarm_consensus.core.ros.qos import latched_qos
-from swarm_consensus.core.transport.hashes import labels_hash
 from swarm_consensus.inference.model_files import hash_model
 from swarm_consensus.msg import Belief, Decision
 

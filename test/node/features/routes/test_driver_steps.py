@@ -8,7 +8,7 @@ from rclpy.time import Time
 from swarm_testing.node_probe import NodeProbe
 from tf2_msgs.msg import TFMessage
 
-from swarm_consensus.core.patches.parking import ParkedTask
+from swarm_consensus.core.ros.patches.parking import ParkedTask
 from swarm_consensus.features.driving.node.navigator import LATCHED, stamped_pose
 from swarm_consensus.features.routes.driver_node.node import RouteDriverNode
 from swarm_consensus.msg import RouteGoal, RoutePose

@@ -12,7 +12,7 @@ from swarm_testing.keyed_swarm import OPERATOR, write_keys_section
 from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.client import SwarmClient
-from swarm_consensus.core.processes.domains import reserve_domain_id
+from swarm_consensus.core.ros.processes.domains import reserve_domain_id
 
 ROBOT = ('--robot', 'robot_1', '--timeout', str(WAIT_S))
 

@@ -24,9 +24,9 @@ from swarm_testing.node_probe import NodeProbe
 from swarm_testing.sized_fleets import MIR100
 from tf2_msgs.msg import TFMessage
 
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.processes.node_commands import node_commands
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.ros.processes.compose import compose
+from swarm_consensus.core.ros.processes.node_commands import node_commands
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.features.driving.node.navigator import LATCHED, stamped_pose
 from swarm_consensus.features.routes.driver_node.node import RouteDriverNode

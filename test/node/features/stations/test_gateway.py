@@ -24,12 +24,12 @@ from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_processes import shared_processes
 
 from swarm_consensus.action import Decide, RunMission
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.graph.access import NameSpace
-from swarm_consensus.core.patches.participant import destroy_last_node
+from swarm_consensus.core.base.graph.access import NameSpace
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.radio.keys.rights import RESERVED_NAMES
 from swarm_consensus.core.ros.context import make_context
+from swarm_consensus.core.ros.patches.participant import destroy_last_node
 from swarm_consensus.core.settings.swarm_file import load_swarm
-from swarm_consensus.core.transport.rights import RESERVED_NAMES
 from swarm_consensus.features.stations.endpoints import WITH_HISTORY
 from swarm_consensus.msg import KeyOperation, RobotMotion
 from swarm_consensus.srv import ChangeMission, KeyValue

@@ -17,8 +17,8 @@ from swarm_testing.swarm_processes import shared_processes
 from swarm_consensus.action import RunMission
 from swarm_consensus.client import Status, SwarmClient, TopicRefusedError
 from swarm_consensus.core.client.discovery import discovered_namespaces
-from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.core.ros.context import make_context, make_executor
+from swarm_consensus.core.ros.patches.participant import destroy_last_node
 from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.features.stations.endpoints import LIVE_ONLY, WITH_HISTORY, mirrored_endpoints

@@ -22,9 +22,9 @@ from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_processes import shared_processes
 
 from swarm_consensus.client import AsyncioSwarmClient
-from swarm_consensus.core.patches.participant import destroy_last_node
-from swarm_consensus.core.processes.domains import reserve_domain_id
 from swarm_consensus.core.ros.context import make_context
+from swarm_consensus.core.ros.patches.participant import destroy_last_node
+from swarm_consensus.core.ros.processes.domains import reserve_domain_id
 from swarm_consensus.features.agents.cameras import cameras_of
 
 FILE = """

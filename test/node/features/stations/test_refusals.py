@@ -17,7 +17,7 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.polling import wait_until
 from swarm_testing.seeds import rest_in_soak
 
-from swarm_consensus.core.transport.frame import Frame
+from swarm_consensus.core.radio.wire.frame import Frame
 from swarm_consensus.msg import Decision
 
 FLOOD, PER_SECOND = 2_000, 1_000

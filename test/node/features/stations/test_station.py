@@ -26,11 +26,11 @@ from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_processes import shared_processes
 
 from swarm_consensus.client import Status, SwarmClient, TopicRefusedError
-from swarm_consensus.core.patches.participant import destroy_last_node
-from swarm_consensus.core.processes.domains import reserve_domain_id
+from swarm_consensus.core.radio.keys.key_files import write_own_key
 from swarm_consensus.core.ros.context import make_context, make_executor
+from swarm_consensus.core.ros.patches.participant import destroy_last_node
+from swarm_consensus.core.ros.processes.domains import reserve_domain_id
 from swarm_consensus.core.ros.qos import latched_qos
-from swarm_consensus.core.transport.key_files import write_own_key
 from swarm_consensus.msg import Belief, Decision, StopState
 
 ROBOTS = ('r1', 'r2', 'r3')

@@ -26,8 +26,8 @@ from swarm_testing.processes import Process, ProcessGroup
 from swarm_testing.robot_processes import IN_CONTACT, RobotProcesses
 import yaml
 
-from swarm_consensus.core.processes.node_commands import node_commands
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.ros.processes.compose import compose
+from swarm_consensus.core.ros.processes.node_commands import node_commands
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.examples.demo.digits import TrainedModel, train
 from swarm_consensus.examples.demo.show import DemoOptions, swarm_yaml

@@ -13,8 +13,8 @@ from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.client import MissionStatus, SwarmClient, TaskStatus
-from swarm_consensus.core.processes.node_commands import node_commands
-from swarm_consensus.core.processes.supervisor import Supervisor
+from swarm_consensus.core.ros.processes.node_commands import node_commands
+from swarm_consensus.core.ros.processes.supervisor import Supervisor
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.simulation.gazebo.plan import GazeboOptions, prepare
 

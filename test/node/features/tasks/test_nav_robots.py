@@ -23,7 +23,7 @@ from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_probe import SwarmProbe
 
 from swarm_consensus.client import AsyncioSwarmClient, Status, SwarmClient, TaskStatus
-from swarm_consensus.core.patches.participant import destroy_last_node
+from swarm_consensus.core.ros.patches.participant import destroy_last_node
 from swarm_consensus.srv import CancelTask
 
 # Any service type with a string field for the task name works here.

@@ -19,7 +19,7 @@ from swarm_testing.polling import until
 from swarm_testing.robot_processes import LONG_DUTY, RobotProcesses
 
 from swarm_consensus.client import Status, SwarmClient, TaskStatus
-from swarm_consensus.core.patches.participant import destroy_last_node
+from swarm_consensus.core.ros.patches.participant import destroy_last_node
 from swarm_consensus.msg import TaskOrder, WorkerState
 from swarm_consensus.srv import ReportTask
 

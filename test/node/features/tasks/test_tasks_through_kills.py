@@ -31,7 +31,7 @@ from swarm_testing.robot_processes import names
 from swarm_testing.seeds import TIMES
 
 from swarm_consensus.client import AsyncioSwarmClient, Status, SwarmClient, TaskState, TaskStatus
-from swarm_consensus.core.patches.participant import destroy_last_node
+from swarm_consensus.core.ros.patches.participant import destroy_last_node
 from swarm_consensus.simulation.embedded.physics import missing
 from swarm_consensus.srv import CancelTask
 

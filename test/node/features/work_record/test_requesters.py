@@ -17,9 +17,9 @@ from swarm_testing.swarm_processes import shared_processes
 
 from swarm_consensus.client import AsyncioSwarmClient
 from swarm_consensus.core.base.requester import user_at_host
-from swarm_consensus.core.cli.own_node import create_own_node
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.processes.domains import reserve_domain_id
+from swarm_consensus.core.client.cli.own_node import create_own_node
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.ros.processes.domains import reserve_domain_id
 from swarm_consensus.msg import Task
 from swarm_consensus.srv import AddTask, NameRequester
 

@@ -37,7 +37,7 @@ from vision_msgs.msg import Detection3D, Detection3DArray, ObjectHypothesisWithP
 
 from swarm_consensus.client import SwarmClient
 from swarm_consensus.core.health.finding import Finding, findings_from_text
-from swarm_consensus.core.processes.domains import reserve_domain_id
+from swarm_consensus.core.ros.processes.domains import reserve_domain_id
 from swarm_consensus.core.ros.qos import latched_qos
 
 CAMERA = 'inference: [{subject: sign, model: m.onnx, topic: camera/image, input_timeout: 1 s}]\n'

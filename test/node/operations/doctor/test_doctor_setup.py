@@ -23,22 +23,22 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import ProcessGroup
 from swarm_testing.zenoh_network import expire, make_certificates
 
-from swarm_consensus.core.processes.domains import reserve_domain_id
-from swarm_consensus.core.processes.middleware import PEER_PARTICIPANTS
+from swarm_consensus.core.ros.processes.domains import reserve_domain_id
+from swarm_consensus.core.ros.processes.middleware import PEER_PARTICIPANTS
 from swarm_consensus.msg import Belief, WorkerState
 
 NO_RELAY = """
-from swarm_consensus.core.link import dds_link
+from swarm_consensus.core.radio.link import dds_link
 dds_link._RELAY = 'missing_module'
 """
 # Once a second, the robot sends far more messages than a receiver takes in one step.
 BURSTS = """
 import time, zstandard
-from swarm_consensus.core.node.frame_topics import FrameTopics
-from swarm_consensus.core.transport.frame import TrafficClass
-from swarm_consensus.core.transport.framer import Framer
-from swarm_consensus.core.membership.name_claim import Presence
-from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.ros.node.frame_topics import FrameTopics
+from swarm_consensus.core.radio.wire.frame import TrafficClass
+from swarm_consensus.core.radio.framer import Framer
+from swarm_consensus.core.members.name_claim import Presence
+from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
 batch = zstandard.compress(MESSAGES.encode_batch([Presence(probing=False)] * 1024))
 frame, send, framer, due_s = Framer.frame, FrameTopics.send, None, 0.0
 def remembering(self, *arguments, **options):

@@ -15,7 +15,7 @@ from swarm_testing.doctor_fleet import SUBJECTS, Fleet
 from swarm_testing.doctor_recorder import ViewRecorder
 from swarm_testing.keyed_swarm import OPERATOR, write_keys_section
 
-from swarm_consensus.core.processes.domains import reserve_domain_id
+from swarm_consensus.core.ros.processes.domains import reserve_domain_id
 
 
 @pytest.fixture

@@ -5,8 +5,8 @@ from swarm_testing.depot import MAP, TIMEOUT_NS, Depot
 from swarm_testing.finding_codes import produces
 
 from swarm_consensus.core.base.blobs import BLOB_BYTES_MAX, Blob, cut
-from swarm_consensus.core.subjects.messages import BeliefSeen
-from swarm_consensus.core.transport.hashes import labels_hash
+from swarm_consensus.core.decide.beliefs.messages import BeliefSeen
+from swarm_consensus.core.radio.wire.hashes import labels_hash
 from swarm_consensus.features.rollout.messages import (
     MissingFiles,
     ModelChangeRequest,

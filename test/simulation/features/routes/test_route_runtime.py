@@ -15,12 +15,12 @@ from swarm_testing.seeds import rest_in_soak
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.raft.entry import Membership
-from swarm_consensus.core.recovery.founding import found_generation
-from swarm_consensus.core.recovery.generation import restored_generation
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.log.founding import found_generation
+from swarm_consensus.core.log.raft.entry import Membership
+from swarm_consensus.core.log.state.snapshots import encode_state, restore_state
 from swarm_consensus.core.settings.swarm_file import parse_swarm
-from swarm_consensus.core.state.snapshots import encode_state, restore_state
+from swarm_consensus.core.storage.generation import restored_generation
 from swarm_consensus.features.driving.protocol.calls import CallEnd
 from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.routes import messages, searches

@@ -6,7 +6,7 @@ import pytest
 from swarm_testing.schedule_driver import ROBOTS, ScheduleDriver, ids
 from swarm_testing.seeds import rest_in_soak
 
-from swarm_consensus.core.state.snapshots import encode_state
+from swarm_consensus.core.log.state.snapshots import encode_state
 
 EVERY_SECOND = "round: {every: 1 s, at: '1, 2', overlap: allow_all}"
 

@@ -10,7 +10,7 @@ from swarm_testing.seeds import rest_in_soak
 from swarm_testing.simulations.search import Searchers, scripted
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import Level, Status
+from swarm_consensus.core.decide.values.types import Level, Status
 from swarm_consensus.features.search.protocol.operations import GiveAnswer
 from swarm_consensus.features.search.protocol.rows import QuestionPhase
 from swarm_consensus.features.tasks.messages import TaskRequest, TaskResponse

@@ -8,11 +8,11 @@ from swarm_testing.seeds import rest_in_soak
 from swarm_testing.simulations.search import Pillar, Searchers, scripted
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.raft.entry import Membership
-from swarm_consensus.core.recovery.founding import found_generation
-from swarm_consensus.core.recovery.generation import restored_generation
-from swarm_consensus.core.state.snapshots import encode_state, restore_state
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.log.founding import found_generation
+from swarm_consensus.core.log.raft.entry import Membership
+from swarm_consensus.core.log.state.snapshots import encode_state, restore_state
+from swarm_consensus.core.storage.generation import restored_generation
 from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.routes.areas import closure_of
 from swarm_consensus.features.routes.messages import RouteRequest, RouteResponse

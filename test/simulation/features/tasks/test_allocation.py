@@ -17,7 +17,7 @@ from swarm_testing.simulations.allocation.storm import Storm
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.features.tasks.messages import TaskRequest
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
 from swarm_consensus.features.tasks.protocol.book import TaskBook

@@ -7,8 +7,8 @@ from swarm_testing.carriers import PICKUP, Carriers
 from swarm_testing.seeds import rest_in_soak
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.state.snapshots import encode_state, restore_state
-from swarm_consensus.core.transport.codec import Codec
+from swarm_consensus.core.log.state.snapshots import encode_state, restore_state
+from swarm_consensus.core.radio.wire.codec import Codec
 from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.tasks.messages import ExplainRequest, ExplainResponse
 from swarm_consensus.features.tasks.protocol import priorities

@@ -8,7 +8,7 @@ import pytest
 from swarm_testing.carriers import Carriers, run_with_faults
 from swarm_testing.seeds import rest_in_soak
 
-from swarm_consensus.core.state.snapshots import encode_state, restore_state
+from swarm_consensus.core.log.state.snapshots import encode_state, restore_state
 from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.tasks.protocol.book import TaskBook
 from swarm_consensus.features.tasks.protocol.itinerary import (

@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.twins import Twin, awaited
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.patches.polling_future import PollingFuture
-from swarm_consensus.core.runtime_types.answers import Outcome
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.answers import Outcome
+from swarm_consensus.core.ros.patches.polling_future import PollingFuture
 from swarm_consensus.srv import SharedChange
 
 

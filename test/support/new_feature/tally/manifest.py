@@ -1,7 +1,7 @@
 """Manifest of the tally."""
 
-from swarm_consensus.core.graph.access import Right, Use, offer
-from swarm_consensus.core.graph.name import service
+from swarm_consensus.core.base.graph.access import Right, Use, offer
+from swarm_consensus.core.base.graph.name import service
 from swarm_consensus.core.manifest import (
     ClientAttribute,
     LogCommandKind,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 
 from swarm_consensus.core.base.calls import duration_ns
-from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.ros.node.node_part import NodePart, PartContext
 from swarm_consensus.features.tally.messages import TallyRequest, TallyResponse
 from swarm_consensus.srv import SharedChange
 

@@ -6,7 +6,7 @@ from enum import IntEnum
 from typing import Self
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.state.replicated_type import (
+from swarm_consensus.core.log.state.replicated_type import (
     OperationCommand,
     OperationOutcome,
     ReplicatedType,

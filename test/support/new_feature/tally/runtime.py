@@ -6,11 +6,11 @@ from collections.abc import Iterator
 
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.features import Feature
-from swarm_consensus.core.runtime.proposals import OperationKind
-from swarm_consensus.core.runtime_types.events import Notice, Output
-from swarm_consensus.core.transport.guard import Receipt
+from swarm_consensus.core.log.proposals import OperationKind
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.features import Feature
+from swarm_consensus.core.loop.values.events import Notice, Output
+from swarm_consensus.core.radio.guard import Receipt
 from swarm_consensus.features.tally.finding_kinds import AMOUNT_REFUSED
 from swarm_consensus.features.tally.messages import TallyRequest, TallyResponse
 from swarm_consensus.features.tally.protocol import (

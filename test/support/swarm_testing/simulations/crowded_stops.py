@@ -13,9 +13,9 @@ from functools import partial
 from random import Random
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.membership.overlay import CROWDED_ROBOTS_MIN
-from swarm_consensus.core.membership.ring import ring_neighbours
-from swarm_consensus.core.transport.frame import direct_receiver
+from swarm_consensus.core.members.overlay import CROWDED_ROBOTS_MIN
+from swarm_consensus.core.members.ring import ring_neighbours
+from swarm_consensus.core.radio.wire.frame import direct_receiver
 from swarm_consensus.features.stop.messages import ReleaseRequest, StopNotification, StopRequest
 from swarm_consensus.simulation.checks.facts import InvariantBroken
 from swarm_testing.virtual_swarm import VirtualSwarm

@@ -14,7 +14,7 @@ from pathlib import Path
 import numpy as np
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.fusion import Floats
+from swarm_consensus.core.decide.fusion.rules import Floats
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.operations.calibration.examples import Indices, Mask
 from swarm_consensus.operations.calibration.subscriber import (

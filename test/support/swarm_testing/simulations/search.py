@@ -12,9 +12,9 @@ import numpy as np
 from PIL import Image
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.policy import Policies
+from swarm_consensus.core.decide.beliefs.messages import DecisionMade
+from swarm_consensus.core.decide.policy.policy import Policies
 from swarm_consensus.core.settings.swarm_file import load_swarm
-from swarm_consensus.core.subjects.messages import DecisionMade
 from swarm_consensus.features.objects.map.absences import Visibility
 from swarm_consensus.features.objects.map.object_map import MapSettings
 from swarm_consensus.features.objects.messages import ObjectPageNotification

@@ -12,7 +12,7 @@ from random import Random
 from typing import Any
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.runtime_types.events import Input
+from swarm_consensus.core.loop.values.events import Input
 from swarm_consensus.features.missions.engine.context import Mission
 from swarm_consensus.features.missions.engine.payload import pack, unpack
 from swarm_consensus.features.missions.engine.registry import Registry

@@ -16,11 +16,11 @@ from random import Random
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.log.raft.entry import Restored
 from swarm_consensus.core.loop.robot import RobotRuntime
-from swarm_consensus.core.raft.entry import Restored
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.runtime_types.events import NameTaken, Output
+from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.loop.values.events import NameTaken, Output
 from swarm_consensus.features.missions.messages import (
     ActivityJob,
     ActivityStop,

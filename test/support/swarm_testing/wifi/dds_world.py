@@ -14,19 +14,19 @@ from random import Random
 from typing import Any
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.link.inbox_topics import (
+from swarm_consensus.core.loop.values.events import FrameArrived, Input, Output
+from swarm_consensus.core.radio.keys.keys import Keys
+from swarm_consensus.core.radio.link.inbox_topics import (
     InboxPublishers,
     detours_over_control,
     expected_receivers,
     group_topic,
     inbox_topic,
 )
-from swarm_consensus.core.patches.packet_marks import Publish
-from swarm_consensus.core.processes import middleware
-from swarm_consensus.core.runtime_types.events import FrameArrived, Input, Output
-from swarm_consensus.core.transport.frame import TrafficClass, direct_receiver
-from swarm_consensus.core.transport.keys import Keys
-from swarm_consensus.core.transport.marks import UNMARKED
+from swarm_consensus.core.radio.pacing.marks import UNMARKED
+from swarm_consensus.core.radio.wire.frame import TrafficClass, direct_receiver
+from swarm_consensus.core.ros.patches.packet_marks import Publish
+from swarm_consensus.core.ros.processes import middleware
 from swarm_consensus.simulation.access_point import SharedChannel
 from swarm_consensus.simulation.in_process import CachingCodec, CachingCommandCodec
 from swarm_consensus.simulation.world import World
@@ -131,7 +131,7 @@ class DdsWorld(World):
             self.network.relay(sender, robot, packets, dscp=dscp, now_ns=now_ns, on_arrival=receive)
 
     def _announce(self, robot: str) -> None:
-        """Send the announcements of one participant, as core/processes/middleware.py sets them."""
+        """Send the announcements of one participant, as processes/middleware.py sets them."""
         robots = len(self.robots)
         period_s = max(middleware.ANNOUNCEMENT_S_EACH * robots, middleware.ANNOUNCEMENT_S_MIN)
         period_s = min(period_s, middleware.ANNOUNCEMENT_S_MAX)

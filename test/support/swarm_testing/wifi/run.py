@@ -8,9 +8,9 @@ import math
 from random import Random
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.subjects.messages import BeliefSeen
-from swarm_consensus.core.transport.frame import TrafficClass
-from swarm_consensus.core.transport.marks import dscp_by_class
+from swarm_consensus.core.decide.beliefs.messages import BeliefSeen
+from swarm_consensus.core.radio.pacing.marks import dscp_by_class
+from swarm_consensus.core.radio.wire.frame import TrafficClass
 from swarm_consensus.features.stop.messages import StopRequest
 from swarm_consensus.simulation.access_point import ACCESS_POINT, SharedChannel
 from swarm_testing.keyed_swarm import swarm_keys

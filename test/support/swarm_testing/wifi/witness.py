@@ -7,15 +7,15 @@ from collections.abc import Collection
 import math
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.membership.messages import MemberChanged
-from swarm_consensus.core.runtime_types.events import (
+from swarm_consensus.core.decide.beliefs.messages import DecisionMade
+from swarm_consensus.core.loop.values.events import (
     FlowNotification,
     Output,
     RobotStatus,
     StatusReport,
 )
-from swarm_consensus.core.runtime_types.robot_findings import robot_findings
-from swarm_consensus.core.subjects.messages import DecisionMade
+from swarm_consensus.core.loop.values.robot_findings import robot_findings
+from swarm_consensus.core.members.messages import MemberChanged
 from swarm_consensus.features.stop.messages import StopNotification
 from swarm_testing.wifi.workload import LABELS, TIMED
 

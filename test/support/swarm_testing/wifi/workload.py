@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 import json
 from typing import Any
 
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.simulation.robot_settings import settings_of
 

@@ -36,8 +36,8 @@ from swarm_consensus.cli._feed.source import (
 )
 from swarm_consensus.cli._feed.video import VideoFile, VideoWriter, Webcam
 from swarm_consensus.cli.feed import add_arguments
-from swarm_consensus.core.processes.installation import install_command
-from swarm_consensus.core.recording.journal import JournalWriter
+from swarm_consensus.core.loop.recording.journal import JournalWriter
+from swarm_consensus.core.ros.processes.installation import install_command
 
 LOGGED_NS = 1_700_000_000 * SECOND
 

@@ -8,8 +8,8 @@ import stat
 import pytest
 
 from swarm_consensus.core.base.private_files import create_private, make_private_folder
-from swarm_consensus.core.recording.growing_file import END
-from swarm_consensus.core.recording.mending import mend
+from swarm_consensus.core.loop.recording.growing_file import END
+from swarm_consensus.core.loop.recording.mending import mend
 from swarm_consensus.features.event_log.store.mcap_file import McapFile
 from swarm_consensus.features.recall.cli import recall
 from swarm_consensus.features.search.cli import questions

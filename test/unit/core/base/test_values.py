@@ -11,7 +11,7 @@ import msgspec
 import pytest
 
 from swarm_consensus.core.base.values import is_immutable, value
-from swarm_consensus.core.transport.codec import Codec
+from swarm_consensus.core.radio.wire.codec import Codec
 
 AnyT = TypeVar('AnyT')
 

@@ -14,9 +14,9 @@ from swarm_consensus.core.client.channels import Channels
 from swarm_consensus.core.client.failover import RobotFailover
 from swarm_consensus.core.client.limits import measure_text
 from swarm_consensus.core.client.service_calls import ServiceCall, ServiceRoutes
-from swarm_consensus.core.decisions.ledger import Ledger
-from swarm_consensus.core.decisions.types import Command, Level, Status, no_answer
-from swarm_consensus.core.runtime_types.client_errors import RobotNotFoundError
+from swarm_consensus.core.decide.values.ledger import Ledger
+from swarm_consensus.core.decide.values.types import Command, Level, Status, no_answer
+from swarm_consensus.core.loop.values.client_errors import RobotNotFoundError
 from swarm_consensus.features.keyvalue.client.values import KeyChange
 from swarm_consensus.features.keyvalue.protocol.operations import ResultStatus
 from swarm_consensus.features.stop.client import Fleet, FleetMotion

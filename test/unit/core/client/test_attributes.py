@@ -10,8 +10,8 @@ from swarm_testing.client_attributes import attribute_classes
 
 from swarm_consensus.client import AsyncioSwarmClient, SwarmClient
 from swarm_consensus.core.client import attributes
-from swarm_consensus.core.client.asyncio_base_client import AsyncioBaseClient
-from swarm_consensus.core.client.base_client import BaseClient
+from swarm_consensus.core.client.api.asyncio_base_client import AsyncioBaseClient
+from swarm_consensus.core.client.api.base_client import BaseClient
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.twins import Twin
 from swarm_consensus.features.stop.client import AsyncioFleet, Fleet

@@ -11,9 +11,9 @@ from swarm_testing.polling import spin_until
 
 from swarm_consensus.client import SwarmClient
 from swarm_consensus.core.client import calls
-from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.core.ros.context import make_executor
 from swarm_consensus.core.ros.managed import ManagedNode
+from swarm_consensus.core.ros.patches.participant import destroy_last_node
 from swarm_consensus.msg import Decision
 from swarm_consensus.srv import Propose
 

@@ -13,9 +13,9 @@ from swarm_consensus.client import ClientClosedError, RobotNotFoundError, Shared
 from swarm_consensus.core.client import asyncio_bridge
 from swarm_consensus.core.client.asyncio_bridge import Bridge
 from swarm_consensus.core.client.twins import Twin, awaited, service_twin
-from swarm_consensus.core.patches.participant import destroy_last_node
-from swarm_consensus.core.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.context import make_context, make_executor
+from swarm_consensus.core.ros.patches.participant import destroy_last_node
+from swarm_consensus.core.ros.patches.polling_future import PollingFuture
 
 
 def test_close_ends_unawaited_calls_without_warnings(

@@ -11,8 +11,8 @@ from swarm_testing.expiries import expiry_of, return_of, supported
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.client.decision_watch.changes import is_proposed_value
 from swarm_consensus.core.client.decision_watch.watched_answers import WatchedAnswers, WatchStart
-from swarm_consensus.core.decisions.types import Level
-from swarm_consensus.core.subjects.present_answers import AnswersRepeated, PresentAnswer
+from swarm_consensus.core.decide.answers.present_answers import AnswersRepeated, PresentAnswer
+from swarm_consensus.core.decide.values.types import Level
 
 levels = pytest.mark.parametrize('level', list(Level))
 levels_with_values = pytest.mark.parametrize('level', [Level.COMMITTED, Level.AGREED])

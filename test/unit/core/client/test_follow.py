@@ -11,11 +11,11 @@ import pytest
 from swarm_testing.polling import until
 
 from swarm_consensus.core.client import failover, follow
-from swarm_consensus.core.client.administration import Member, MemberChanges
+from swarm_consensus.core.client.api.administration import Member, MemberChanges
 from swarm_consensus.core.client.failover import RobotFailover
 from swarm_consensus.core.client.follow import StateFollower
 from swarm_consensus.core.client.loops import AsyncioLoop
-from swarm_consensus.core.runtime_types.client_errors import RobotNotFoundError
+from swarm_consensus.core.loop.values.client_errors import RobotNotFoundError
 from swarm_consensus.features.missions.client.values import MissionReport, follows
 from swarm_consensus.features.missions.protocol.events import MissionStatus
 from swarm_consensus.msg import PeerStatus, SwarmStatus

@@ -10,8 +10,8 @@ from rclpy.task import Future
 
 from swarm_consensus.client import AssignedTask, SwarmClient
 from swarm_consensus.core.client.given import octets
-from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.core.ros.context import make_context
+from swarm_consensus.core.ros.patches.participant import destroy_last_node
 from swarm_consensus.msg import WorkerState
 
 

@@ -9,12 +9,12 @@ from typing import Any
 import pytest
 from rclpy.task import Future
 
-from swarm_consensus.core.client import in_force
+from swarm_consensus.core.client.decision_watch import in_force
+from swarm_consensus.core.client.decision_watch.in_force import CurrentDecisionSelector
 from swarm_consensus.core.client.decision_watch.selectors import NewDecisionSelector
-from swarm_consensus.core.client.in_force import CurrentDecisionSelector
 from swarm_consensus.core.client.values import Decision, Reading
-from swarm_consensus.core.decisions.types import Level, Status
-from swarm_consensus.core.runtime_types.client_errors import RobotNotFoundError
+from swarm_consensus.core.decide.values.types import Level, Status
+from swarm_consensus.core.loop.values.client_errors import RobotNotFoundError
 
 MADE = Decision(
     *('sign', 1, 'stop', b'', 0.9, Level.COMMITTED, Status.DECIDED, 1, 1), *('r1', (), 0.25, '', 0)

@@ -11,7 +11,7 @@ from rclpy.task import Future
 
 from swarm_consensus.core.client import calls
 from swarm_consensus.core.client.calls import GRACE_S, RENEW_LASTING_S, LastingGoalCall
-from swarm_consensus.core.runtime_types.client_errors import RobotNotFoundError
+from swarm_consensus.core.loop.values.client_errors import RobotNotFoundError
 
 AWAY_S = 10.0
 

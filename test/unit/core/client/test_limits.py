@@ -11,8 +11,8 @@ from rclpy.node import Node
 from rclpy.task import Future
 
 from swarm_consensus.client import Status, SwarmClient
-from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.core.ros.context import make_context
+from swarm_consensus.core.ros.patches.participant import destroy_last_node
 from swarm_consensus.features.event_log.node.convert import append_from_request
 from swarm_consensus.srv import AppendRecords
 

@@ -22,8 +22,8 @@ from swarm_consensus.core.client.loops import (
     wait_for_first,
 )
 from swarm_consensus.core.client.open_calls import OpenCalls
-from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.core.ros.context import make_context, make_executor
+from swarm_consensus.core.ros.patches.participant import destroy_last_node
 
 EXECUTORS: dict[str, Callable[[Any], Any]] = {
     'events': make_executor,

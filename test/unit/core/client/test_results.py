@@ -8,7 +8,7 @@ import pytest
 from swarm_consensus import client
 from swarm_consensus.client import NoAnswerError, Status
 from swarm_consensus.core.client.values import with_stamp
-from swarm_consensus.core.decisions.types import Level, no_answer
+from swarm_consensus.core.decide.values.types import Level, no_answer
 
 FAILURES = (Status.REFUSED, Status.UNKNOWN, Status.NO_QUORUM)
 WAITS = (client.TaskRun, client.MissionRun, client.SearchRun)

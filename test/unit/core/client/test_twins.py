@@ -15,7 +15,7 @@ from swarm_testing.client_attributes import attribute_classes
 
 from swarm_consensus.client import AsyncioSwarmClient, SwarmClient
 from swarm_consensus.core.client.watches import WatchIterator
-from swarm_consensus.core.patches.polling_future import PollingFuture
+from swarm_consensus.core.ros.patches.polling_future import PollingFuture
 
 ROOT = Path(__file__).resolve().parents[4]
 PAIRS = [(SwarmClient, AsyncioSwarmClient), *attribute_classes().values()]

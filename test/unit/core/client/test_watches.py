@@ -20,9 +20,9 @@ from swarm_consensus.core.client.watches import (
     as_subscription,
     matches,
 )
-from swarm_consensus.core.decisions.types import Level, Status, no_answer
+from swarm_consensus.core.decide.values.types import Level, Status, no_answer
+from swarm_consensus.core.loop.values.client_errors import NoAnswerError, OverrunError
 from swarm_consensus.core.ros.convert import decision_to_message
-from swarm_consensus.core.runtime_types.client_errors import NoAnswerError, OverrunError
 from swarm_consensus.msg import Decision as DecisionMessage
 
 MADE = Decision(

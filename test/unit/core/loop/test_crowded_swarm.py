@@ -11,15 +11,15 @@ from swarm_testing.wifi.witness import STOP
 from swarm_testing.wifi.workload import Workload
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.fusion import pace
-from swarm_consensus.core.membership.overlay import CROWDED_ROBOTS_MIN
-from swarm_consensus.core.membership.protocol.messages import PingRequest
-from swarm_consensus.core.membership.reach import CROWDED_PINGS, NUMBER_BASE
-from swarm_consensus.core.runtime.sender import Sender
-from swarm_consensus.core.subjects.coordinator import PARTIAL_TABLE
-from swarm_consensus.core.transport.frame import TrafficClass
-from swarm_consensus.core.transport.links import Links
+from swarm_consensus.core.decide.coordinator import PARTIAL_TABLE
+from swarm_consensus.core.decide.exchange import pace
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.members.leader.reach import CROWDED_PINGS, NUMBER_BASE
+from swarm_consensus.core.members.overlay import CROWDED_ROBOTS_MIN
+from swarm_consensus.core.members.protocol.messages import PingRequest
+from swarm_consensus.core.radio.links import Links
+from swarm_consensus.core.radio.runtime.sender import Sender
+from swarm_consensus.core.radio.wire.frame import TrafficClass
 from swarm_consensus.features.stop.messages import StopRequest
 from swarm_consensus.simulation.access_point import ACCESS_POINT
 

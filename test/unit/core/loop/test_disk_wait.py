@@ -18,16 +18,16 @@ from swarm_testing.virtual_swarm import VirtualSwarm, names
 
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.log.raft.effects import Persist
 from swarm_consensus.core.loop.disk_wait import WatchedStorage
 from swarm_consensus.core.loop.driver import Driver, MonotonicClock
 from swarm_consensus.core.loop.robot import RobotRuntime
-from swarm_consensus.core.raft.effects import Persist
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.runtime_types.events import Arrival, FrameArrived, Output, StatusReport
+from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.loop.values.events import Arrival, FrameArrived, Output, StatusReport
+from swarm_consensus.core.radio.wire.frame import Frame, direct_receiver
 from swarm_consensus.core.storage.port import Storage
 from swarm_consensus.core.storage.recovery import SqlitePlace, open_recovering
-from swarm_consensus.core.transport.frame import Frame, direct_receiver
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest, KeyValueResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 

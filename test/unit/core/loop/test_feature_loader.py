@@ -13,15 +13,15 @@ import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.loop.builder import input_types
-from swarm_consensus.core.loop.feature_loader import request_types
+from swarm_consensus.core.loop.interface.feature_loader import request_types
+from swarm_consensus.core.loop.interface.features import Feature
 from swarm_consensus.core.loop.robot import RobotRuntime
+from swarm_consensus.core.loop.values.events import Notice, Output, RobotStatus, StatusReport
+from swarm_consensus.core.loop.values.feature_values import FeatureInput
 from swarm_consensus.core.manifest import manifests
-from swarm_consensus.core.runtime.features import Feature
-from swarm_consensus.core.runtime_types.events import Notice, Output, RobotStatus, StatusReport
-from swarm_consensus.core.runtime_types.feature_values import FeatureInput
 from swarm_consensus.core.storage.memory import MemoryDisk
 from swarm_consensus.core.storage.recovery import open_recovering
 from swarm_consensus.features.agreed.runtime.feature import AgreedFeature
@@ -49,9 +49,9 @@ MISSION = MissionRequest(3, BeginMission('m', 'patrol', b'null'), '', SECOND)
 # Prints the watched modules that an idle swarm has imported, then those that each request adds.
 PROGRAM = """
 import sys
-from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.types import Gossip, Level
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.core.decide.policy.policy import Policy
+from swarm_consensus.core.decide.values.types import Gossip, Level
+from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.simulation.world import World
 
 def run(label):
@@ -97,8 +97,8 @@ LOADED_BY = {
     'recall': ['features.recall.runtime', 'features.recall.protocol.team'],
     'event_log': ['features.event_log.runtime.trail'],
     'agreed': ['features.agreed.runtime.feature', 'features.agreed.protocol.agreement'],
-    'averaging': ['core.fusion.protocol.averaging'],
-    'robust': ['core.fusion.protocol.robust'],
+    'averaging': ['core.decide.protocol.averaging'],
+    'robust': ['core.decide.protocol.robust'],
 }
 # These have no idle state: the loader creates them only when they are in use.
 ACTIVE_ONCE_LOADED = ('controls', 'rollout', 'work_record')

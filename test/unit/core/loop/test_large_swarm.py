@@ -10,8 +10,8 @@ from swarm_testing.virtual_gates import run_gates
 from swarm_testing.virtual_swarm import VirtualSwarm, names, policy
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.decisions.types import Level, Status
-from swarm_consensus.core.membership.ring import ring_neighbours
+from swarm_consensus.core.decide.values.types import Level, Status
+from swarm_consensus.core.members.ring import ring_neighbours
 from swarm_consensus.features.keyvalue.messages import KeyValueResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.features.stop.messages import (

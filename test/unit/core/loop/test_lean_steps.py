@@ -13,11 +13,11 @@ import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm, policy
 
 from swarm_consensus import core, features
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.loop.log_applier import LogApplier
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.log.raft.messages import AppendEntries, Heartbeat
+from swarm_consensus.core.log.runtime.log_applier import LogApplier
 from swarm_consensus.core.loop.robot import RobotRuntime
-from swarm_consensus.core.raft.messages import AppendEntries, Heartbeat
-from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 
 DECISIONS = 30

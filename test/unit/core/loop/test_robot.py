@@ -9,10 +9,14 @@ from swarm_testing.seeds import seeds
 from swarm_testing.virtual_swarm import VirtualSwarm, names, policy
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.decisions.types import Level, Status
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.runtime_types.events import NameTaken, Notice
-from swarm_consensus.core.subjects.messages import BeliefSeen, DecideProgress, DecisionReadResponse
+from swarm_consensus.core.decide.beliefs.messages import (
+    BeliefSeen,
+    DecideProgress,
+    DecisionReadResponse,
+)
+from swarm_consensus.core.decide.values.types import Level, Status
+from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.loop.values.events import NameTaken, Notice
 from swarm_consensus.simulation.network import Faults
 
 

@@ -9,9 +9,9 @@ import pytest
 
 from swarm_consensus.core.base.node_spec import NodeSpec
 from swarm_consensus.core.health.machine import kernel_limits
-from swarm_consensus.core.processes import middleware
-from swarm_consensus.core.processes.node_commands import node_commands
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.ros.processes import middleware
+from swarm_consensus.core.ros.processes.compose import compose
+from swarm_consensus.core.ros.processes.node_commands import node_commands
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import parse_swarm

@@ -7,8 +7,8 @@ from xml.etree import ElementTree
 
 import pytest
 
-from swarm_consensus.core.processes import cyclone, middleware
-from swarm_consensus.core.processes.domains import reserve_domain_id
+from swarm_consensus.core.ros.processes import cyclone, middleware
+from swarm_consensus.core.ros.processes.domains import reserve_domain_id
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 
 DELAYS = ('InitialLocatorPruneDelay', 'DiscoveredLocatorPruneDelay')

@@ -9,8 +9,8 @@ import pytest
 
 from swarm_consensus.core.base.parameter import DERIVED, Option, Parameter, SettingsGroup
 from swarm_consensus.core.base.units import MILLISECOND
-from swarm_consensus.core.node.consensus_settings import config_from
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.ros.node.consensus_settings import config_from
 from swarm_consensus.core.settings.consensus_parameters import CONSENSUS_PARAMETERS, with_defaults
 from swarm_consensus.core.settings.schema import sections
 from swarm_consensus.core.settings.value_check import check_value

@@ -7,10 +7,10 @@ import re
 
 import pytest
 
-from swarm_consensus.core.graph.topics import NAMES
-from swarm_consensus.core.settings.default_yaml import default_yaml
+from swarm_consensus.core.settings.names.topics import NAMES
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
-from swarm_consensus.core.settings.parameter_tables import (
+from swarm_consensus.core.settings.reference.default_yaml import default_yaml
+from swarm_consensus.core.settings.reference.parameter_tables import (
     BEGIN,
     END,
     PROTOCOL_CONSTANTS,

@@ -11,14 +11,14 @@ import pytest
 
 from swarm_consensus.cli._support.validation import require_valid
 from swarm_consensus.cli.main import main
-from swarm_consensus.core.node.consensus_settings import keys_from
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.radio.keys.rights import MANAGE_KEYS
+from swarm_consensus.core.ros.node.consensus_settings import keys_from
+from swarm_consensus.core.ros.processes.compose import compose
 from swarm_consensus.core.settings.consensus_parameters import with_defaults
 from swarm_consensus.core.settings.exposure import Exposure, exposure_findings, exposure_of
 from swarm_consensus.core.settings.network_parameters import network_from
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm_file import load_swarm
-from swarm_consensus.core.transport.rights import MANAGE_KEYS
 from swarm_consensus.features.stations.identity import station_identity
 from swarm_consensus.operations.file_findings import start_warnings
 from swarm_consensus.simulation.robot_settings import settings_of

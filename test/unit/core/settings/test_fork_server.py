@@ -14,9 +14,9 @@ import time
 
 import pytest
 
-from swarm_consensus.core.processes.child_process import ChildProcess, ProcessCommand
-from swarm_consensus.core.processes.fork_server import ForkServer, server_for
-from swarm_consensus.core.processes.forked import PRELOADED
+from swarm_consensus.core.ros.processes.child_process import ChildProcess, ProcessCommand
+from swarm_consensus.core.ros.processes.fork_server import ForkServer, server_for
+from swarm_consensus.core.ros.processes.forked import PRELOADED
 
 pytestmark = pytest.mark.skipif(sys.platform != 'linux', reason='as on Linux alone')
 
@@ -108,7 +108,7 @@ def test_program_starts_normally_without_fork_server(program: str) -> None:
 def test_forked_program_dies_with_requester_not_with_server(program: str) -> None:
     code = (
         'import os, signal, sys\n'
-        'from swarm_consensus.core.processes.fork_server import ForkServer\n'
+        'from swarm_consensus.core.ros.processes.fork_server import ForkServer\n'
         'with ForkServer() as server:\n'
         f"    process = server.start([sys.executable, '-m', {program!r}, 'wait'], os.environ)\n"
         'print(process.stdout.readline().decode(), flush=True)\n'

@@ -7,11 +7,11 @@ from pathlib import Path
 
 import pytest
 
-from swarm_consensus.core.processes.hosted import HostedNode, HostedOutput, SharedOutput, report
-from swarm_consensus.core.processes.in_child import in_child
-from swarm_consensus.core.processes.node_commands import node_commands
-from swarm_consensus.core.processes.supervision import ProcessEventKind
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.ros.processes.compose import compose
+from swarm_consensus.core.ros.processes.hosted import HostedNode, HostedOutput, SharedOutput, report
+from swarm_consensus.core.ros.processes.in_child import in_child
+from swarm_consensus.core.ros.processes.node_commands import node_commands
+from swarm_consensus.core.ros.processes.supervision import ProcessEventKind
 from swarm_consensus.core.settings.swarm_file import load_swarm
 
 FILE = """\

@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 from swarm_testing.onnx_models import answering_model
 
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.ros.processes.compose import compose
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from swarm_consensus.core.processes import middleware
-from swarm_consensus.core.processes.domains import DOMAIN_IDS, link_domain
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.ros.processes import middleware
+from swarm_consensus.core.ros.processes.compose import compose
+from swarm_consensus.core.ros.processes.domains import DOMAIN_IDS, link_domain
 from swarm_consensus.core.settings.network_parameters import NetworkSettings, network_from
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm_file import parse_swarm

@@ -11,14 +11,14 @@ import yaml
 
 from swarm_consensus.core.base.node_spec import NodeSpec
 from swarm_consensus.core.base.parameter import Value
-from swarm_consensus.core.processes import middleware
-from swarm_consensus.core.processes.parameter_file import (
+from swarm_consensus.core.ros.processes import middleware
+from swarm_consensus.core.ros.processes.compose import compose
+from swarm_consensus.core.ros.processes.parameter_file import (
     logger_name,
     parameter_yaml,
     prepare,
     tool_environment,
 )
-from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 

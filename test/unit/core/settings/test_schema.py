@@ -10,13 +10,13 @@ from pathlib import Path
 import pytest
 
 from swarm_consensus.core.base.parameter import Parameter
-from swarm_consensus.core.graph.topics import NAMES
 from swarm_consensus.core.manifest import Executable, Manifest, all_manifests, executables
+from swarm_consensus.core.ros.processes.compose import compose
 from swarm_consensus.core.settings import schema
-from swarm_consensus.core.settings.compose import compose
-from swarm_consensus.core.settings.default_yaml import default_yaml
 from swarm_consensus.core.settings.draft import SwarmDraft
+from swarm_consensus.core.settings.names.topics import NAMES
 from swarm_consensus.core.settings.problems import Problem, SwarmFileError
+from swarm_consensus.core.settings.reference.default_yaml import default_yaml
 from swarm_consensus.core.settings.swarm_checks import rule_warnings
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 

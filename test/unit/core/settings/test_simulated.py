@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from swarm_consensus.core.processes import middleware
-from swarm_consensus.core.processes.node_commands import node_commands
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.ros.processes import middleware
+from swarm_consensus.core.ros.processes.compose import compose
+from swarm_consensus.core.ros.processes.node_commands import node_commands
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import parse_swarm
@@ -60,7 +60,7 @@ def test_sim_node_runs_as_separate_process(tmp_path: Path) -> None:
     world, robot, _ = node_commands(simulated(read()), tmp_path)
     assert world.label == 'sim_node' and robot.label == 'a/consensus_node'
     assert world.arguments[1:3] == ('-m', 'swarm_consensus.simulation.node.sim_node')
-    assert robot.arguments[1:3] == ('-m', 'swarm_consensus.core.node.consensus_node')
+    assert robot.arguments[1:3] == ('-m', 'swarm_consensus.core.ros.node.consensus_node')
 
 
 @pytest.mark.parametrize(

@@ -5,8 +5,8 @@ import json
 import pytest
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.node.consensus_settings import robot_from
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.ros.node.consensus_settings import robot_from
+from swarm_consensus.core.ros.processes.compose import compose
 from swarm_consensus.core.settings.consensus_parameters import with_defaults
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 

@@ -16,15 +16,15 @@ from swarm_testing.idleness import assert_idle, threads_of
 from swarm_testing.patience import WAIT_S
 from swarm_testing.polling import wait_until
 
-from swarm_consensus.core.processes.child_process import ProcessCommand
-from swarm_consensus.core.processes.supervision import (
+from swarm_consensus.core.ros.processes.child_process import ProcessCommand
+from swarm_consensus.core.ros.processes.supervision import (
     Patience,
     Phase,
     ProcessEvent,
     ProcessEventKind,
     Respawn,
 )
-from swarm_consensus.core.processes.supervisor import Supervisor
+from swarm_consensus.core.ros.processes.supervisor import Supervisor
 
 QUICK = Respawn(delay_min=0.01, delay_max=0.08)
 
@@ -287,8 +287,8 @@ def test_no_orphan_when_the_supervisor_is_killed(repository: Path) -> None:
     code = f"""
 import sys, time
 sys.path.insert(0, {str(repository)!r})
-from swarm_consensus.core.processes.child_process import ProcessCommand
-from swarm_consensus.core.processes.supervisor import Supervisor
+from swarm_consensus.core.ros.processes.child_process import ProcessCommand
+from swarm_consensus.core.ros.processes.supervisor import Supervisor
 sleep = (sys.executable, '-S', '-c', 'import time; time.sleep(600)')
 s = Supervisor([ProcessCommand('a/n', 'a', sleep)])
 s.start()

@@ -15,8 +15,8 @@ import sys
 import pytest
 
 from swarm_consensus.core.base.records import Record
-from swarm_consensus.core.raft.effects import Persist
-from swarm_consensus.core.raft.entry import (
+from swarm_consensus.core.log.raft.effects import Persist
+from swarm_consensus.core.log.raft.entry import (
     Entry,
     EntryKind,
     HardState,
@@ -43,8 +43,8 @@ SNAPSHOT_WRITE, MARK = 40, 30
 WRITER = """
 import os, pathlib, sys
 from swarm_consensus.core.base.records import Record
-from swarm_consensus.core.raft.effects import Persist
-from swarm_consensus.core.raft.entry import *
+from swarm_consensus.core.log.raft.effects import Persist
+from swarm_consensus.core.log.raft.entry import *
 from swarm_consensus.core.storage.sqlite import SqliteStorage
 storage = SqliteStorage(pathlib.Path(sys.argv[1]), swarm='team', robot='r1')
 storage.boot(1000)
@@ -67,8 +67,8 @@ os._exit(0)
 LARGE_WRITER = """
 import os, pathlib, sys
 from swarm_consensus.core.base.records import Record
-from swarm_consensus.core.raft.effects import Persist
-from swarm_consensus.core.raft.entry import *
+from swarm_consensus.core.log.raft.effects import Persist
+from swarm_consensus.core.log.raft.entry import *
 from swarm_consensus.core.storage.sqlite import SqliteStorage
 storage = SqliteStorage(pathlib.Path(sys.argv[1]), swarm='team', robot='r1')
 storage.boot(0)

@@ -13,7 +13,7 @@ import pytest
 from swarm_testing import record_writer, snapshot_writer
 from swarm_testing.patience import WAIT_S
 
-from swarm_consensus.core.raft.entry import Entry, EntryKind
+from swarm_consensus.core.log.raft.entry import Entry, EntryKind
 from swarm_consensus.core.storage.memory import MemoryStorage
 from swarm_consensus.core.storage.sqlite import SqliteStorage
 
@@ -23,8 +23,8 @@ ROUNDS = 20
 # term counts the writes of all processes, so that each write is identifiable.
 WRITER = """
 import os, pathlib, random, sys
-from swarm_consensus.core.raft.effects import Persist
-from swarm_consensus.core.raft.entry import Entry, EntryKind, HardState
+from swarm_consensus.core.log.raft.effects import Persist
+from swarm_consensus.core.log.raft.entry import Entry, EntryKind, HardState
 from swarm_consensus.core.storage.sqlite import SqliteStorage
 rng = random.Random(int(sys.argv[2]))
 storage = SqliteStorage(pathlib.Path(sys.argv[1]), swarm='team', robot='r1')

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from swarm_consensus.core.base.records import Record
-from swarm_consensus.core.raft.effects import Persist
-from swarm_consensus.core.raft.entry import (
+from swarm_consensus.core.log.raft.effects import Persist
+from swarm_consensus.core.log.raft.entry import (
     Entry,
     EntryKind,
     HardState,

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record
-from swarm_consensus.core.raft.effects import Persist
-from swarm_consensus.core.raft.entry import Entry, EntryKind, HardState, Restored
+from swarm_consensus.core.log.raft.effects import Persist
+from swarm_consensus.core.log.raft.entry import Entry, EntryKind, HardState, Restored
 from swarm_consensus.core.storage.database import DATABASE_FILE
 from swarm_consensus.core.storage.errors import StorageDamaged, StorageFull
 from swarm_consensus.core.storage.memory import DurabilityPoint, MemoryDisk, SimulatedCrash

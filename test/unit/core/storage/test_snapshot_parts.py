@@ -8,8 +8,8 @@ import sqlite3
 
 import pytest
 
-from swarm_consensus.core.raft.effects import Persist
-from swarm_consensus.core.raft.entry import Membership, Snapshot, SnapshotMark, SnapshotPart
+from swarm_consensus.core.log.raft.effects import Persist
+from swarm_consensus.core.log.raft.entry import Membership, Snapshot, SnapshotMark, SnapshotPart
 from swarm_consensus.core.storage.database import DATABASE_FILE
 from swarm_consensus.core.storage.errors import StorageDamaged
 from swarm_consensus.core.storage.sqlite import SqliteStorage

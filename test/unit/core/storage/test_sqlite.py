@@ -10,8 +10,8 @@ import threading
 import pytest
 
 from swarm_consensus.core.base.records import Record
-from swarm_consensus.core.raft.effects import Persist
-from swarm_consensus.core.raft.entry import (
+from swarm_consensus.core.log.raft.effects import Persist
+from swarm_consensus.core.log.raft.entry import (
     Entry,
     EntryKind,
     HardState,

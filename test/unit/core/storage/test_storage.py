@@ -11,8 +11,8 @@ from hypothesis import strategies as st
 import pytest
 
 from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record
-from swarm_consensus.core.raft.effects import Persist
-from swarm_consensus.core.raft.entry import (
+from swarm_consensus.core.log.raft.effects import Persist
+from swarm_consensus.core.log.raft.entry import (
     Entry,
     EntryKind,
     HardState,
@@ -20,7 +20,7 @@ from swarm_consensus.core.raft.entry import (
     Snapshot,
     SnapshotMark,
 )
-from swarm_consensus.core.raft.errors import InvariantError
+from swarm_consensus.core.log.raft.errors import InvariantError
 from swarm_consensus.core.storage.errors import StorageError
 from swarm_consensus.core.storage.memory import MemoryDisk, MemoryStorage
 from swarm_consensus.core.storage.port import Recovered, Storage

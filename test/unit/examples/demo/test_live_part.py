@@ -8,7 +8,7 @@ from msgspec.structs import replace
 import numpy as np
 import pytest
 
-from swarm_consensus.core.decisions.types import Decision, Level, Status, no_answer
+from swarm_consensus.core.decide.values.types import Decision, Level, Status, no_answer
 from swarm_consensus.examples.demo.live import SUBJECT, LiveOutcome, LivePart
 from swarm_consensus.examples.demo.views import Image, scene_of
 from swarm_consensus.inference.camera_check import CameraCheck

@@ -13,12 +13,12 @@ from swarm_testing.virtual_swarm import VirtualSwarm, names
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.core.base.units import MILLISECOND
+from swarm_consensus.core.radio.keys.keyring import Keyring
+from swarm_consensus.core.radio.keys.threshold_coin import ThresholdCoin
+from swarm_consensus.core.radio.wire.errors import KeysError
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm_checks import doubtful_settings
 from swarm_consensus.core.settings.swarm_file import load_swarm, parse_swarm
-from swarm_consensus.core.transport.errors import KeysError
-from swarm_consensus.core.transport.keyring import Keyring
-from swarm_consensus.core.transport.threshold_coin import ThresholdCoin
 from swarm_consensus.features.access.identity import roles_of, station_keys
 from swarm_consensus.operations.file_findings import start_warnings
 from swarm_consensus.simulation.network import Faults

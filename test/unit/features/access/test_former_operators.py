@@ -27,7 +27,7 @@ from swarm_testing.keyed_swarm import (
 )
 
 from swarm_consensus.core.base.values import replace as with_fields
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.features.access.cli.running import KeyOrder, change_keys
 from swarm_consensus.features.access.history.changes import attestation, digest, signed

@@ -10,7 +10,7 @@ from swarm_testing.key_changes import SWARM, key_change
 from swarm_testing.keyed_swarm import OBSERVER, OPERATOR, holder, secret_of, swarm_keys
 
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.transport.keyring import Keyring
+from swarm_consensus.core.radio.keys.keyring import Keyring
 from swarm_consensus.features.access.history.changes import signed
 from swarm_consensus.features.access.history.gossip import KeyGossip
 from swarm_consensus.features.access.history.key_history import OVERTAKEN, KeyHistory

@@ -23,9 +23,9 @@ from swarm_testing.seeds import rest_in_soak
 from swarm_testing.virtual_swarm import VirtualSwarm, policy
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.decisions.types import Level, Status
-from swarm_consensus.core.membership.messages import VoterChangeResponse
-from swarm_consensus.core.runtime_types.events import Notice
+from swarm_consensus.core.decide.values.types import Level, Status
+from swarm_consensus.core.loop.values.events import Notice
+from swarm_consensus.core.members.messages import VoterChangeResponse
 from swarm_consensus.features.access.history.changes import CHANGES
 from swarm_consensus.features.access.history.key_history import OVERTAKEN
 from swarm_consensus.features.access.runtime import LOG_PREFIX, log_key

@@ -20,7 +20,7 @@ from swarm_testing.key_changes import (
 from swarm_testing.keyed_swarm import OBSERVER, OPERATOR, holder, stranger_keys
 from swarm_testing.virtual_stations import StationDriver
 
-from swarm_consensus.core.runtime_types.events import Notice
+from swarm_consensus.core.loop.values.events import Notice
 from swarm_consensus.features.access.history.changes import digest, signed
 from swarm_consensus.features.access.messages import KeyChangeAnnounced
 

@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from swarm_consensus.core.decisions.types import Level, Status, no_answer
+from swarm_consensus.core.decide.values.types import Level, Status, no_answer
 from swarm_consensus.features.agents.assistant.answers import plain
 
 

@@ -8,7 +8,7 @@ import random
 import numpy as np
 import pytest
 
-from swarm_consensus.core.decisions.fusion import fuse
+from swarm_consensus.core.decide.fusion.rules import fuse
 from swarm_consensus.features.agents.judge.judge import Judge
 from swarm_consensus.features.agents.judge.learner import CalibratedJudge
 from swarm_consensus.features.agents.judge.question import Case, LabelQuestion

@@ -14,7 +14,7 @@ from mcp import Client
 import pytest
 
 from swarm_consensus.client import MapObject, MemoryList, ObjectList, RecalledMemory, Status
-from swarm_consensus.core.decisions.types import Level
+from swarm_consensus.core.decide.values.types import Level
 from swarm_consensus.features.agents.assistant.approvals import Approvals
 from swarm_consensus.features.agents.assistant.grants import Grants
 from swarm_consensus.features.agents.assistant.pages import ANSWER_BYTES_MAX

@@ -3,8 +3,8 @@
 from swarm_testing.archives import backup_response
 from swarm_testing.virtual_swarm import VirtualSwarm
 
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.state.snapshots import restore_state
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.log.state.snapshots import restore_state
 from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.keyvalue.messages import KeyValueResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put

@@ -4,7 +4,7 @@ from random import Random
 
 import pytest
 
-from swarm_consensus.core.state.snapshots import encode_state, restore_state
+from swarm_consensus.core.log.state.snapshots import encode_state, restore_state
 from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.tasks.protocol import control_values as values
 from swarm_consensus.features.tasks.protocol import operations

@@ -5,8 +5,8 @@ import hashlib
 import pytest
 
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.state.commands import COMMANDS
-from swarm_consensus.core.state.snapshots import encode_state, restore_state
+from swarm_consensus.core.log.state.commands import COMMANDS
+from swarm_consensus.core.log.state.snapshots import encode_state, restore_state
 from swarm_consensus.features.dispatch.inputs import task_hash, task_input
 from swarm_consensus.features.dispatch.protocol import journal, table
 from swarm_consensus.features.dispatch.protocol.journal import JournalKind, JournalRow

@@ -6,7 +6,7 @@ from swarm_testing.mission_driver import MissionDriver
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.health.finding import Finding, findings_from_text, findings_to_text
 from swarm_consensus.features.findings.messages import AcknowledgeRequest
 from swarm_consensus.features.keyvalue.messages import KeyValueResponse

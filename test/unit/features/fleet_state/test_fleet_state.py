@@ -10,17 +10,17 @@ import pytest
 from swarm_testing.imports import fleet_runtimes
 
 from swarm_consensus.cli.main import main
-from swarm_consensus.core.state.commands import REPLICATED_TYPES
+from swarm_consensus.core.log.state.commands import REPLICATED_TYPES
 
 # Prints the modules after a decision, and again after a task was added. `VirtualSwarm` would
 # import the engine of missions itself.
 PROGRAM = """
 import sys
-from swarm_consensus.core.node.consensus_settings import robot_from
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.ros.node.consensus_settings import robot_from
+from swarm_consensus.core.ros.processes.compose import compose
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.core.settings.consensus_parameters import with_defaults
-from swarm_consensus.core.subjects.messages import ProposeRequest
+from swarm_consensus.core.decide.beliefs.messages import ProposeRequest
 from swarm_consensus.simulation.world import World
 
 specs = compose(load_swarm(sys.argv[1]))

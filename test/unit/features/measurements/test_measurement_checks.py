@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from swarm_testing.commands import swarm
 
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.ros.processes.compose import compose
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.operations.airtime_estimate import estimate_airtime
 

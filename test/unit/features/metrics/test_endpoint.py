@@ -15,8 +15,8 @@ from swarm_testing.commands import swarm
 from swarm_testing.monitoring import free_ports, get, needs_prometheus, promtool
 import yaml
 
-from swarm_consensus.core.processes.installation import install_command
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.ros.processes.compose import compose
+from swarm_consensus.core.ros.processes.installation import install_command
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.features.metrics.checks import SCHEMA
 from swarm_consensus.features.metrics.cli.monitoring import RULES

@@ -9,10 +9,10 @@ import pytest
 from swarm_testing.monitoring import dashboard_queries, needs_prometheus, promtool, samples
 from swarm_testing.virtual_swarm import VirtualSwarm
 
-from swarm_consensus.core.decisions.types import Level, Status
+from swarm_consensus.core.decide.values.types import Level, Status
 from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.runtime_types.events import PeerLink, RobotStatus, StatusReport
-from swarm_consensus.core.runtime_types.robot_findings import robot_findings
+from swarm_consensus.core.loop.values.events import PeerLink, RobotStatus, StatusReport
+from swarm_consensus.core.loop.values.robot_findings import robot_findings
 from swarm_consensus.features.metrics.cli.monitoring import RULES
 from swarm_consensus.features.metrics.collector import RobotMetrics
 from swarm_consensus.features.metrics.vitals import LATE_S, START_S, Vitals

@@ -9,7 +9,7 @@ import pytest
 from swarm_testing.expiries import expiry_of, return_of, supported
 from swarm_testing.virtual_swarm import policy
 
-from swarm_consensus.core.decisions.types import Level
+from swarm_consensus.core.decide.values.types import Level
 from swarm_consensus.core.ros.convert import decision_to_message
 from swarm_consensus.features.recall.node.services import DecisionMemories
 

@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.features.rollout import cli
 from swarm_consensus.features.rollout.messages import ModelChoice, ModelListing
 from swarm_consensus.features.rollout.protocol.values import ModelRunner

@@ -6,7 +6,7 @@ import msgspec
 import pytest
 
 from swarm_consensus.core.base.blobs import cut, join
-from swarm_consensus.core.transport.codec import Codec
+from swarm_consensus.core.radio.wire.codec import Codec
 from swarm_consensus.features.models import chunks as chunk_store
 from swarm_consensus.features.rollout.messages import ChosenFiles
 from swarm_consensus.features.rollout.protocol.values import (

@@ -11,7 +11,7 @@ from swarm_testing import route_world
 from swarm_testing.route_checker import gap
 from swarm_testing.route_world import LogModel, RouteWorld
 
-from swarm_consensus.core.geometry.types import point_to_mm
+from swarm_consensus.core.base.geometry.types import point_to_mm
 from swarm_consensus.features.routes.protocol import agent_state, clearance
 from swarm_consensus.features.routes.protocol import operations as ops
 from swarm_consensus.features.routes.protocol.agent import RouteAgent

@@ -9,7 +9,7 @@ import pytest
 from swarm_testing.finding_codes import produces
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.ros.processes.compose import compose
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.features.charging.protocol.battery import BatteryGauge
 from swarm_consensus.features.charging.settings import ChargingSettings

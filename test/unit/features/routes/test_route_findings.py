@@ -10,7 +10,7 @@ from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.features.routes import messages
 from swarm_consensus.features.routes.areas import closure_of
 from swarm_consensus.features.routes.cli import route_row

@@ -7,8 +7,8 @@ import pytest
 from sensor_msgs.msg import LaserScan
 from swarm_testing.floor_scans import scan_of
 
+from swarm_consensus.core.base.geometry.rigid import IDENTITY, Transform
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.geometry.rigid import IDENTITY, Transform
 from swarm_consensus.features.routes.driver_node.lidar import floor_scan
 from swarm_consensus.features.routes.driving.lookout import Lookout
 from swarm_consensus.features.routes.driving.scan import ObstacleFinder, PathView

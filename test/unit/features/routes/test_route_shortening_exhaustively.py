@@ -12,7 +12,7 @@ from random import Random
 import pytest
 from swarm_testing.route_faults import planner_of, site_of
 
-from swarm_consensus.core.geometry.types import point_to_metres, point_to_mm
+from swarm_consensus.core.base.geometry.types import point_to_metres, point_to_mm
 from swarm_consensus.features.routes.protocol.agent import RouteAgent
 from swarm_consensus.features.routes.protocol.agent_effects import PlanWanted, Propose
 from swarm_consensus.features.routes.protocol.agent_shortening import PathShortening

@@ -8,9 +8,9 @@ import sys
 import numpy as np
 import pytest
 
+from swarm_consensus.core.base.geometry.segments import close_pairs
 from swarm_consensus.core.base.images import ImageError
-from swarm_consensus.core.geometry.segments import close_pairs
-from swarm_consensus.core.transport.codec import Codec
+from swarm_consensus.core.radio.wire.codec import Codec
 from swarm_consensus.features.routes.protocol import operations as ops
 from swarm_consensus.features.routes.protocol.operations import RouteStatus as Status
 from swarm_consensus.features.routes.protocol.ordering import propose_route

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 from swarm_testing.simulations.search import scripted
 
-from swarm_consensus.core.transport.errors import MalformedError
+from swarm_consensus.core.radio.wire.errors import MalformedError
 from swarm_consensus.features.objects.perception.detections import FieldOfView
 from swarm_consensus.features.search.protocol import scores as wire
 from swarm_consensus.features.search.protocol.rows import QuestionRow, SeenObject

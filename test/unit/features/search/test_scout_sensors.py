@@ -11,7 +11,7 @@ from swarm_testing.simulations.search import scripted
 
 from swarm_consensus.core.base.problems import Problems
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.node.node_part import PartContext
+from swarm_consensus.core.ros.node.node_part import PartContext
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.features.objects.map.object_map import MapSettings
 from swarm_consensus.features.objects.perception.detections import FieldOfView

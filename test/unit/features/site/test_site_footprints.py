@@ -9,7 +9,7 @@ from swarm_testing.drawn_sites import drawn, site_of, write_map, write_swarm
 from swarm_testing.sized_fleets import MIR100
 
 from swarm_consensus.cli.main import main
-from swarm_consensus.core.geometry.types import bearing
+from swarm_consensus.core.base.geometry.types import bearing
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.features.site.graph.cache import load_roadmap
 from swarm_consensus.features.site.graph.exits import departures

@@ -18,7 +18,7 @@ from swarm_consensus.cli.dashboard import _map_options
 from swarm_consensus.cli.main import main
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import merge_findings
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.ros.processes.compose import compose
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.features.site.checks import site_settings
 from swarm_consensus.features.site.drawing import COLORS
@@ -97,7 +97,7 @@ def test_swarm_without_site_imports_nothing_heavy(tmp_path):
     program = (
         'import sys; from swarm_consensus.core.settings import compose, swarm_file\n'
         'from swarm_consensus.core.settings.consensus_parameters import with_defaults\n'
-        'from swarm_consensus.core.node.consensus_settings import robot_from\n'
+        'from swarm_consensus.core.ros.node.consensus_settings import robot_from\n'
         f'specs = compose.compose(swarm_file.load_swarm({written(tmp_path, "")!r}))\n'
         'robot_from(with_defaults(specs[0].parameters))\n'
         'assert "site_" not in str([each.parameters for each in specs])\n'

@@ -15,8 +15,8 @@ from swarm_testing.virtual_swarm import VirtualSwarm, names
 
 from swarm_consensus.core.base.calls import ITEM_BYTES_MAX
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.subjects.messages import ProposeResponse
-from swarm_consensus.core.transport.budget import least_wire_bytes
+from swarm_consensus.core.decide.beliefs.messages import ProposeResponse
+from swarm_consensus.core.radio.pacing.budget import least_wire_bytes
 from swarm_consensus.features.stations.messages import (
     AbandonCall,
     CallClosed,

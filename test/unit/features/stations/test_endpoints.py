@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from swarm_consensus.core.graph.topics import NAMES
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.ros.processes.compose import compose
+from swarm_consensus.core.settings.names.topics import NAMES
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.features.stations.endpoints import (
     endpoints,

@@ -9,12 +9,12 @@ from types import SimpleNamespace
 import pytest
 from swarm_testing.keyed_swarm import holder
 
-from swarm_consensus.core.decisions.types import Level, Status
-from swarm_consensus.core.graph.access import WRITE_HISTORY, NameSpace, Use
-from swarm_consensus.core.graph.reserved import ReservedName
+from swarm_consensus.core.base.graph.access import WRITE_HISTORY, NameSpace, Use
+from swarm_consensus.core.base.graph.reserved import ReservedName
+from swarm_consensus.core.decide.values.types import Level, Status
 from swarm_consensus.core.manifest import manifests
-from swarm_consensus.core.transport.keyring import Keyring
-from swarm_consensus.core.transport.rights import DECLARED_RIGHTS, RESERVED_NAMES, RIGHTS
+from swarm_consensus.core.radio.keys.keyring import Keyring
+from swarm_consensus.core.radio.keys.rights import DECLARED_RIGHTS, RESERVED_NAMES, RIGHTS
 from swarm_consensus.features.agents.assistant.grants import Grants
 from swarm_consensus.features.agents.settings import CHANGES
 from swarm_consensus.features.event_log.client.epochs import Epoch, Epochs, ProducerProgress

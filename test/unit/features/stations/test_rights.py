@@ -6,9 +6,9 @@ import re
 import pytest
 from swarm_testing.keyed_swarm import holder
 
-from swarm_consensus.core.graph.access import Use
-from swarm_consensus.core.transport.keyring import Keyring
-from swarm_consensus.core.transport.rights import BUILT_IN_ROLES, DECLARED_RIGHTS, OBSERVER, RIGHTS
+from swarm_consensus.core.base.graph.access import Use
+from swarm_consensus.core.radio.keys.keyring import Keyring
+from swarm_consensus.core.radio.keys.rights import BUILT_IN_ROLES, DECLARED_RIGHTS, OBSERVER, RIGHTS
 from swarm_consensus.features.agents.settings import CHANGES
 from swarm_consensus.features.stations.endpoints import endpoints
 from swarm_consensus.features.stations.node.gateway.permission import needs_of, refusal

@@ -12,14 +12,14 @@ from swarm_testing.virtual_stations import StationDriver
 from swarm_testing.virtual_swarm import VirtualSwarm, names
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.membership.name_claim import NameInUse, Presence
-from swarm_consensus.core.raft.messages import Heartbeat
-from swarm_consensus.core.runtime.wire import MESSAGES
-from swarm_consensus.core.runtime_types.events import Notice
-from swarm_consensus.core.transport.frame import STATION_INCARNATION, FrameCounters, TrafficClass
-from swarm_consensus.core.transport.framer import Framer
-from swarm_consensus.core.transport.hashes import swarm_hash
-from swarm_consensus.core.transport.keys import Keys
+from swarm_consensus.core.log.raft.messages import Heartbeat
+from swarm_consensus.core.loop.values.events import Notice
+from swarm_consensus.core.members.name_claim import NameInUse, Presence
+from swarm_consensus.core.radio.framer import Framer
+from swarm_consensus.core.radio.keys.keys import Keys
+from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
+from swarm_consensus.core.radio.wire.frame import STATION_INCARNATION, FrameCounters, TrafficClass
+from swarm_consensus.core.radio.wire.hashes import swarm_hash
 from swarm_consensus.features.stations.messages import (
     CallClosed,
     CallEnded,

@@ -7,7 +7,7 @@ import struct
 import pytest
 from rclpy.serialization import serialize_message
 
-from swarm_consensus.core.graph.name import InterfaceKind
+from swarm_consensus.core.base.graph.name import InterfaceKind
 from swarm_consensus.features.stations.endpoints import endpoints
 from swarm_consensus.features.stations.node.gateway import untrusted
 from swarm_consensus.features.stations.node.gateway.audit import brief

@@ -13,7 +13,7 @@ import pytest
 from swarm_testing.commands import swarm
 from swarm_testing.patience import WAIT_S
 
-from swarm_consensus.core.processes import middleware
+from swarm_consensus.core.ros.processes import middleware
 from swarm_consensus.features.stop import stop_socket
 from swarm_consensus.features.stop.cli import all_robots
 from swarm_consensus.features.stop.client import FleetMotion

@@ -10,9 +10,9 @@ from swarm_testing.seeds import rest_in_soak
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.decisions.settings import SUBJECT_PARAMETERS
-from swarm_consensus.core.decisions.tuning import RANGES
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.policy.settings import SUBJECT_PARAMETERS
+from swarm_consensus.core.decide.policy.tuning import RANGES
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.features.event_log.messages import EvidenceNotification, TrailRequest
 from swarm_consensus.features.tuning.differences import (

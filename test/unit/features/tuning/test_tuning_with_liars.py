@@ -6,8 +6,8 @@ import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm, policy
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.tuning import PolicyTuning
-from swarm_consensus.core.decisions.types import Level
+from swarm_consensus.core.decide.policy.tuning import PolicyTuning
+from swarm_consensus.core.decide.values.types import Level
 from swarm_consensus.features.agreed.protocol.ballots import Ballot, TunedBallot
 from swarm_consensus.features.agreed.runtime.outcomes import BALLOTS, ballot_of
 from swarm_consensus.features.agreed.runtime.tuning import epoch_ballots

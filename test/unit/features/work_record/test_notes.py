@@ -5,7 +5,7 @@ import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.features.event_log.messages import JsonRecords
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest

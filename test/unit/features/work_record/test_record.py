@@ -9,7 +9,7 @@ from swarm_testing.virtual_swarm import VirtualSwarm
 from swarm_testing.work_records import WorkRecords
 
 from swarm_consensus.core.base.units import HOUR_S, SECOND
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.features.controls.messages import ControlRequest
 from swarm_consensus.features.event_log.settings import StreamSettings
 from swarm_consensus.features.missions.messages import MissionRequest

@@ -5,8 +5,8 @@ import math
 import numpy as np
 import pytest
 
-from swarm_consensus.core.geometry.rigid import quaternion
-from swarm_consensus.core.geometry.transforms import TransformBuffer
+from swarm_consensus.core.base.geometry.rigid import quaternion
+from swarm_consensus.core.base.geometry.transforms import TransformBuffer
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.images.rotation import upright_turns
 from swarm_consensus.inference.pixels import pixels_of

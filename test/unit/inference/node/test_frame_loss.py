@@ -8,7 +8,7 @@ import shlex
 import pytest
 
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.processes.middleware import LOOPBACK_PROFILE
+from swarm_consensus.core.ros.processes.middleware import LOOPBACK_PROFILE
 from swarm_consensus.inference.node.frame_loss import REPORTS, FrameCounts, FrameLoss, SensorPath
 
 # A best-effort 720p camera, under the limit of most kernels.

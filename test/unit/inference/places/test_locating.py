@@ -10,8 +10,8 @@ import numpy as np
 import pytest
 from swarm_testing.seen_things import CAMERA, Thing, box_of, camera_at, cloud_of, depth_of, scan_of
 
+from swarm_consensus.core.base.geometry.rigid import matrix, quaternion
 from swarm_consensus.core.base.problems import PerceptionError
-from swarm_consensus.core.geometry.rigid import matrix, quaternion
 from swarm_consensus.inference.places.locating import (
     KEPT_BYTES_MAX,
     ImageBoxes,

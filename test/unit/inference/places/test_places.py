@@ -24,8 +24,8 @@ from swarm_testing.seen_things import (
     scan_of,
 )
 
+from swarm_consensus.core.base.geometry.rigid import Transform, matrix
 from swarm_consensus.core.base.problems import PerceptionError
-from swarm_consensus.core.geometry.rigid import Transform, matrix
 from swarm_consensus.features.objects.perception.own_pose import spread
 from swarm_consensus.inference.places.places import (
     EDGE_SHARE,

@@ -24,11 +24,11 @@ from swarm_testing.virtual_swarm import VirtualSwarm, names
 
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.beliefs.messages import DecisionReadResponse
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.manifest import manifests
-from swarm_consensus.core.recovery.generation import stored_generation
+from swarm_consensus.core.storage.generation import stored_generation
 from swarm_consensus.core.storage.sqlite import SqliteStorage
-from swarm_consensus.core.subjects.messages import DecisionReadResponse
 from swarm_consensus.features.access.history.changes import signed
 from swarm_consensus.features.access.history.messages import KeyringChange
 from swarm_consensus.features.access.messages import KeyChangeRequest

@@ -10,7 +10,7 @@ from geometry_msgs.msg import TransformStamped
 import numpy as np
 import pytest
 
-from swarm_consensus.core.geometry.types import Point, Pose
+from swarm_consensus.core.base.geometry.types import Point, Pose
 from swarm_consensus.simulation.embedded.arena import Arena, rooms
 from swarm_consensus.simulation.gazebo.bodies import GazeboBodies
 from swarm_consensus.simulation.nav2.localization import AmclModel, transferred

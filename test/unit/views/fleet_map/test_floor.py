@@ -11,7 +11,7 @@ from PIL import Image
 import pytest
 import yaml
 
-from swarm_consensus.core.geometry.occupancy import grid_of_walls
+from swarm_consensus.core.base.geometry.occupancy import grid_of_walls
 from swarm_consensus.views.fleet_map.floor import (
     SIDE_MAX,
     UNKNOWN_ALPHA,

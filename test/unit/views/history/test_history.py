@@ -9,7 +9,7 @@ import random
 
 import pytest
 
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.features.event_log.client.values import LogPage, LogRecord
 from swarm_consensus.features.event_log.protocol.records import Missing, Reason
 from swarm_consensus.features.event_log.settings import StreamSettings

@@ -11,10 +11,10 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.polling import wait_until
 
 from swarm_consensus.core.base.reasons import EXPIRED
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime.proposals import TOO_MANY_WAIT
-from swarm_consensus.core.transport.keyring import Keyring
-from swarm_consensus.core.transport.rights import RIGHTS
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.log.proposals import TOO_MANY_WAIT
+from swarm_consensus.core.radio.keys.keyring import Keyring
+from swarm_consensus.core.radio.keys.rights import RIGHTS
 from swarm_consensus.features.controls.client import ControlOutcome
 from swarm_consensus.features.dispatch.documents import Coordinates, EventPage, NewTask, WorkEvent
 from swarm_consensus.views.http import limits, operation

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.ros.processes.compose import compose
 from swarm_consensus.core.settings.schema import schemas
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.views.http.settings import HttpSettings, validate_server

@@ -12,12 +12,12 @@ from visualization_msgs.msg import MarkerArray
 
 from swarm_consensus import msg
 from swarm_consensus.cli.main import main
-from swarm_consensus.core.graph.name import InterfaceKind
-from swarm_consensus.core.graph.renaming import resolve_name
-from swarm_consensus.core.graph.topics import NAMES
+from swarm_consensus.core.base.graph.name import InterfaceKind
+from swarm_consensus.core.radio.wire.frame import TrafficClass
+from swarm_consensus.core.settings.names.renaming import resolve_name
+from swarm_consensus.core.settings.names.topics import NAMES
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import load_swarm, parse_swarm
-from swarm_consensus.core.transport.frame import TrafficClass
 from swarm_consensus.views.foxglove import CLASSES, foxglove_layout
 
 MESSAGES = 'swarm_consensus/msg/'

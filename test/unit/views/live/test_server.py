@@ -25,7 +25,7 @@ from swarm_consensus.client import (
     Status,
 )
 from swarm_consensus.core.client.values import with_stamp
-from swarm_consensus.core.decisions.types import Decision, Level
+from swarm_consensus.core.decide.values.types import Decision, Level
 from swarm_consensus.views.console import feed
 from swarm_consensus.views.live import server
 from swarm_consensus.views.live.access import Access

@@ -11,11 +11,11 @@ import math
 import threading
 from typing import TYPE_CHECKING, Any
 
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.features.stations.node.gateway.permission import Need
 
 if TYPE_CHECKING:
-    from swarm_consensus.core.transport.keyring import Keyring
+    from swarm_consensus.core.radio.keys.keyring import Keyring
 
 CHARACTERS_MAX = 128
 ELEMENTS_MAX = 8

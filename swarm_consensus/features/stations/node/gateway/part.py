@@ -21,10 +21,10 @@ from rclpy.serialization import deserialize_message, serialize_message
 from rclpy.timer import Timer
 from std_msgs.msg import Empty
 
-from swarm_consensus.core.graph.access import Use
-from swarm_consensus.core.graph.name import InterfaceKind
+from swarm_consensus.core.base.graph.access import Use
+from swarm_consensus.core.base.graph.name import InterfaceKind
 from swarm_consensus.core.loop.driver import Driver
-from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.ros.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.qos import reliable_qos
 from swarm_consensus.features.stations.endpoints import (
     UNKNOWN_ENDPOINT,

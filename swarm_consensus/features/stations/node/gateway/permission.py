@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any
 
-from swarm_consensus.core.graph.access import Right
+from swarm_consensus.core.base.graph.access import Right
 
 if TYPE_CHECKING:
-    from swarm_consensus.core.transport.keyring import Keyring
+    from swarm_consensus.core.radio.keys.keyring import Keyring
 
 # A right, and the name for which it is needed.
 Need = tuple[Right, str]

@@ -9,9 +9,9 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.geometry.types import Point3
 from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Point3
 from swarm_consensus.features.site.blockages import Blockage, BlockedFloor, titles_of
 from swarm_consensus.features.tasks.protocol.allocation.values import (
     NUMBER_MAX,

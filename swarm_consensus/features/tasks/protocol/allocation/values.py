@@ -12,8 +12,8 @@ import math
 from typing import Annotated
 
 from swarm_consensus.core.base.bounds import Bounds
+from swarm_consensus.core.base.geometry.types import Point3
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Point3
 from swarm_consensus.features.tasks.protocol.allocation.errors import AllocationError
 
 ID_CHARACTERS_MAX = 128

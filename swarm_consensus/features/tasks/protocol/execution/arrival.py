@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
-from swarm_consensus.core.geometry.types import Point, Pose
+from swarm_consensus.core.base.geometry.types import Point, Pose
 
 if TYPE_CHECKING:
     from swarm_consensus.features.site.graph.roadmap import Roadmap

@@ -7,8 +7,8 @@ import heapq
 import math
 from typing import TYPE_CHECKING
 
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.features.charging.protocol.charging import Charging
 from swarm_consensus.features.charging.protocol.errand import Errand, ErrandKind
 from swarm_consensus.features.charging.protocol.status import ASKS_TEXT

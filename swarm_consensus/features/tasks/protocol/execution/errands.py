@@ -6,9 +6,9 @@ from collections.abc import Callable
 import math
 from typing import TYPE_CHECKING
 
+from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.features.charging.protocol.charging import Charging
 from swarm_consensus.features.charging.protocol.errand import Errand, ErrandKind
 from swarm_consensus.features.driving.protocol.calls import EndCallback

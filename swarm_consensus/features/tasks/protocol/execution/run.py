@@ -7,8 +7,8 @@ import functools
 import math
 from typing import TYPE_CHECKING, Protocol
 
+from swarm_consensus.core.base.geometry.types import Point, Point3
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.geometry.types import Point, Point3
 from swarm_consensus.features.driving.protocol.calls import EndCallback
 from swarm_consensus.features.driving.protocol.motion import MotionHistory, RobotLocation
 from swarm_consensus.features.driving.protocol.refusal import TaskRefusal

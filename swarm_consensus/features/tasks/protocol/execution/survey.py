@@ -6,8 +6,8 @@ from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from typing import Protocol
 
+from swarm_consensus.core.base.geometry.types import point_to_mm
 from swarm_consensus.core.base.units import SECOND, to_mm
-from swarm_consensus.core.geometry.types import point_to_mm
 from swarm_consensus.features.site.blockages import Blockage, BlockageKind, BlockedFloor
 from swarm_consensus.features.tasks.protocol.explainer import MISSION_CODE
 from swarm_consensus.features.tasks.protocol.explanations import WorkerSummary

@@ -6,9 +6,9 @@ from collections import deque
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from swarm_consensus.core.base.geometry.types import Point, Point3
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Point, Point3
 from swarm_consensus.features.charging.protocol.charging import Charging, RobotSituation
 from swarm_consensus.features.charging.protocol.errand import Errand, ErrandKind
 from swarm_consensus.features.charging.protocol.status import ON_WAY_CODE

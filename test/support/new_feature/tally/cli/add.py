@@ -6,7 +6,7 @@ import argparse
 import sys
 from typing import Any
 
-from swarm_consensus.core.cli.asking import add_robot_arguments, ask
+from swarm_consensus.core.client.cli.asking import add_robot_arguments, ask
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

@@ -6,8 +6,8 @@ import argparse
 from pathlib import Path
 import sys
 
-from swarm_consensus.core.cli.asking import add_robot_arguments
-from swarm_consensus.core.cli.input import read_file
+from swarm_consensus.core.client.cli.asking import add_robot_arguments
+from swarm_consensus.core.client.cli.input import read_file
 from swarm_consensus.core.settings.size_limits import SizeLimit
 from swarm_consensus.features.tally.cli.add import add_amount
 

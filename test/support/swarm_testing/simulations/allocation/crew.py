@@ -13,7 +13,7 @@ import math
 from random import Random
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.features.tasks.messages import (
     TaskChanged,
     TaskEnded,

@@ -11,10 +11,10 @@ from statistics import median
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.membership.messages import TransferRequest
-from swarm_consensus.core.raft.status import Role
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.log.raft.status import Role
+from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.loop.values.events import Output
+from swarm_consensus.core.members.messages import TransferRequest
 from swarm_consensus.features.event_log.protocol.holders import holders
 from swarm_consensus.features.event_log.protocol.records import Channel, NewRecord, RecordAppend
 from swarm_consensus.features.event_log.runtime.feature import copy_sizes

@@ -11,10 +11,10 @@ from collections.abc import Callable, Iterable, Mapping
 from random import Random
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
+from swarm_consensus.core.log.raft.entry import Restored
 from swarm_consensus.core.loop.robot import RobotRuntime
-from swarm_consensus.core.raft.entry import Restored
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.core.storage.files import Files
 from swarm_consensus.core.storage.memory import SimulatedCrash
 from swarm_consensus.features.event_log.messages import (

@@ -12,8 +12,8 @@ from random import Random
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.membership.messages import VoterChangeRequest
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.members.messages import VoterChangeRequest
 from swarm_consensus.features.event_log.protocol.holders import holders
 from swarm_consensus.features.event_log.protocol.records import (
     Appended,

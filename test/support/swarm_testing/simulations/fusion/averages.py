@@ -9,11 +9,11 @@ from random import Random
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.core.fusion.protocol.averaging import Averaging, AveragingConfig
-from swarm_consensus.core.fusion.protocol.messages import Hello, Shares
-from swarm_consensus.core.fusion.protocol.relay import KNOWN, Relay
-from swarm_consensus.core.fusion.protocol.relay_records import RelayConfig
-from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.decide.protocol.averaging import Averaging, AveragingConfig
+from swarm_consensus.core.decide.protocol.messages import Hello, Shares
+from swarm_consensus.core.decide.protocol.relay import KNOWN, Relay
+from swarm_consensus.core.decide.protocol.relay_records import RelayConfig
+from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
 from swarm_testing.simulations.fusion.graphs import Graph
 from swarm_testing.simulations.fusion.radio import Radio, RadioFaults
 

@@ -15,13 +15,13 @@ from random import Random
 import numpy as np
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.averages import bounded, components, pooled, width
-from swarm_consensus.core.decisions.fusion import Floats, fuse
-from swarm_consensus.core.fusion.evidence_items import BODIES, Evidence
-from swarm_consensus.core.fusion.protocol.averaging import sums_of
-from swarm_consensus.core.fusion.protocol.messages import Hello
-from swarm_consensus.core.fusion.protocol.neighbours import Neighbours
-from swarm_consensus.core.fusion.protocol.partners import partners
+from swarm_consensus.core.decide.exchange.evidence_items import BODIES, Evidence
+from swarm_consensus.core.decide.fusion.averages import bounded, components, pooled, width
+from swarm_consensus.core.decide.fusion.rules import Floats, fuse
+from swarm_consensus.core.decide.protocol.averaging import sums_of
+from swarm_consensus.core.decide.protocol.messages import Hello
+from swarm_consensus.core.decide.protocol.neighbours import Neighbours
+from swarm_consensus.core.decide.protocol.partners import partners
 from swarm_testing.simulations.fusion.averages import Averages
 from swarm_testing.simulations.fusion.flows import Flows
 from swarm_testing.simulations.fusion.graphs import GRAPHS, Graph, cut

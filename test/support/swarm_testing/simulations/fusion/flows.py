@@ -15,8 +15,8 @@ from collections.abc import Sequence
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.core.fusion.protocol.averaging import FlowLink, Mass
-from swarm_consensus.core.fusion.protocol.messages import Shares
+from swarm_consensus.core.decide.protocol.averaging import FlowLink, Mass
+from swarm_consensus.core.decide.protocol.messages import Shares
 from swarm_testing.simulations.fusion.averages import Averages
 
 

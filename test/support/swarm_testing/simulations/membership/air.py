@@ -15,11 +15,11 @@ import heapq
 from random import Random
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.membership.protocol.config import SwimConfig
-from swarm_consensus.core.membership.protocol.effects import MemberEvent, SwimEffects
-from swarm_consensus.core.membership.protocol.messages import Message
-from swarm_consensus.core.membership.protocol.swim import Swim
-from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.members.protocol.config import SwimConfig
+from swarm_consensus.core.members.protocol.effects import MemberEvent, SwimEffects
+from swarm_consensus.core.members.protocol.messages import Message
+from swarm_consensus.core.members.protocol.swim import Swim
+from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
 
 # Number of times a leaving robot announces its departure.
 FAREWELLS = 3

@@ -11,8 +11,8 @@ from __future__ import annotations
 
 from collections import defaultdict
 
-from swarm_consensus.core.membership.protocol.effects import MemberEvent, News
-from swarm_consensus.core.membership.protocol.messages import MemberState
+from swarm_consensus.core.members.protocol.effects import MemberEvent, News
+from swarm_consensus.core.members.protocol.messages import MemberState
 from swarm_testing.simulations.membership.air import Air, Robot
 
 

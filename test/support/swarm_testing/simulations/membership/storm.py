@@ -7,8 +7,8 @@ from __future__ import annotations
 from random import Random
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.membership.protocol.config import SwimConfig
-from swarm_consensus.core.membership.protocol.effects import MemberEvent
+from swarm_consensus.core.members.protocol.config import SwimConfig
+from swarm_consensus.core.members.protocol.effects import MemberEvent
 from swarm_testing.simulations.membership.air import Air, Radio
 from swarm_testing.simulations.membership.checks import Checks, Violation
 

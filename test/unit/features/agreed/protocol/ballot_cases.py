@@ -9,9 +9,9 @@ from typing import Any
 
 from hypothesis import strategies as st
 
-from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.rule_names import AGREED_RULES
-from swarm_consensus.core.decisions.types import ANY_REVISION, Level
+from swarm_consensus.core.decide.policy.policy import Policy
+from swarm_consensus.core.decide.values.rule_names import AGREED_RULES
+from swarm_consensus.core.decide.values.types import ANY_REVISION, Level
 from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome
 from swarm_consensus.features.agreed.protocol.rules import judge
 

@@ -11,12 +11,12 @@ import sys
 from ballot_cases import GOALS, doubles, numbers_of, settle
 import pytest
 
-from swarm_consensus.core.decisions.entry_point import load_rule
-from swarm_consensus.core.decisions.rule_names import AGREED_RULES
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.fusion.entry_point import load_rule
+from swarm_consensus.core.decide.values.rule_names import AGREED_RULES
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.radio.keys.dealing import deal
+from swarm_consensus.core.radio.keys.key_files import write_keys
 from swarm_consensus.core.settings.swarm_file import parse_swarm
-from swarm_consensus.core.transport.dealing import deal
-from swarm_consensus.core.transport.key_files import write_keys
 from swarm_consensus.features.agreed.protocol.ballots import Ballot
 
 RULE = 'team_rules.meeting:closest'

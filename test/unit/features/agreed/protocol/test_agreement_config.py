@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from swarm_consensus.core.decisions.tolerance import ROBOTS_MAX
+from swarm_consensus.core.decide.policy.tolerance import ROBOTS_MAX
 from swarm_consensus.features.agreed.protocol.config import AgreementConfig
 from swarm_consensus.features.agreed.protocol.errors import AgreementConfigError
 from swarm_consensus.features.agreed.protocol.messages import PIECES_MAX

@@ -5,8 +5,8 @@ from dataclasses import replace
 from ballot_cases import SIGNS, sees, settle
 import pytest
 
-from swarm_consensus.core.decisions.rule_names import AGREED_RULES, ANY
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.rule_names import AGREED_RULES, ANY
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.features.agreed.protocol.ballots import Ballot
 from swarm_consensus.features.agreed.runtime.outcomes import BALLOTS, OUTCOMES
 

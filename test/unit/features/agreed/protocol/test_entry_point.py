@@ -12,9 +12,9 @@ from typing import Any
 from ballot_cases import GOALS, SIGNS, sees, settle
 import pytest
 
-from swarm_consensus.core.decisions.entry_point import load_rule
-from swarm_consensus.core.decisions.pooling import bounded
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.fusion.entry_point import load_rule
+from swarm_consensus.core.decide.fusion.pooling import bounded
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome
 
 CAT, DOG = sees(0.9, 0.05, 0.05), sees(0.05, 0.9, 0.05)

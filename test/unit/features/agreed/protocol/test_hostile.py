@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 import pytest
 from subset_net import PIECES, IdealCommonCoin, SubsetNet, names
 
-from swarm_consensus.core.decisions.tolerance import ROBOTS_MAX
+from swarm_consensus.core.decide.policy.tolerance import ROBOTS_MAX
 from swarm_consensus.features.agreed.protocol.broadcast import root_of
 from swarm_consensus.features.agreed.protocol.messages import (
     DIGEST_BYTES,

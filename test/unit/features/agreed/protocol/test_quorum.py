@@ -7,7 +7,7 @@ from itertools import combinations
 
 import pytest
 
-from swarm_consensus.core.decisions.tolerance import tolerable_faults
+from swarm_consensus.core.decide.policy.tolerance import tolerable_faults
 from swarm_consensus.features.agreed.protocol.errors import AgreementConfigError
 from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes
 

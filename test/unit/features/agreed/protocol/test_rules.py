@@ -28,16 +28,16 @@ import numpy as np
 import pytest
 from swarm_testing.seeds import seeds
 
-from swarm_consensus.core.decisions.fusion import RULES, fuse
-from swarm_consensus.core.decisions.pooling import POOLING, bounded, pool
-from swarm_consensus.core.decisions.rule_names import (
+from swarm_consensus.core.decide.fusion.pooling import POOLING, bounded, pool
+from swarm_consensus.core.decide.fusion.rules import RULES, fuse
+from swarm_consensus.core.decide.values.rule_names import (
     AGREED_RULES,
     FUSION_RULES,
     POOLS,
     rule_problem,
 )
-from swarm_consensus.core.decisions.types import Level, Status
-from swarm_consensus.core.transport.codec import Codec
+from swarm_consensus.core.decide.values.types import Level, Status
+from swarm_consensus.core.radio.wire.codec import Codec
 from swarm_consensus.features.agreed.protocol.ballots import (
     Ballot,
     EpochOutcome,

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 import pytest
 from subset_net import PIECES, IdealCommonCoin, SubsetNet, names
 
-from swarm_consensus.core.decisions.tolerance import tolerable_faults
+from swarm_consensus.core.decide.policy.tolerance import tolerable_faults
 from swarm_consensus.features.agreed.protocol.coin import coin_name
 from swarm_consensus.features.agreed.protocol.errors import AgreementInvariantError
 from swarm_consensus.features.agreed.protocol.messages import DIGEST_BYTES, Statement, StatementKind

@@ -17,8 +17,8 @@ from swarm_testing.agreed_subjects import (
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.subjects.messages import BeliefSeen, DecideProgress
+from swarm_consensus.core.decide.beliefs.messages import BeliefSeen, DecideProgress
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.simulation.network import Faults
 
 SURE_OF_CAT = (0.9, 0.05, 0.05)

@@ -9,11 +9,11 @@ from swarm_testing.agreed_subjects import agreement_frames, in_force, settled_ep
 from swarm_testing.seeds import rest_in_soak
 from swarm_testing.virtual_swarm import VirtualSwarm
 
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime.agreed_level import AgreedLevel
-from swarm_consensus.core.runtime.wire import MESSAGES
-from swarm_consensus.core.runtime_types.events import Misbehaved, Notice
-from swarm_consensus.core.transport.compression import Decompressor
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.interface.agreed_level import AgreedLevel
+from swarm_consensus.core.loop.values.events import Misbehaved, Notice
+from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
+from swarm_consensus.core.radio.wire.compression import Decompressor
 from swarm_consensus.features.agreed.protocol.messages import Piece, Statement
 from swarm_consensus.simulation.fuse import CrashPoint, Fuse
 from swarm_consensus.simulation.network import Faults

@@ -13,10 +13,10 @@ from swarm_testing.seeds import rest_in_soak
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime.wire import MESSAGES
-from swarm_consensus.core.subjects.messages import DecisionReadResponse, ProposeResponse
-from swarm_consensus.core.transport.frame import Frame, TrafficClass
+from swarm_consensus.core.decide.beliefs.messages import DecisionReadResponse, ProposeResponse
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
+from swarm_consensus.core.radio.wire.frame import Frame, TrafficClass
 from swarm_consensus.features.agreed.protocol.census import census_of
 from swarm_consensus.features.agreed.protocol.messages import Statement
 from swarm_consensus.features.agreed.protocol.slots import slots

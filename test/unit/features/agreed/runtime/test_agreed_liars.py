@@ -10,12 +10,12 @@ from swarm_testing.liar import Liar, accusation
 from swarm_testing.seeds import rest_in_soak
 from swarm_testing.virtual_swarm import VirtualSwarm
 
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime.agreed_level import AgreedLevel
-from swarm_consensus.core.runtime.wire import MESSAGES
-from swarm_consensus.core.runtime_types.events import Misbehaved, Notice
-from swarm_consensus.core.transport.frame import Frame, TrafficClass
-from swarm_consensus.core.transport.signing import Verifier
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.interface.agreed_level import AgreedLevel
+from swarm_consensus.core.loop.values.events import Misbehaved, Notice
+from swarm_consensus.core.radio.keys.signing import Verifier
+from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
+from swarm_consensus.core.radio.wire.frame import Frame, TrafficClass
 from swarm_consensus.features.agreed.protocol.messages import Statement, StatementKind
 from swarm_consensus.features.agreed.runtime.accusations import Accusation
 from swarm_consensus.simulation.network import Faults

@@ -10,7 +10,7 @@ import pytest
 from swarm_testing.agreed_subjects import in_force, published, settled_epoch, start_agreed
 from swarm_testing.liar import Liar
 
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome, RequestEnd
 from swarm_consensus.features.agreed.runtime.outcomes import (
     BALLOTS,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from random import Random
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
 from swarm_consensus.features.agreed.protocol.effects import AgreementSend
 from swarm_consensus.features.agreed.protocol.messages import (
     OutcomeNotification,

@@ -10,9 +10,9 @@ from swarm_testing.finding_codes import produces
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import MILLISECOND
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.membership.messages import MemberChanged
-from swarm_consensus.core.runtime_types.events import StatusReport
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.events import StatusReport
+from swarm_consensus.core.members.messages import MemberChanged
 from swarm_consensus.features.stop.messages import StopNotification, StopRequest
 from swarm_consensus.simulation.access_point import AccessPoint
 from swarm_consensus.simulation.network import Faults

@@ -18,8 +18,8 @@ from swarm_testing.seeds import rest_in_soak
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.reasons import EXPIRED
-from swarm_consensus.core.decisions.types import Decision, Status
-from swarm_consensus.core.subjects.messages import DecisionReadResponse
+from swarm_consensus.core.decide.beliefs.messages import DecisionReadResponse
+from swarm_consensus.core.decide.values.types import Decision, Status
 from swarm_consensus.features.agreed.runtime import requests
 from swarm_consensus.simulation.network import Faults
 

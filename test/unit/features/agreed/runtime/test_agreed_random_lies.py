@@ -10,8 +10,8 @@ from swarm_testing.liar import Liar, accusation
 from swarm_testing.seeds import rest_in_soak
 from swarm_testing.virtual_swarm import VirtualSwarm
 
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.events import Misbehaved
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.events import Misbehaved
 from swarm_consensus.features.agreed.protocol.broadcast import digest
 from swarm_consensus.features.agreed.protocol.messages import (
     OutcomeNotification,

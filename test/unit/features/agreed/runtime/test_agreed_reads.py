@@ -10,12 +10,12 @@ from swarm_testing.seeds import rest_in_soak
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import MILLISECOND
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.subjects.messages import (
+from swarm_consensus.core.decide.beliefs.messages import (
     DecisionMade,
     DecisionReadResponse,
     ProposeResponse,
 )
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.simulation.network import Faults
 
 

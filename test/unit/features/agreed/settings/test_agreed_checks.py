@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from swarm_consensus.core.decisions.rule_names import AGREED_RULES
+from swarm_consensus.core.decide.values.rule_names import AGREED_RULES
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_checks import doubtful_settings

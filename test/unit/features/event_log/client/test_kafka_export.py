@@ -6,8 +6,8 @@ import asyncio
 
 import pytest
 
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.client_errors import SwarmClientError
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.client_errors import SwarmClientError
 from swarm_consensus.features.event_log.client.kafka_export import KafkaExport
 from swarm_consensus.features.event_log.client.kafka_topic import Exported
 from swarm_consensus.features.event_log.client.values import LogPage, LogRecord

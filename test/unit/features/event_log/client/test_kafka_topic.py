@@ -11,7 +11,7 @@ from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 import pytest
 from swarm_testing.patience import WAIT_S
 
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.features.event_log.client import kafka_topic
 from swarm_consensus.features.event_log.client.kafka_export import KafkaExport
 from swarm_consensus.features.event_log.client.kafka_topic import (

@@ -11,8 +11,8 @@ import pytest
 from swarm_testing.local_keys import LocalKeys
 
 from swarm_consensus.core.client.loops import AsyncioLoop
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.client_errors import LockLostError, RobotNotFoundError
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.client_errors import LockLostError, RobotNotFoundError
 from swarm_consensus.features.event_log.client import consumers as log_consumers
 from swarm_consensus.features.event_log.client.consumers import Consumer
 from swarm_consensus.features.event_log.client.values import LogPage, LogRecord, RecordsGoneError

@@ -15,8 +15,8 @@ from swarm_testing.seeds import seeds
 from swarm_testing.simulations.event_log.fragile_folder import FragileFolder
 
 from swarm_consensus.core.client.loops import AsyncioLoop
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.client_errors import RobotNotFoundError
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.client_errors import RobotNotFoundError
 from swarm_consensus.features.event_log.client import consumers as log_consumers
 from swarm_consensus.features.event_log.client import shared_log, shared_streams
 from swarm_consensus.features.event_log.client.shared_log import SharedLog

@@ -11,8 +11,8 @@ from rclpy.serialization import deserialize_message
 from std_msgs.msg import Int32, String
 from swarm_testing.polling import wait_until
 
-from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.core.ros.context import make_context
+from swarm_consensus.core.ros.patches.participant import destroy_last_node
 from swarm_consensus.features.event_log.node.capture import Capture
 
 LATCHED = QoSProfile(depth=1, durability=DurabilityPolicy.TRANSIENT_LOCAL)

@@ -8,8 +8,8 @@ from unittest.mock import MagicMock
 import pytest
 from swarm_testing.patience import WAIT_S
 
-from swarm_consensus.core.node.runtime_requests import RuntimeRequests
-from swarm_consensus.core.node.topic_taps import TopicTaps
+from swarm_consensus.core.ros.node.runtime_requests import RuntimeRequests
+from swarm_consensus.core.ros.node.topic_taps import TopicTaps
 from swarm_consensus.features.event_log.channel import ReadRecordsRequest
 from swarm_consensus.features.event_log.node import services, streams
 from swarm_consensus.features.missions.runtime.steps import StepsNotification

@@ -6,7 +6,7 @@ import pytest
 from swarm_testing.simulations.event_log.robots import BOOT_RECORDS, RobotLogs
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.features.event_log.protocol.holders import holders
 from swarm_consensus.features.event_log.protocol.records import (
     Appended,

@@ -9,7 +9,7 @@ from mcap.reader import make_reader
 import pytest
 from swarm_testing.simulations.event_log.fragile_folder import FragileFolder
 
-from swarm_consensus.core.channel.endpoint import channel_endpoints
+from swarm_consensus.core.client.channel.endpoint import channel_endpoints
 from swarm_consensus.core.storage.files import Folder
 from swarm_consensus.features.event_log.channel import APPEND, RECORD, AppendRecordsRequest
 from swarm_consensus.features.event_log.node.convert import append_from_request

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from swarm_consensus.core.client.given import checked_text
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.client_errors import NoAnswerError
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.client_errors import NoAnswerError
 from swarm_consensus.features.keyvalue import cli as kv
 from swarm_consensus.features.keyvalue.client.values import (
     KeyEvent,

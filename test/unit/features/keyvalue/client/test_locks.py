@@ -11,7 +11,7 @@ from swarm_testing.local_keys import LocalKeys
 from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.core.client.loops import AsyncioLoop
-from swarm_consensus.core.runtime_types.client_errors import LockLostError
+from swarm_consensus.core.loop.values.client_errors import LockLostError
 from swarm_consensus.features.keyvalue.client import locks
 from swarm_consensus.features.keyvalue.client.locks import Election, Lock
 from swarm_consensus.features.keyvalue.protocol.operations import Delete

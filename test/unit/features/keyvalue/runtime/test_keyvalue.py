@@ -10,19 +10,19 @@ from swarm_testing.seeds import seeds
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.decisions import ledger as ledger_module
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.membership.log_members import LogMembers
-from swarm_consensus.core.raft.config import RaftConfig
-from swarm_consensus.core.raft.entry import Restored
-from swarm_consensus.core.raft.raft import Raft
-from swarm_consensus.core.runtime.proposals import ID_USED, Proposals
-from swarm_consensus.core.runtime_types.config import RuntimeConfig
-from swarm_consensus.core.runtime_types.events import Output
-from swarm_consensus.core.runtime_types.request_ids import RequestIds
-from swarm_consensus.core.state.commands import COMMANDS, keyvalue_command
-from swarm_consensus.core.state.snapshots import encode_state, restore_state
-from swarm_consensus.core.subjects.messages import DecisionReadResponse
+from swarm_consensus.core.decide.beliefs.messages import DecisionReadResponse
+from swarm_consensus.core.decide.values import ledger as ledger_module
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.log.proposals import ID_USED, Proposals
+from swarm_consensus.core.log.raft.config import RaftConfig
+from swarm_consensus.core.log.raft.entry import Restored
+from swarm_consensus.core.log.raft.raft import Raft
+from swarm_consensus.core.log.request_ids import RequestIds
+from swarm_consensus.core.log.state.commands import COMMANDS, keyvalue_command
+from swarm_consensus.core.log.state.snapshots import encode_state, restore_state
+from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.loop.values.events import Output
+from swarm_consensus.core.members.log_members import LogMembers
 from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.keyvalue.messages import (
     KeyValueRequest,

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.subjects.messages import DecisionReadResponse
+from swarm_consensus.core.decide.beliefs.messages import DecisionReadResponse
+from swarm_consensus.core.decide.values.types import Status
 
 
 def choices(swarm: VirtualSwarm, key: int) -> list[str]:

@@ -6,8 +6,8 @@ import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import MILLISECOND
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime import proposals
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.log import proposals
 from swarm_consensus.features.keyvalue.messages import KeyValueResponse, WatchNotification
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.simulation.network import Faults

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 from swarm_testing.patience import WAIT_S
 
-from swarm_consensus.core.runtime_types.events import Input
+from swarm_consensus.core.loop.values.events import Input
 from swarm_consensus.features.missions.messages import (
     ActivityEnded,
     ActivityHeartbeat,

@@ -10,8 +10,8 @@ from swarm_testing.mission_play import Play
 from swarm_testing.seeds import seeds
 
 from swarm_consensus.core.base.images import ImageError
-from swarm_consensus.core.state.commands import COMMANDS, TimeCommand, keyvalue_command
-from swarm_consensus.core.state.snapshots import encode_state, restore_state
+from swarm_consensus.core.log.state.commands import COMMANDS, TimeCommand, keyvalue_command
+from swarm_consensus.core.log.state.snapshots import encode_state, restore_state
 from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.keyvalue.protocol.operations import Grant, KeepAlive, Revoke
 from swarm_consensus.features.missions.protocol import bounds

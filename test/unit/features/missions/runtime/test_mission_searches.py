@@ -9,7 +9,7 @@ from swarm_testing.simulations import search as simulation
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.state.snapshots import encode_state, restore_state
+from swarm_consensus.core.log.state.snapshots import encode_state, restore_state
 from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.missions.engine.payload import pack
 from swarm_consensus.features.missions.engine.searches import read_search

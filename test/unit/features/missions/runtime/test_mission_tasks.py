@@ -8,10 +8,10 @@ import pytest
 from swarm_testing.carriers import Carriers
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.raft.entry import Membership
-from swarm_consensus.core.recovery.founding import found_generation
-from swarm_consensus.core.recovery.generation import restored_generation
-from swarm_consensus.core.state.snapshots import encode_state, restore_state
+from swarm_consensus.core.log.founding import found_generation
+from swarm_consensus.core.log.raft.entry import Membership
+from swarm_consensus.core.log.state.snapshots import encode_state, restore_state
+from swarm_consensus.core.storage.generation import restored_generation
 from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.missions.engine.payload import pack, unpack
 from swarm_consensus.features.missions.messages import (

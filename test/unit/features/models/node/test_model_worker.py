@@ -14,7 +14,7 @@ from swarm_testing.patience import WAIT_S
 from swarm_consensus.core.base.blobs import Blob, chunks_of, cut, join
 from swarm_consensus.core.base.parameter import Value
 from swarm_consensus.core.base.problems import ParametersError
-from swarm_consensus.core.runtime_types.events import Input
+from swarm_consensus.core.loop.values.events import Input
 from swarm_consensus.core.settings.consensus_parameters import CONSENSUS_PARAMETERS
 from swarm_consensus.features.models.messages import (
     ModelContributed,

@@ -9,7 +9,7 @@ from swarm_testing.virtual_swarm import VirtualSwarm
 from swarm_consensus.core.base.blobs import Blob, cut, join
 from swarm_consensus.core.base.problems import ParametersError
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.runtime_types.events import Notice
+from swarm_consensus.core.loop.values.events import Notice
 from swarm_consensus.features.models.messages import (
     ModelApplied,
     ModelChunksUsed,

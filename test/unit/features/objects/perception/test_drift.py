@@ -10,7 +10,7 @@ import pytest
 from swarm_testing.object_team import Team
 from swarm_testing.things import LABELS, SECOND
 
-from swarm_consensus.core.decisions.types import Level, Status, no_answer
+from swarm_consensus.core.decide.values.types import Level, Status, no_answer
 from swarm_consensus.features.objects.landmarks.frames import STILL
 from swarm_consensus.features.objects.map.frames import placement
 from swarm_consensus.features.objects.map.identities import Identity

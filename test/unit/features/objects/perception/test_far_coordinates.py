@@ -9,8 +9,8 @@ import pytest
 
 from swarm_consensus.core.base.problems import Problems
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.transport.codec import Codec
-from swarm_consensus.core.transport.errors import MalformedError
+from swarm_consensus.core.radio.wire.codec import Codec
+from swarm_consensus.core.radio.wire.errors import MalformedError
 from swarm_consensus.features.objects.map.alignment import Alignment
 from swarm_consensus.features.objects.map.frames import placement, way_of
 from swarm_consensus.features.objects.map.object_map import MapSettings, ObjectMap

@@ -11,7 +11,7 @@ from swarm_testing.object_team import Member, Team
 from swarm_testing.seeds import seeds
 
 from swarm_consensus.core.base.problems import PerceptionError
-from swarm_consensus.core.transport.errors import EncodeError, MalformedError
+from swarm_consensus.core.radio.wire.errors import EncodeError, MalformedError
 from swarm_consensus.features.objects.map.alignment import Alignment
 from swarm_consensus.features.objects.map.association import AssociationSettings, associate, fused
 from swarm_consensus.features.objects.map.estimates import IN_MAP, TeamTracks

@@ -13,9 +13,9 @@ from swarm_testing.virtual_swarm import LABELS, VirtualSwarm, policy
 
 from swarm_consensus.core.base.problems import Problems
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.types import Level
-from swarm_consensus.core.subjects.messages import BeliefSeen, DecisionReadResponse
+from swarm_consensus.core.decide.beliefs.messages import BeliefSeen, DecisionReadResponse
+from swarm_consensus.core.decide.policy.policy import Policy
+from swarm_consensus.core.decide.values.types import Level
 from swarm_consensus.features.objects.landmarks.filter import rotation
 from swarm_consensus.features.objects.landmarks.slam import SlamSettings
 from swarm_consensus.features.objects.map.object_map import MapSettings

@@ -11,7 +11,7 @@ from rclpy.serialization import deserialize_message
 from swarm_testing.virtual_swarm import policy
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import Decision, Level, Status
+from swarm_consensus.core.decide.values.types import Decision, Level, Status
 from swarm_consensus.features.objects.landmarks.localization import LocalizationResult
 from swarm_consensus.features.objects.map.alignment import Alignment
 from swarm_consensus.features.objects.map.identities import Identity

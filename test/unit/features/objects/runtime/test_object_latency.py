@@ -11,7 +11,7 @@ from swarm_testing.seeds import seeds
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.runtime_types.events import Input
+from swarm_consensus.core.loop.values.events import Input
 from swarm_consensus.features.objects.map.publisher import (
     PAGE_BYTES,
     TRACK_BYTES,

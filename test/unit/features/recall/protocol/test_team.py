@@ -8,8 +8,8 @@ from random import Random
 import msgspec
 import pytest
 
-from swarm_consensus.core.runtime.wire import MESSAGES
-from swarm_consensus.core.transport.errors import MalformedError
+from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
+from swarm_consensus.core.radio.wire.errors import MalformedError
 from swarm_consensus.features.recall.protocol.effects import (
     Fetch,
     LocalSearch,

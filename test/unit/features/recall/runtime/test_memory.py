@@ -8,9 +8,9 @@ import gc
 import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
-from swarm_consensus.core.decisions import ledger as ledger_module
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.subjects.messages import DecisionReadResponse
+from swarm_consensus.core.decide.beliefs.messages import DecisionReadResponse
+from swarm_consensus.core.decide.values import ledger as ledger_module
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.features.keyvalue.messages import KeyValueResponse, RangeResponse
 from swarm_consensus.features.keyvalue.protocol import watch as watch_module
 from swarm_consensus.features.keyvalue.protocol.operations import Put

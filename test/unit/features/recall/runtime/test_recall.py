@@ -12,7 +12,7 @@ from swarm_testing.recall_driver import RecallDriver, memory, texts
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.features.recall.messages import (
     MemoryFetched,
     MemorySearched,

@@ -10,7 +10,7 @@ import pytest
 from swarm_testing.recall_driver import RecallDriver, memory, texts
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.features.recall.protocol.messages import Query
 from swarm_consensus.features.recall.protocol.steps import parse_steps
 

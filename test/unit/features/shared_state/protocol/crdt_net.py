@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from random import Random
 
-from swarm_consensus.core.transport.codec import Codec
+from swarm_consensus.core.radio.wire.codec import Codec
 from swarm_consensus.features.shared_state.manifest import MANIFEST
 from swarm_consensus.features.shared_state.protocol.config import ReplicaConfig
 from swarm_consensus.features.shared_state.protocol.context import Dot

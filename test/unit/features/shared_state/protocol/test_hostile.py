@@ -9,7 +9,7 @@ from crdt_net import CODEC, Net
 from crdt_ops import deltas, random_op, replica
 import pytest
 
-from swarm_consensus.core.transport.errors import EncodeError, MalformedError
+from swarm_consensus.core.radio.wire.errors import EncodeError, MalformedError
 from swarm_consensus.features.shared_state.protocol.clock import COUNTER_BITS, HybridClock
 from swarm_consensus.features.shared_state.protocol.context import SEQUENCE_MAX, Context, context_of
 from swarm_consensus.features.shared_state.protocol.ids import (

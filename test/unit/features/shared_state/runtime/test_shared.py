@@ -8,8 +8,8 @@ from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.events import Notice, StatusReport
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.events import Notice, StatusReport
 from swarm_consensus.core.storage.memory import DurabilityPoint
 from swarm_consensus.features.shared_state.messages import (
     SharedKeyChange,

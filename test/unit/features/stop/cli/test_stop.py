@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from swarm_consensus.client import FleetMotion, Motion, ReleasedStops, RobotMotion, Status
-from swarm_consensus.core.client import asyncio_base_client
+from swarm_consensus.core.client.api import asyncio_base_client
 from swarm_consensus.features.stop.cli import all_robots, stop
 
 

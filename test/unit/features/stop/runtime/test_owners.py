@@ -6,7 +6,7 @@ import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.features.stop.messages import (
     ReleaseRequest,
     ReleaseResponse,

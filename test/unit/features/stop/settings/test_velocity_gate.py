@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.ros.processes.compose import compose
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.features.stop.checks import SCHEMA

@@ -8,7 +8,7 @@ import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.features.objects.messages import ObjectPlacesUpdate
 from swarm_consensus.features.site.object_places import ObjectPlace
 from swarm_consensus.features.tasks.messages import (

@@ -6,7 +6,7 @@ import pytest
 from swarm_testing.scripted_workers import ScriptedWorkers
 from swarm_testing.seeds import rest_in_soak
 
-from swarm_consensus.core.state.snapshots import encode_state, restore_state
+from swarm_consensus.core.log.state.snapshots import encode_state, restore_state
 from swarm_consensus.features.fleet_state.state import FleetState
 from swarm_consensus.features.tasks.messages import WorkerConditionUpdate, WorkerPause, WorkerUpdate
 from swarm_consensus.features.tasks.protocol import roster

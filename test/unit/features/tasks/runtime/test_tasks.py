@@ -11,8 +11,8 @@ import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.events import Notice, StatusReport
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.loop.values.events import Notice, StatusReport
 from swarm_consensus.features.tasks.messages import (
     DrainRequest,
     DrainResponse,

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.ros.processes.compose import compose
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.features.tasks.worker.works import filled, works_from

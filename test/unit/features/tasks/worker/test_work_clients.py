@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from swarm_consensus.core.patches.participant import destroy_last_node
 from swarm_consensus.core.ros.context import make_context
 from swarm_consensus.core.ros.managed import ManagedNode
+from swarm_consensus.core.ros.patches.participant import destroy_last_node
 from swarm_consensus.features.driving.protocol.calls import CallEnd
 from swarm_consensus.features.tasks.worker.work_clients import WorkClients
 from swarm_consensus.features.tasks.worker.works import ARGUMENTS, works_from

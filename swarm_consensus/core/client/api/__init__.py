@@ -1,0 +1,1 @@
+"""The client methods of the core, and the two clients that the manifests extend."""

@@ -1,0 +1,1 @@
+"""How long an answer holds: its support, its withdrawal and its expiry."""

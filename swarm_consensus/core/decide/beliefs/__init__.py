@@ -1,0 +1,1 @@
+"""This robot's own beliefs: their validation, their health and their rate."""

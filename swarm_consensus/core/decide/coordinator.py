@@ -1,0 +1,578 @@
+"""
+Turns evidence into answers. The entry points, in the order in which a belief meets them:
+
+1. `add_evidence` puts a belief of any robot into the table of its subject (called by exchange/).
+2. `evaluate` judges tables (called by runtime/subject_requests.py), which gives a *verdict*.
+   Except at FUSED, a table that agrees with the decision in force only renews its support
+   (challenges.py, support.py). One that misses the policy for it withdraws the answer
+   (objections.py). The level decides what becomes of a verdict:
+
+   - FUSED: it is the answer, if it also meets the policies of a majority of voters (approval.py).
+   - COMMITTED: after the same check it becomes a command (attempts.py), which the caller proposes.
+   - AGREED: it starts an epoch (agreed_hooks.py), in which ballots decide. Without `revise`, this
+     level has no table: beliefs travel only in ballots.
+
+3. `on_committed` takes a decision from the log, and `on_decision` one from the agreement, on every
+   robot. The caller publishes the answer that they return.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Collection, Iterable
+from dataclasses import dataclass, field
+
+from swarm_consensus.core.base.values import replace
+from swarm_consensus.core.decide.agreed_hooks import AgreedHooks
+from swarm_consensus.core.decide.answers.fused_answers import FusedAnswers
+from swarm_consensus.core.decide.answers.objections import assess
+from swarm_consensus.core.decide.answers.reasons import (
+    describe_table,
+    low_confidence_reason,
+    undecided_reason,
+)
+from swarm_consensus.core.decide.answers.support import DecisionSupport, Support
+from swarm_consensus.core.decide.approval import approved_verdict
+from swarm_consensus.core.decide.attempts import CommitAttempts
+from swarm_consensus.core.decide.beliefs.belief_health import BeliefHealth
+from swarm_consensus.core.decide.challenges import (
+    is_challenged,
+    is_unfavoured_change,
+    may_be_transient,
+)
+from swarm_consensus.core.decide.fusion.open_subjects import EvidenceResult, Subjects
+from swarm_consensus.core.decide.fusion.summary import BeliefBounds
+from swarm_consensus.core.decide.fusion.table import Fused
+from swarm_consensus.core.decide.policy.electorate import ALONE, Electorate
+from swarm_consensus.core.decide.policy.policy import Policy
+from swarm_consensus.core.decide.policy.tuning import PoliciesInForce
+from swarm_consensus.core.decide.recent_evidence import RecentEvidence
+from swarm_consensus.core.decide.values.types import (
+    Command,
+    Decision,
+    Gossip,
+    Level,
+    RobotEvidence,
+    Status,
+    Verdict,
+    Vote,
+    is_proposed,
+    no_answer,
+)
+from swarm_consensus.core.log.request_ids import RequestIds
+from swarm_consensus.core.log.state.replicated import ReplicatedState
+from swarm_consensus.core.loop.values.config import RuntimeConfig
+
+SUBJECT_CHARACTERS_MAX = 256
+UNCONFIRMED = 'no quorum of voters is heard whose policy this evidence meets'
+PARTIAL_TABLE = 'this robot is a learner, and the leader may have more evidence'
+
+EvidenceListener = Callable[[Decision, Policy, Iterable[Vote], bool], None]
+
+
+@dataclass(slots=True)
+class _Evaluation:
+    """The arguments and results of one call of `evaluate`."""
+
+    now_ns: int
+    alive: Collection[str]
+    is_leader: bool
+    electorates: dict[Level, Electorate] = field(default_factory=dict)
+    proposals: list[Command] = field(default_factory=list)
+    answers: list[Decision | None] = field(default_factory=list)
+
+
+class DecisionCoordinator:
+    """
+    Coordinator of one robot's subjects.
+
+    :param request_ids: id generator for this robot's own proposals.
+    :ivar policies: the policies in force; the log may change those of swarm.yaml.
+    :ivar subjects: the open subjects and their evidence.
+    :ivar attempts: the verdicts that wait to be committed.
+    :ivar support: when evidence last supported each decision.
+    :ivar belief_health: tracks whether this robot's beliefs are accepted, and if not, why.
+    :ivar on_evidence: called if this robot has new votes for a decision: with the decision, its
+        policy, the votes and whether it was made from exactly these; None if no feature wants them.
+    :ivar on_seen: called with the subject and the time of each belief at the level COMMITTED.
+    :ivar in_use: returns whether a feature still needs an instance, which `keep` then spares.
+    :ivar has_partial_evidence: whether this robot receives only part of the evidence on committed
+        subjects (evidence_receivers.py) and therefore lets the voters propose.
+    :ivar electorate: returns the policies of the voters, given a level and the time.
+    :ivar policies_differ: whether any peer has had other policies since this robot started.
+    """
+
+    def __init__(
+        self,
+        config: RuntimeConfig,
+        state: ReplicatedState,
+        request_ids: RequestIds,
+        *,
+        dropped: Counter[str],
+    ) -> None:
+        self._config = config
+        self._state = state
+        self._configured = {policy.name: policy for policy in config.policies}
+        self.policies = PoliciesInForce(config.policies, len(config.robots))
+        self.attempts = CommitAttempts(config, state, request_ids)
+        self._fused = FusedAnswers(config.robot)
+        self._recent = RecentEvidence()
+        self._agreed: AgreedHooks | None = None
+        self.subjects = Subjects(
+            self.policies, config.subjects_open_max, config.observers_by_subject()
+        )
+        self.subjects.is_guest = lambda robot: robot not in config.robots
+        self.support = DecisionSupport(
+            self.policies,
+            grace_ns=2 * config.belief_resend_ns,
+            decision=self.decision_in_force,
+            describe=self._describe_evidence,
+        )
+        self.dropped = dropped
+        self.weight = config.weight
+        self.has_partial_evidence = False
+        self.belief_health = BeliefHealth(config, self.policies)
+        self.on_evidence: EvidenceListener | None = None
+        self.on_seen: Callable[[str, int], None] = lambda subject, now_ns: None
+        self.in_use: Callable[[str], bool] = lambda subject: False
+        self.electorate: Callable[[Level, int], Electorate] = lambda level, now_ns: ALONE
+        self.policies_differ = False
+
+    # -- evidence ----------------------------------------------------------------------------------
+
+    def add_evidence(
+        self, evidence: RobotEvidence, now_ns: int, bounds: BeliefBounds | None = None
+    ) -> EvidenceResult:
+        """Process evidence from any robot; see `Subjects.add_evidence` for `bounds`."""
+        outcome = self._add_to_table(evidence, now_ns, bounds)
+        if outcome is not EvidenceResult.ACCEPTED:
+            self.dropped[outcome.name] += 1
+        if evidence.robot != self._config.robot:
+            self.record_subject_seen(evidence.subject, now_ns)
+            self.subjects.absences.on_evidence(evidence.robot)
+            self.belief_health.on_peer_evidence(evidence.robot, evidence.subject, outcome, now_ns)
+        return outcome
+
+    def _add_to_table(
+        self, evidence: RobotEvidence, now_ns: int, bounds: BeliefBounds | None
+    ) -> EvidenceResult:
+        policy = self.policies.find(evidence.subject)
+        if policy is not None and policy.level is Level.AGREED:
+            weight = self.agreed_weight(evidence.robot)
+            if weight is None or not self.exchanges_beliefs(policy):
+                return EvidenceResult.AGREED
+            evidence = replace(evidence, weight=weight)
+        elif self.is_final(evidence.subject):
+            return EvidenceResult.DECIDED
+        return self.subjects.add_evidence(evidence, now_ns, bounds)
+
+    def set_swarm_fusion(self, subject: str, fused: Fused | None, now_ns: int) -> None:
+        """Set the swarm-wide fused result of a subject; None if it is currently unknown."""
+        if fused is not None:
+            self.belief_health.on_subject_observed(subject, now_ns)
+            self.record_subject_seen(subject, now_ns)
+        self.subjects.set_swarm_fusion(subject, fused, now_ns)
+
+    def remove_robots(self, robots: Collection[str]) -> list[str]:
+        """Drop the evidence of departed robots and return the affected open subjects."""
+        self.belief_health.remove_robots(robots)
+        return self.subjects.remove_robots(robots)
+
+    # -- verdicts ----------------------------------------------------------------------------------
+
+    def evaluate(
+        self, subjects: Collection[str], now_ns: int, alive: Collection[str], is_leader: bool
+    ) -> tuple[list[Command], list[Decision]]:
+        """
+        Evaluate open subjects against their policies.
+
+        :param subjects: subjects to evaluate; those that are not open are skipped.
+        :param alive: robots whose evidence is worth waiting for.
+        :param is_leader: whether this robot is the leader.
+        :returns: commands for the log, and decisions to publish.
+        """
+        evaluation = _Evaluation(now_ns, alive, is_leader)
+        for subject in subjects:
+            if subject in self.subjects.pending:
+                self._evaluate_pending(subject, evaluation)
+            elif subject in self.subjects.open:
+                self._refresh_support(subject, now_ns)
+                self.subjects.mark_idle(subject, now_ns)
+        return evaluation.proposals, [answer for answer in evaluation.answers if answer is not None]
+
+    def _evaluate_pending(self, subject: str, evaluation: _Evaluation) -> None:
+        """Mark a subject as idle if its decision holds; otherwise pass its verdict to its level."""
+        now_ns = evaluation.now_ns
+        policy = self.policies.find(subject)
+        assert policy is not None
+        self._update_objection(subject, policy, now_ns)
+        # A fused answer follows each verdict, so it need not be challenged first.
+        current = None if policy.level is Level.FUSED else self.decision_in_force(subject)
+        is_settled = self.subjects.has_settled_quorum(subject, now_ns, evaluation.alive)
+        if is_settled or self.subjects.is_past_deadline(subject, policy, now_ns):
+            support = self._record_support(subject, policy, now_ns)
+            if current is not None and not is_challenged(
+                self.subjects, current, support, policy, now_ns
+            ):
+                self._mark_idle(subject, now_ns)
+                return
+        elif current is not None and self.subjects.quorum_fusion(subject, now_ns) is None:
+            # Fewer robots than a quorum cannot replace a decision.
+            self._mark_idle(subject, now_ns)
+            return
+        # There is no decision yet, or the evidence may replace it.
+        verdict = self.subjects.verdict(subject, now_ns, evaluation.alive)
+        if current is not None and may_be_transient(
+            self.subjects, current, verdict, policy, now_ns
+        ):
+            verdict = None
+        if policy.level is Level.AGREED:
+            self._pass_to_agreement(subject, verdict, evaluation)
+            return
+        if (
+            verdict is not None
+            and verdict.status.answered
+            and not self._lacks_evidence(policy.level)
+        ):
+            verdict = self._check_voter_policies(subject, verdict, current, evaluation)
+        if verdict is None:
+            return
+        if verdict.status is Status.UNDECIDED:
+            evaluation.answers.append(self._end_undecided(subject, verdict, now_ns))
+        elif policy.level is Level.FUSED:
+            evaluation.answers.append(self._decide_fused(subject, verdict, policy, now_ns))
+        else:
+            self._propose_if_due(subject, verdict, evaluation)
+
+    def _lacks_evidence(self, level: Level) -> bool:
+        return self.has_partial_evidence and level is Level.COMMITTED
+
+    def _update_objection(self, subject: str, policy: Policy, now_ns: int) -> None:
+        """Hold the table against the DECIDED answer of a subject that follows its sensors."""
+        current = self.decision_in_force(subject)
+        if current is None or not policy.is_revisable or self._lacks_evidence(policy.level):
+            return
+        objections = self.support.objections
+        # A fused answer that has fallen to LOW_CONFIDENCE keeps its objection, to delay its return.
+        is_claimed = current.status is Status.DECIDED or objections.against(subject, current.choice)
+        if not is_claimed or is_proposed(current):
+            objections.remove(subject)
+        elif table := assess(self.subjects, subject, current.choice, policy, now_ns):
+            objections.update(subject, current.choice, table, policy, now_ns)
+
+    def _record_support(self, subject: str, policy: Policy, now_ns: int) -> Support | None:
+        """Record and return what the evidence of a quorum says; None without a quorum."""
+        fused = self.subjects.quorum_fusion(subject, now_ns)
+        if fused is None:
+            return None
+        support = Support(
+            label=fused.choice(policy),
+            is_firm=fused.is_sure(policy) and not fused.doubt,
+            confidence=fused.confidence,
+            born_ns=now_ns - fused.oldest_ns,
+            disagreement=fused.disagreement,
+            drifts=fused.drifts,
+        )
+        if not self._lacks_evidence(policy.level):
+            self.support.record(subject, support)
+        return support
+
+    def _refresh_support(self, subject: str, now_ns: int) -> None:
+        """Let the remaining beliefs support a decision, after the oldest has expired."""
+        policy = self.policies.find(subject)
+        if policy is not None and self.support.has_pending_expiry(subject):
+            self._record_support(subject, policy, now_ns)
+
+    def _mark_idle(self, subject: str, now_ns: int) -> None:
+        self.attempts.remove(subject)
+        self.subjects.mark_idle(subject, now_ns)
+        if self._agreed is not None:
+            self._agreed.set_challenging_verdict(subject, None, now_ns)
+
+    def _pass_to_agreement(
+        self, subject: str, verdict: Verdict | None, evaluation: _Evaluation
+    ) -> None:
+        assert self._agreed is not None
+        now_ns = evaluation.now_ns
+        if verdict is None or verdict.status is not Status.UNDECIDED:
+            self._agreed.set_challenging_verdict(subject, verdict, now_ns)
+            return
+        self._agreed.set_challenging_verdict(subject, None, now_ns)
+        answer = self._end_undecided(subject, verdict, now_ns)
+        if self._agreed.only_verdicts_start_epochs(subject, now_ns):
+            evaluation.answers.append(answer)
+
+    def _check_voter_policies(
+        self, subject: str, verdict: Verdict, current: Decision | None, evaluation: _Evaluation
+    ) -> Verdict | None:
+        now_ns = evaluation.now_ns
+        own = self.policies.find(subject)
+        assert own is not None
+        if own.level not in evaluation.electorates:
+            evaluation.electorates[own.level] = self.electorate(own.level, now_ns)
+        return approved_verdict(
+            subject,
+            verdict,
+            evaluation.electorates[own.level],
+            subjects=self.subjects,
+            own=own,
+            tuned=self.policies.tuned,
+            file_labels=self._configured[own.name].labels,
+            current=current,
+            alive=evaluation.alive,
+            now_ns=now_ns,
+        )
+
+    def _end_undecided(self, subject: str, verdict: Verdict, now_ns: int) -> Decision | None:
+        has_answered = self.attempts.remove(subject)
+        elapsed_ns = self.subjects.elapsed_ns(subject, now_ns) or 0
+        self.subjects.mark_idle(subject, now_ns)
+        if has_answered or self.decision_in_force(subject) is not None:
+            return None
+        reason = undecided_reason(self.belief_health, subject, verdict)
+        level = self.level(subject)
+        misses_robots = verdict.robots < len(self._config.robots)
+        if self._lacks_evidence(level) and misses_robots:
+            reason += f'; {PARTIAL_TABLE}'
+        answer = no_answer(subject, level, Status.UNDECIDED, reason)
+        latency_s = elapsed_ns * 1e-9
+        return replace(answer, voters=verdict.voters, latency_s=latency_s, robots=verdict.robots)
+
+    def _decide_fused(
+        self, subject: str, verdict: Verdict, policy: Policy, now_ns: int
+    ) -> Decision | None:
+        self.subjects.mark_evictable(subject)
+        if self._is_fused_change_early(subject, verdict, policy, now_ns):
+            return None
+        if self._fused.is_unchanged(subject, verdict, policy):
+            return None
+        has_same_basis = self._fused.has_same_basis(subject, verdict)
+        decision = self._fused.revise(
+            subject,
+            verdict,
+            reason=verdict.reason or low_confidence_reason(self.belief_health, subject, verdict),
+            latency_ns=self.subjects.elapsed_ns(subject, now_ns) or 0,
+        )
+        self.record_subject_seen(subject, now_ns)
+        if not has_same_basis:
+            # With averaging, each robot holds only its own evidence.
+            votes = self._evidence_of(subject, verdict.voters or (self._config.robot,), now_ns)
+            self._report_evidence(decision, votes, exact=True)
+        return self.support.prepare_publication(decision, now_ns)
+
+    def _is_fused_change_early(
+        self, subject: str, verdict: Verdict, policy: Policy, now_ns: int
+    ) -> bool:
+        """Return whether a verdict must wait: it may be a mix of two scenes, or only noise."""
+        current = self._fused.get(subject)
+        if current is None:
+            return False
+        if policy.numbers:
+            doubt = self.support.objections.against(subject, current.choice)
+            is_near = policy.is_same_answer(current.choice, verdict.choice)
+            return is_near and doubt is not None and now_ns < doubt.due_ns
+        is_mix = is_unfavoured_change(self.subjects, current, verdict, policy, now_ns)
+        if self._fused.waits_for_deadline(subject, is_mix, policy.deadline_ns, now_ns):
+            return True
+        objections = self.support.objections
+        objection = objections.against(subject, verdict.choice)
+        if objection is None:
+            return False
+        if verdict.status is Status.DECIDED:
+            return True
+        is_held = not self.support.with_age_or_expired(current, now_ns).expired
+        is_firm = is_held and current.status is Status.DECIDED
+        is_noise = verdict.status is Status.LOW_CONFIDENCE and not objections.is_disputed(subject)
+        if is_firm and is_noise:
+            return True
+        objections.make_due(subject, now_ns)
+        return False
+
+    def _propose_if_due(self, subject: str, verdict: Verdict, evaluation: _Evaluation) -> None:
+        now_ns = evaluation.now_ns
+        is_due = self.attempts.record_and_check_due(subject, now_ns, is_leader=evaluation.is_leader)
+        if verdict.status is Status.NO_QUORUM:
+            evaluation.answers.append(self.attempts.fail_if_overdue(subject, UNCONFIRMED, now_ns))
+        elif is_due and not self.has_partial_evidence:
+            votes = self._evidence_of(subject, verdict.voters, now_ns)
+            elapsed_ns = self.subjects.elapsed_ns(subject, now_ns) or 0
+            evaluation.proposals.append(
+                self.attempts.make_command(subject, verdict, votes, elapsed_ns)
+            )
+
+    # -- results from the log and the agreement ----------------------------------------------------
+
+    def take_no_quorum_answers(self, reason: str, now_ns: int) -> list[Decision]:
+        """Return NO_QUORUM, once, for each verdict that has waited too long for the voters."""
+        answers = [
+            self.attempts.fail_if_overdue(name, reason, now_ns) for name in self.subjects.pending
+        ]
+        return [answer for answer in answers if answer is not None]
+
+    def on_committed(self, decision: Decision, now_ns: int) -> Decision | None:
+        """Process a decision from the log, and return the answer to publish, if any."""
+        subject = decision.subject
+        if (votes := self.attempts.evidence_of_own_proposal(decision)) is not None:
+            self._report_evidence(decision, votes, exact=True)
+        elif votes := self._evidence_of(subject, decision.voters, now_ns):
+            self._report_evidence(decision, votes, exact=False)
+        self.attempts.remove(subject)
+        reason = decision.reason or low_confidence_reason(self.belief_health, subject, decision)
+        elapsed_ns = self.subjects.elapsed_ns(subject, now_ns)
+        latency_s = elapsed_ns * 1e-9 if elapsed_ns else decision.latency_s
+        return self.on_decision(replace(decision, reason=reason, latency_s=latency_s), now_ns)
+
+    def on_decision(self, decision: Decision, now_ns: int) -> Decision | None:
+        """Process a new agreed or committed decision, and return the answer to publish, if any."""
+        subject = decision.subject
+        policy = self.policies.find(subject)
+        if policy is None or not policy.takes_evidence:
+            return decision
+        self.support.objections.remove(subject)
+        if is_proposed(decision):
+            # Only what the sensors see after a proposal may overrule it.
+            self.subjects.close(subject, barred_ns=now_ns)
+        else:
+            self._record_support(subject, policy, now_ns)
+            if self.is_final(subject):
+                self.subjects.close(subject)
+            else:
+                self.subjects.on_decision(decision, now_ns)
+        return self.support.prepare_publication(decision, now_ns)
+
+    # -- subjects ----------------------------------------------------------------------------------
+
+    def policy(self, subject: str) -> Policy | None:
+        """Return the policy that applies to a subject."""
+        return self.policies.find(subject)
+
+    def level(self, subject: str) -> Level:
+        """Return a subject's decision level; COMMITTED if it has no policy."""
+        policy = self.policies.find(subject)
+        return Level.COMMITTED if policy is None else policy.level
+
+    def decision_in_force(self, subject: str) -> Decision | None:
+        """Return the decision in force at the subject's level, whether or not it has expired."""
+        level = self.level(subject)
+        if level is Level.COMMITTED:
+            return self._state.ledger.current(subject)
+        if level is Level.FUSED:
+            return self._fused.get(subject)
+        return None if self._agreed is None else self._agreed.decision_in_force(subject)
+
+    def answer(self, subject: str, now_ns: int) -> Decision | None:
+        """Return the decision as users get it: with the age of its support, or expired."""
+        self._refresh_support(subject, now_ns)
+        current = self.decision_in_force(subject)
+        return None if current is None else self.support.with_age_or_expired(current, now_ns)
+
+    @property
+    def fused_subjects(self) -> Collection[str]:
+        """Return the subjects that have an answer at the level FUSED."""
+        return self._fused.subjects
+
+    def is_final(self, subject: str) -> bool:
+        """Return whether evidence can no longer change a subject's decision."""
+        policy = self.policies.find(subject)
+        if policy is None or policy.is_revisable:
+            return False
+        current = self.decision_in_force(subject)
+        return current is not None and current.status is not Status.LOW_CONFIDENCE
+
+    def exchanges_beliefs(self, policy: Policy) -> bool:
+        """Return whether the beliefs under a policy are exchanged outside of ballots."""
+        return policy.level is not Level.AGREED or policy.revise
+
+    def accepts_evidence(self, subject: str) -> bool:
+        """Return whether this robot accepts peers' evidence on a subject."""
+        policy = self.policies.find(subject)
+        if policy is None or not policy.takes_evidence or not self.exchanges_beliefs(policy):
+            return False
+        return policy.gossip is not Gossip.AVERAGING and not self.is_final(subject)
+
+    def may_defer_evaluation(self, subject: str) -> bool:
+        """
+        Return whether a follower may defer new evidence on a subject to its next tick.
+
+        Before the first decision it would only wait for the leader, which is usually done by then.
+        """
+        return self.level(subject) is Level.COMMITTED and not self._state.ledger.revision(subject)
+
+    def agreed_weight(self, robot: str) -> float | None:
+        """Return a robot's weight at the level AGREED, or None if its evidence does not count."""
+        return None if self._agreed is None else self._agreed.weight(robot)
+
+    def own_evidence(self, subject: str, now_ns: int) -> tuple[RobotEvidence, int] | None:
+        """Return this robot's unexpired evidence on a subject and its age in ns."""
+        held = self.subjects.beliefs(subject, now_ns).get(self._config.robot)
+        return None if held is None else (held.evidence, max(0, now_ns - held.born_ns))
+
+    def attach_agreed_level(self, agreed: AgreedHooks) -> None:
+        """Connect the level AGREED."""
+        self._agreed = agreed
+        self.subjects.policy_and_rule = agreed.policy_and_rule
+
+    def change_labels(self, policy: Policy, now_ns: int) -> None:
+        """Use a policy with other labels. Its evidence is dropped, so no decision mixes both."""
+        if policy == self.policies.untuned[policy.name]:
+            return
+        self.policies.put(policy)
+        tuned = self.policy(policy.name)
+        for subject in [name for name in self.subjects.open if self.policy(name) is tuned]:
+            self.attempts.remove(subject)
+            self.subjects.close(subject, barred_ns=now_ns)
+
+    # -- keep --------------------------------------------------------------------------------------
+
+    def record_subject_seen(self, subject: str, now_ns: int) -> None:
+        """Record that a robot observes a subject, whether or not its belief counts."""
+        policy = self.policies.find(subject)
+        if policy is None:
+            return
+        if policy.level is Level.COMMITTED:
+            self.on_seen(subject, now_ns)
+        else:
+            self._recent.record(subject, policy, now_ns)
+
+    def last_evidence_ns(self, subject: str, now_ns: int) -> int | None:
+        """Return when an agreed instance was last seen or in use; None if not within `keep`."""
+        return now_ns if self.in_use(subject) else self._recent.last_ns(subject)
+
+    def forget(self, subject: str, now_ns: int) -> None:
+        """Drop all local state of a subject whose decision was forgotten."""
+        self.attempts.remove(subject)
+        self._fused.forget(subject)
+        self.support.forget(subject, now_ns)
+        self.subjects.close(subject)
+
+    def forget_unused_instances(self, now_ns: int) -> None:
+        """Forget the fused and the undecided instances whose `keep` has passed."""
+        for subject in self._recent.take_expired(now_ns):
+            if self.in_use(subject):
+                self.record_subject_seen(subject, now_ns)
+            elif self.level(subject) is Level.FUSED or self.decision_in_force(subject) is None:
+                self.forget(subject, now_ns)
+
+    # -- explanations ------------------------------------------------------------------------------
+
+    def _evidence_of(self, subject: str, robots: Collection[str], now_ns: int) -> tuple[Vote, ...]:
+        """Return the valid evidence of the given robots, if `on_evidence` is set."""
+        if self.on_evidence is None:
+            return ()
+        return tuple(
+            Vote(robot, belief.evidence.log_likelihood, belief.evidence.weight)
+            for robot, belief in self.subjects.beliefs(subject, now_ns).items()
+            if robot in robots
+        )
+
+    def _report_evidence(self, decision: Decision, votes: tuple[Vote, ...], *, exact: bool) -> None:
+        policy = self.policies.find(decision.subject)
+        assert policy is not None
+        if self.on_evidence is not None:
+            self.on_evidence(decision, policy, votes, exact)
+
+    def _describe_evidence(self, subject: str, now_ns: int) -> str:
+        """Describe the present evidence on a subject."""
+        if self.has_partial_evidence and self.level(subject) is Level.COMMITTED:
+            return 'no report of support from the leader'
+        return describe_table(self.subjects, self.belief_health, subject, now_ns)

@@ -1,0 +1,1 @@
+"""When evidence is enough to decide: policies, their keys, and their tuning."""

@@ -1,0 +1,102 @@
+"""Relay configuration and per-topic state."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from functools import lru_cache
+import hashlib
+
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decide.protocol.messages import RelayItem, Version
+
+NEVER = -(2**62)
+
+
+@value
+class RelayConfig:
+    """
+    Settings of the relay at one robot.
+
+    :param robots: names of all robots of the swarm, this one included.
+    :param incarnation: incarnation of this boot.
+    :param tick_us: length of a tick.
+    :param hello_ticks: hello interval while any item is held.
+    :param idle_ticks: hello interval while no item is held.
+    :param spread_ticks: jitter window for messages that several robots could send.
+    :param near_ticks: time after which a silent neighbour counts as out of range.
+    :param far_ticks: time without a heartbeat after which a robot counts as gone.
+    :param relay_ticks: minimum interval between relays of one robot's newest item on a topic; the
+        first relay is immediate.
+    :param topics_max: maximum number of topics held.
+    :param batch_bytes_max: maximum size of a message with items.
+    :param copied_bytes_max: maximum size of all copies of such a message to named robots; 0 for no
+        limit.
+    :raises ValueError: a duration is out of range.
+    """
+
+    robot: str
+    robots: tuple[str, ...]
+    incarnation: int
+    tick_us: int
+    hello_ticks: int = 10
+    idle_ticks: int = 25
+    spread_ticks: int = 2
+    near_ticks: int = 100
+    far_ticks: int = 200
+    relay_ticks: int = 10
+    topics_max: int = 1024
+    batch_bytes_max: int = 20_000
+    copied_bytes_max: int = 0
+
+    def __post_init__(self) -> None:
+        times = (self.tick_us, self.hello_ticks, self.idle_ticks, self.near_ticks, self.far_ticks)
+        if min(times) < 1 or min(self.spread_ticks, self.relay_ticks) < 0:
+            raise ValueError(
+                f'times must be above 0, and spread and relay must not be negative: {self}'
+            )
+
+
+@dataclass(slots=True)
+class KnownItem:
+    """
+    One robot's newest item on one topic.
+
+    :ivar item: the item, or None if it is no longer live.
+    :ivar came: arrival tick.
+    :ivar relayed: tick of the last relay for this robot and topic.
+    :ivar needy: neighbours that appear to lack the item.
+    :ivar due: tick of the next relay if any neighbour needs it; otherwise -1.
+    :ivar vouched: whether the item's origin has been verified.
+    """
+
+    version: Version
+    item: RelayItem | None
+    came: int
+    relayed: int = NEVER
+    needy: set[str] = field(default_factory=set)
+    due: int = -1
+    vouched: bool = False
+
+
+@dataclass(slots=True)
+class RelayTopic:
+    """
+    :ivar digest: XOR of the hashes of all live items.
+    :ivar vector_due: tick at which to send a vector; -1 if none is scheduled.
+    :ivar vector_sent: tick at which the last vector was sent.
+    """
+
+    known: dict[str, KnownItem] = field(default_factory=dict)
+    digest: int = 0
+    live: int = 0
+    vector_due: int = -1
+    vector_sent: int = NEVER
+
+
+@lru_cache(maxsize=4096)
+def item_hash(origin: str, version: Version) -> int:
+    """Return the 63-bit hash that an item contributes to its topic's digest."""
+    incarnation, sequence = version
+    text = f'{incarnation}/{sequence}/{origin}'.encode()
+    hashed = hashlib.blake2b(text, digest_size=8, person=b'swarm/item/1')
+    return int.from_bytes(hashed.digest(), 'big') & (2**63 - 1)

@@ -1,0 +1,1 @@
+"""The steps of the loop that take beliefs and requests, and publish and repeat answers."""

@@ -1,1 +1,0 @@
-"""Subjects and their policies: from evidence to a decision."""

@@ -1,1 +1,0 @@
-"""Spreads evidence between robots and fuses it."""

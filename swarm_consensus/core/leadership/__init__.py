@@ -1,1 +1,0 @@
-"""Replaces a leader that has failed or is slow, sooner than Raft's own timers would."""

@@ -1,0 +1,1 @@
+"""The replicated log: Raft, the state that it determines, and the proposals of this robot."""

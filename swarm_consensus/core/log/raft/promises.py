@@ -1,0 +1,129 @@
+"""
+Tracking of what peers' disks must contain, based on their messages.
+
+A robot persists state before reporting it, so each vote, acknowledgement and campaign reveals how
+far its disk had advanced. A booting robot receives this information (core/members/past.py) and
+uses it to detect that its disk was restored from an older copy.
+
+Within a term, a robot votes once and its log follows the leader's, and terms only increase. So
+(term, index) orders all states of one disk. The information is exact as far as this robot received
+it, and is not persisted.
+"""
+
+from __future__ import annotations
+
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.log.raft.changes import robot_of_token
+from swarm_consensus.core.log.raft.entry import Restored
+from swarm_consensus.core.log.raft.following import LogFollower
+from swarm_consensus.core.log.raft.messages import VoteReply, VoteRequest
+from swarm_consensus.core.log.raft.replication import LogReplicator
+from swarm_consensus.core.log.raft.state import RaftState
+
+
+@value
+class Promise:
+    """
+    State that a robot's disk must contain.
+
+    :param term: a term that the robot reached.
+    :param vote: its vote in that term; '' if unknown.
+    :param index: index of an entry that it had in that term; 0 if unknown.
+    :param index_term: term of that entry; 0 if no longer known.
+    """
+
+    term: int = 0
+    vote: str = ''
+    index: int = 0
+    index_term: int = 0
+
+
+def is_kept(promise: Promise, restored: Restored) -> bool:
+    """Return whether the restored state contains everything that was promised."""
+    hard_state = restored.hard_state
+    snapshot = restored.snapshot
+    if hard_state.term != promise.term:
+        return hard_state.term > promise.term
+    if promise.vote and hard_state.vote != promise.vote:
+        return False
+    place = promise.index - 1 - (0 if snapshot is None else snapshot.mark.index)
+    if place < 0:
+        return True
+    entries = restored.entries
+    return place < len(entries) and promise.index_term in (0, entries[place].term)
+
+
+def _merge_promises(old: Promise, new: Promise) -> Promise:
+    """Merge two promises of the same robot."""
+    if old.term != new.term:
+        return max(old, new, key=lambda promise: promise.term)
+    longer = max(old, new, key=lambda promise: promise.index)
+    return Promise(old.term, old.vote or new.vote, longer.index, longer.index_term)
+
+
+class PeerDurabilityTracker:
+    """
+    The promises of this robot's peers.
+
+    :ivar _promises: each robot's promises from earlier terms or from its vote.
+    :ivar _readmitted: log-loss tokens (HardState.lost) of robots whose earlier promises are void.
+    """
+
+    def __init__(self, state: RaftState, replicator: LogReplicator, follower: LogFollower) -> None:
+        self._state = state
+        self._replicator = replicator
+        self._follower = follower
+        self._promises: dict[str, Promise] = {}
+        self._readmitted = state.membership.readmitted
+
+    def required_disk_state(self, robot: str) -> Promise:
+        """Return the state that another robot's disk is known to need."""
+        return _merge_promises(self._promises.get(robot, Promise()), self._current_promise(robot))
+
+    def _current_promise(self, robot: str) -> Promise:
+        """Return a robot's promise in the term that this robot leads or follows."""
+        peer = self._replicator.progress.get(robot)
+        if peer is not None:
+            return self._make_promise('', 0 if peer.lost else peer.match)
+        if robot == self._state.leader and robot != self._state.robot:
+            # A leader reports a commit only once it is durable on its disk
+            # (core/log/runtime/raft_driver.py).
+            return self._make_promise(robot, self._follower.confirmed_commit)
+        return Promise()
+
+    def _make_promise(self, vote: str, index: int) -> Promise:
+        if not index and not vote:
+            return Promise()
+        return Promise(self._state.term, vote, index, max(0, self._state.log.term(index)))
+
+    def _record_promise(self, robot: str, promise: Promise) -> None:
+        self._promises[robot] = _merge_promises(self._promises.get(robot, Promise()), promise)
+
+    def on_vote_request(self, message: VoteRequest) -> None:
+        """Record a candidate's vote for itself; call this after the term is updated."""
+        state = self._state
+        if (
+            not message.pre
+            and message.term == state.term
+            and message.candidate in state.known_robots
+        ):
+            self._record_promise(message.candidate, Promise(message.term, message.candidate))
+
+    def on_vote_reply(self, message: VoteReply) -> None:
+        """Record a vote for this robot."""
+        if message.granted and not message.pre and message.term == self._state.term:
+            self._record_promise(message.voter, Promise(message.term, self._state.robot))
+
+    def on_role_ending(self) -> None:
+        """Record the promises of this term, before the replication progress is discarded."""
+        for robot in (*self._replicator.names, self._state.leader):
+            promise = self._current_promise(robot)
+            if promise.term:
+                self._record_promise(robot, promise)
+
+    def on_membership(self) -> None:
+        """Forget the promises of robots that were readmitted after losing their logs."""
+        readmitted = self._state.membership.readmitted
+        for token in set(readmitted).difference(self._readmitted):
+            self._promises.pop(robot_of_token(token), None)
+        self._readmitted = readmitted

@@ -1,0 +1,1 @@
+"""What the loop offers its features, and what it calls in them."""

@@ -1,0 +1,1 @@
+"""The configuration, inputs and outputs of the loop, and the ports to its environment."""

@@ -1,0 +1,1 @@
+"""Replaces a leader that has failed, is slow or is out of reach, and transfers the lead."""

@@ -1,0 +1,1 @@
+"""The steps of the loop that run the membership protocol, and change the voters."""

@@ -1,1 +1,0 @@
-"""Which robots are alive, and which hold the log."""

@@ -1,0 +1,1 @@
+"""The send path of the loop, and the kinds of messages that it carries."""

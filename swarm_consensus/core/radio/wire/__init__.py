@@ -1,0 +1,1 @@
+"""The wire format: serialization, and deserialization with every field validated."""

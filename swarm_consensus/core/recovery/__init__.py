@@ -1,1 +1,0 @@
-"""Generations of a swarm: recovery from a lost majority, and the fence against the old voters."""

@@ -1,1 +1,0 @@
-"""What the loop offers its features: the core of a robot, proposals, requests and the sender."""

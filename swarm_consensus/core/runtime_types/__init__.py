@@ -1,1 +1,0 @@
-"""The configuration, inputs and outputs of a runtime, which the layers below it also use."""

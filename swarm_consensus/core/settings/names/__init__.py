@@ -1,0 +1,1 @@
+"""The ROS names that swarm.yaml can change, and their renaming."""

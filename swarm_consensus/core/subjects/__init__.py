@@ -1,1 +1,0 @@
-"""The subjects of a running robot: their beliefs, requests and responses."""

@@ -1,1 +1,0 @@
-"""Encryption of frames in a swarm with keys (docs/wire.md, 'Encryption')."""
