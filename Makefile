@@ -159,7 +159,7 @@ test-costs:  ## where the time of the last test runs went (TESTS=path)
 	@$(SET_UP)
 	@$(BIN)/python build_support/show_costs.py --only='$(TESTS)'
 
-FEATURE_TESTS = $(wildcard test/*/features/$(FEATURE) test/unit/core/$(FEATURE))
+FEATURE_TESTS = $(wildcard test/*/features/$(FEATURE) test/*/features/*/$(FEATURE) test/unit/core/$(FEATURE))
 
 check:  ## lint, types, the tests of one feature and a few seeds (FEATURE=name)
 	@test -n '$(FEATURE)' -a -n '$(FEATURE_TESTS)' || { echo 'no tests in test/unit/features/$(FEATURE);' \
@@ -196,9 +196,9 @@ soak:  ## the tests marked soak, and many seeds of the simulations and random te
 		$(BIN)/pytest -n auto --dist loadscope -m 'seeds and not download' test/unit test/simulation \
 			--ignore test/simulation/test_storm.py \
 			--ignore test/simulation/features/agreed/test_adversary.py \
-			test/node/examples/test_warehouse.py test/node/features/tasks/test_tasks_through_kills.py \
+			test/node/examples/test_warehouse.py test/node/features/fleet/tasks/test_tasks_through_kills.py \
 			test/node/features/event_log/test_event_log_faults.py test/node/core/ros/test_extreme_values.py \
-			test/node/features/objects/test_extreme_perception.py || status=1; \
+			test/node/features/mapping/objects/test_extreme_perception.py || status=1; \
 	exit $$status
 
 DURATION ?= 600

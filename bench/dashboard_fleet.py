@@ -21,12 +21,7 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.core.settings.swarm_file import parse_swarm
-from swarm_consensus.features.objects.map.object_map import MapSettings
-from swarm_consensus.features.objects.messages import ObjectPageNotification
-from swarm_consensus.features.objects.perception.detections import Detections
-from swarm_consensus.features.objects.perception.tracker import Tracker, TrackerSettings
-from swarm_consensus.features.objects.runtime.sharing import MapSharing
-from swarm_consensus.features.tasks.messages import (
+from swarm_consensus.features.fleet.tasks.messages import (
     TaskEnded,
     TaskGo,
     TaskRequest,
@@ -34,9 +29,14 @@ from swarm_consensus.features.tasks.messages import (
     TaskStop,
     WorkerUpdate,
 )
-from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
-from swarm_consensus.features.tasks.protocol.operations import AddTask, ReportKind
-from swarm_consensus.features.tasks.protocol.record import TaskRecord
+from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Task, Worker
+from swarm_consensus.features.fleet.tasks.protocol.operations import AddTask, ReportKind
+from swarm_consensus.features.fleet.tasks.protocol.record import TaskRecord
+from swarm_consensus.features.mapping.objects.map.object_map import MapSettings
+from swarm_consensus.features.mapping.objects.messages import ObjectPageNotification
+from swarm_consensus.features.mapping.objects.perception.detections import Detections
+from swarm_consensus.features.mapping.objects.perception.tracker import Tracker, TrackerSettings
+from swarm_consensus.features.mapping.objects.runtime.sharing import MapSharing
 from swarm_consensus.simulation.embedded.arena import LABELS
 from swarm_consensus.simulation.in_process import InProcessSwarm
 from swarm_consensus.simulation.robot_settings import resized, settings_of

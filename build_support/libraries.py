@@ -57,14 +57,14 @@ LOWEST_TESTS: dict[str, tuple[str, ...]] = {
     'aiohttp': ('views/http/test_server.py',),
     'av': ('cli/feed/test_sources.py',),
     'confluent-kafka': ('features/event_log/client/test_kafka_topic.py',),
-    'croniter': ('features/schedules/test_schedule_definition.py',),
+    'croniter': ('features/fleet/schedules/test_schedule_definition.py',),
     'cryptography': (
         'core/radio/keys/test_signing.py::test_guard_accepts_signed_frame_and_keeps_it_as_proof',
         'core/radio/link/test_zenoh_link.py',
     ),
     'cyclonedds': ('examples/test_dds_types.py',),
     'eclipse-zenoh': ('core/radio/link/test_zenoh_link.py',),
-    'huggingface_hub': ('features/recall/store/test_embedding.py',),
+    'huggingface_hub': ('features/mapping/recall/store/test_embedding.py',),
     'matplotlib': ('examples/demo/test_demo_parts.py',),
     'mcap': ('core/loop/recording/test_growing_file.py', 'cli/feed/test_sources.py'),
     'mcp': ('features/agents/test_server.py',),
@@ -75,7 +75,7 @@ LOWEST_TESTS: dict[str, tuple[str, ...]] = {
         'core/radio/wire/test_codec.py::test_encoding_matches_golden_bytes',
     ),
     'mujoco': ('simulation/test_embedded.py',),
-    'numpy': ('features/site/test_site_files.py::test_colours_count_by_their_brightness',),
+    'numpy': ('features/fleet/site/test_site_files.py::test_colours_count_by_their_brightness',),
     'onnx': ('inference/test_adoption.py',),
     'onnxruntime': ('inference/test_model.py',),
     'opencv-python-headless': ('inference/test_raw_colors.py', 'inference/images/test_resizing.py'),
@@ -83,24 +83,26 @@ LOWEST_TESTS: dict[str, tuple[str, ...]] = {
     'plotly': (
         'views/live/test_server.py::test_plotly_script_is_served_from_its_package_and_is_cacheable',
     ),
-    'prometheus-client': ('features/metrics/test_metrics.py::test_metrics_reflect_robot_status',),
+    'prometheus-client': (
+        'features/admin/metrics/test_metrics.py::test_metrics_reflect_robot_status',
+    ),
     'pynacl': (
         'core/radio/keys/test_macs.py',
         'core/radio/keys/test_threshold_coin.py::test_curve_arithmetic_matches_scalar_arithmetic',
     ),
-    'pyyaml': ('features/site/test_site_files.py::test_map_file_is_read_as_editors_save_it',),
+    'pyyaml': ('features/fleet/site/test_site_files.py::test_map_file_is_read_as_editors_save_it',),
     'rich': (
         'views/test_top_screen.py::test_the_overview_shows_activities_findings_decisions_and_keys',
     ),
     'rosbags': ('cli/feed/test_sources.py',),
     'scikit-learn': ('examples/demo/test_digits.py::test_scans_are_those_that_scikit_learn_loads',),
     'scipy': (
-        'features/site/test_site_graph.py::test_the_graph_is_the_same_on_every_processor',
-        'features/site/test_site_graph.py::test_a_narrow_door_is_found_with_the_floor_behind_it',
+        'features/fleet/site/test_site_graph.py::test_the_graph_is_the_same_on_every_processor',
+        'features/fleet/site/test_site_graph.py::test_a_narrow_door_is_found_with_the_floor_behind_it',
     ),
     'shtab': ('cli/test_completion.py::test_bash_completes_verbs_options_and_files',),
     'threadpoolctl': ('examples/demo/test_demo_parts.py',),
-    'tokenizers': ('features/recall/store/test_embedding.py',),
+    'tokenizers': ('features/mapping/recall/store/test_embedding.py',),
     'zstandard': ('core/radio/wire/test_compression.py',),
 }
 

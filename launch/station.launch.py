@@ -17,8 +17,8 @@ from launch.launch_description_sources import get_launch_description_from_python
 from swarm_consensus.cli._support.launch import actions_of, argument, scoped
 from swarm_consensus.core.ros.processes.domains import graph_domain
 from swarm_consensus.core.settings.swarm_file import load_swarm
-from swarm_consensus.features.stations.identity import station_identity
-from swarm_consensus.features.stations.station_spec import compose_station, station_graph
+from swarm_consensus.features.admin.stations.identity import station_identity
+from swarm_consensus.features.admin.stations.station_spec import compose_station, station_graph
 
 INHERITED = ('log_level', 'respawn', 'view')
 

@@ -14,7 +14,7 @@ function(add_robot_test name file)
 endfunction()
 
 add_robot_test(models unit/inference/test_model.py)
-add_robot_test(maps unit/features/site/test_site_files.py)
+add_robot_test(maps unit/features/fleet/site/test_site_files.py)
 add_robot_test(signatures unit/core/radio/keys/test_signing.py)
 add_robot_test(launch_descriptions unit/cli/test_launch_descriptions.py)
 add_robot_test(main_job smoke/test_main_job.py)

@@ -32,9 +32,9 @@ from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import load_swarm, parse_swarm
 from swarm_consensus.core.settings.swarm_paths import missing, resolve
-from swarm_consensus.features.site.checks import site_settings
-from swarm_consensus.features.site.settings import SiteSettings
-from swarm_consensus.features.site.shape import RobotShape, footprint_from, shape_from
+from swarm_consensus.features.fleet.site.checks import site_settings
+from swarm_consensus.features.fleet.site.settings import SiteSettings
+from swarm_consensus.features.fleet.site.shape import RobotShape, footprint_from, shape_from
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.labels import distinct, read_label_file
 from swarm_consensus.operations.setup.from_robot.snapshot import RobotUnreadableError
@@ -390,7 +390,7 @@ def _checked(new: NewSwarm, file: Path) -> NewSwarm:
     if new.network and OPERATOR in names:
         raise ValueError(f'"{OPERATOR}" is the name of your own key; give the robot another name')
     if (site := site_settings(swarm).load()) is not None:
-        from swarm_consensus.features.site.examples import example_points, is_single_lane
+        from swarm_consensus.features.fleet.site.examples import example_points, is_single_lane
 
         for warning in site.warnings:
             print(f'warning: {warning}', file=sys.stderr)

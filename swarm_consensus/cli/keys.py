@@ -30,9 +30,9 @@ from swarm_consensus.core.settings.exposure import KEYS_FOLDER, Exposure, exposu
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import load_swarm
-from swarm_consensus.features.access.cli.own_key import make_own_key, role_of
-from swarm_consensus.features.access.cli.running import KeyOrder, change_keys, list_keys
-from swarm_consensus.features.access.identity import members_of, station_keys
+from swarm_consensus.features.admin.access.cli.own_key import make_own_key, role_of
+from swarm_consensus.features.admin.access.cli.running import KeyOrder, change_keys, list_keys
+from swarm_consensus.features.admin.access.identity import members_of, station_keys
 
 GROUP = 'set up'
 MANUAL = 'keys.md'

@@ -19,8 +19,8 @@ from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.core.storage.errors import StorageDamaged, StorageError, StorageLocked
 from swarm_consensus.core.storage.generation import Generation, Standing, stored_generation
-from swarm_consensus.features.access.history.merging import merge_histories
-from swarm_consensus.features.access.stored_changes import change_records, recorded_changes
+from swarm_consensus.features.admin.access.history.merging import merge_histories
+from swarm_consensus.features.admin.access.stored_changes import change_records, recorded_changes
 from swarm_consensus.operations.recovery.known_keys import kept_lines, known_changes
 from swarm_consensus.operations.recovery.machine import carry_out, place_of, read_storage
 from swarm_consensus.operations.recovery.plan import RecoveryError, plan_recovery

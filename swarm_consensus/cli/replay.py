@@ -56,7 +56,7 @@ def describe(found: ReplayResult, quiet: bool = False) -> list[str]:
     if not quiet:
         lines += _decision_lines(found.decisions)
         if found.extracted:
-            from swarm_consensus.features.objects.cli.replay import last_map
+            from swarm_consensus.features.mapping.objects.cli.replay import last_map
 
             lines += ['  its final object map:', *last_map(found.extracted)]
     if found.other_origin is not None:
@@ -168,7 +168,7 @@ def run(arguments: argparse.Namespace) -> int:
     from swarm_consensus.core.loop.recording.rounded import RoundingFilter
     from swarm_consensus.core.radio.wire.errors import KeysError
     from swarm_consensus.core.ros.node.recording import runtime_factory
-    from swarm_consensus.features.objects.cli.replay import pages_in
+    from swarm_consensus.features.mapping.objects.cli.replay import pages_in
 
     worst = 0
     for path in _files(arguments.file):

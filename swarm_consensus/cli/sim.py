@@ -154,7 +154,7 @@ def _run_mode(arguments: argparse.Namespace) -> int:
 def _run_file(arguments: argparse.Namespace) -> int:
     """Run a file in this process: with transports if it has a site, and else with beliefs."""
     from swarm_consensus.core.settings.swarm_file import load_swarm
-    from swarm_consensus.features.site.settings import SiteSettings
+    from swarm_consensus.features.fleet.site.settings import SiteSettings
     from swarm_consensus.simulation.robot_settings import resized, settings_of
 
     swarm = load_swarm(arguments.file)

@@ -11,8 +11,8 @@ from swarm_consensus.core.client.cli.arguments import file_name
 from swarm_consensus.core.ros.processes.domains import DOMAIN_ID_MAX, graph_domain, link_domain
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm_file import load_swarm
-from swarm_consensus.features.stations.identity import station_identity
-from swarm_consensus.features.stations.station_spec import compose_station, station_graph
+from swarm_consensus.features.admin.stations.identity import station_identity
+from swarm_consensus.features.admin.stations.station_spec import compose_station, station_graph
 from swarm_consensus.views.view_spec import compose_view
 
 GROUP = 'set up'

@@ -31,17 +31,7 @@ from swarm_consensus.core.loop.values.client_errors import (
 )
 from swarm_consensus.core.loop.values.events import RobotStatus
 from swarm_consensus.core.ros.patches.participant import destroy_last_node
-
-# The rest of this file is generated from the manifests by tools/generate_client.py.
-from swarm_consensus.features.controls.client import ControlOutcome
-from swarm_consensus.features.controls.listing import (
-    AwaitedSignals,
-    FleetListing,
-    RobotSummary,
-    TaskOutlook,
-)
-from swarm_consensus.features.dispatch.client import DispatchOutcome, WorkReading
-from swarm_consensus.features.dispatch.messages import PageKind
+from swarm_consensus.features.admin.findings.client import FindingOutcome
 from swarm_consensus.features.event_log.client.values import (
     AppendedRecords,
     LogPage,
@@ -49,15 +39,18 @@ from swarm_consensus.features.event_log.client.values import (
     RecordsGoneError,
     StreamList,
 )
-from swarm_consensus.features.findings.client import FindingOutcome
-from swarm_consensus.features.keyvalue.client.values import (
-    KeyChange,
-    KeyEvent,
-    KeyEventKind,
-    KeyRange,
+
+# The rest of this file is generated from the manifests by tools/generate_client.py.
+from swarm_consensus.features.fleet.controls.client import ControlOutcome
+from swarm_consensus.features.fleet.controls.listing import (
+    AwaitedSignals,
+    FleetListing,
+    RobotSummary,
+    TaskOutlook,
 )
-from swarm_consensus.features.keyvalue.protocol.operations import Item, ResultStatus
-from swarm_consensus.features.missions.client.values import (
+from swarm_consensus.features.fleet.dispatch.client import DispatchOutcome, WorkReading
+from swarm_consensus.features.fleet.dispatch.messages import PageKind
+from swarm_consensus.features.fleet.missions.client.values import (
     MissionAnswer,
     MissionChange,
     MissionEntry,
@@ -65,34 +58,67 @@ from swarm_consensus.features.missions.client.values import (
     MissionReport,
     MissionRun,
 )
-from swarm_consensus.features.missions.protocol.events import MissionStatus
-from swarm_consensus.features.missions.protocol.operations import MissionResultStatus
-from swarm_consensus.features.models.client import Contribution, Merged, ModelParameters
-from swarm_consensus.features.objects.client import (
-    MapObject,
-    ObjectChange,
-    ObjectChangeKind,
-    ObjectList,
-)
-from swarm_consensus.features.recall.client import MemoryList, RecalledMemory, RememberOutcome
-from swarm_consensus.features.rollout.client import PushProgress, RolloutOutcome
-from swarm_consensus.features.rollout.messages import ModelChoice, ModelListing
-from swarm_consensus.features.rollout.protocol.values import ModelRunner
-from swarm_consensus.features.routes.client import FloorOutcome, RouteList
-from swarm_consensus.features.routes.listing import ClosedArea, RouteState
-from swarm_consensus.features.routes.messages import HeldPath
-from swarm_consensus.features.routes.protocol.phase import RoutePhase
-from swarm_consensus.features.schedules.client import ScheduleChange, ScheduleList
-from swarm_consensus.features.schedules.listing import ScheduleState
-from swarm_consensus.features.search.client import SearchChange, SearchList, SearchRun
-from swarm_consensus.features.search.listing import QuestionState, SearchGap, SearchState
-from swarm_consensus.features.search.protocol.rows import (
+from swarm_consensus.features.fleet.missions.protocol.events import MissionStatus
+from swarm_consensus.features.fleet.missions.protocol.operations import MissionResultStatus
+from swarm_consensus.features.fleet.routes.client import FloorOutcome, RouteList
+from swarm_consensus.features.fleet.routes.listing import ClosedArea, RouteState
+from swarm_consensus.features.fleet.routes.messages import HeldPath
+from swarm_consensus.features.fleet.routes.protocol.phase import RoutePhase
+from swarm_consensus.features.fleet.schedules.client import ScheduleChange, ScheduleList
+from swarm_consensus.features.fleet.schedules.listing import ScheduleState
+from swarm_consensus.features.fleet.search.client import SearchChange, SearchList, SearchRun
+from swarm_consensus.features.fleet.search.listing import QuestionState, SearchGap, SearchState
+from swarm_consensus.features.fleet.search.protocol.rows import (
     QuestionImage,
     QuestionPhase,
     SearchGrid,
     SearchPhase,
     SeenObject,
 )
+from swarm_consensus.features.fleet.site.client import SiteLocations
+from swarm_consensus.features.fleet.site.locations import Location
+from swarm_consensus.features.fleet.tasks.client.duty import DutyReason
+from swarm_consensus.features.fleet.tasks.client.explanations import WorkExplanation
+from swarm_consensus.features.fleet.tasks.client.methods import TaskOutcome
+from swarm_consensus.features.fleet.tasks.client.state import TaskList, TaskState
+from swarm_consensus.features.fleet.tasks.client.waiting import TaskRun
+from swarm_consensus.features.fleet.tasks.protocol.execution.assignment import AssignedTask, TaskEnd
+from swarm_consensus.features.fleet.tasks.protocol.explanations import (
+    TaskCause,
+    TaskExplanation,
+    WorkerActivity,
+    WorkerSummary,
+)
+from swarm_consensus.features.fleet.tasks.protocol.itinerary import (
+    Itinerary,
+    LoadResolution,
+    LoadState,
+    TaskPlace,
+)
+from swarm_consensus.features.fleet.tasks.protocol.operations import ReportKind, TaskResultStatus
+from swarm_consensus.features.fleet.tasks.protocol.record import TaskStatus
+from swarm_consensus.features.keyvalue.client.values import (
+    KeyChange,
+    KeyEvent,
+    KeyEventKind,
+    KeyRange,
+)
+from swarm_consensus.features.keyvalue.protocol.operations import Item, ResultStatus
+from swarm_consensus.features.mapping.objects.client import (
+    MapObject,
+    ObjectChange,
+    ObjectChangeKind,
+    ObjectList,
+)
+from swarm_consensus.features.mapping.recall.client import (
+    MemoryList,
+    RecalledMemory,
+    RememberOutcome,
+)
+from swarm_consensus.features.models.client import Contribution, Merged, ModelParameters
+from swarm_consensus.features.rollout.client import PushProgress, RolloutOutcome
+from swarm_consensus.features.rollout.messages import ModelChoice, ModelListing
+from swarm_consensus.features.rollout.protocol.values import ModelRunner
 from swarm_consensus.features.shared_state.client.values import (
     SharedEvent,
     SharedOutcome,
@@ -100,30 +126,8 @@ from swarm_consensus.features.shared_state.client.values import (
 )
 from swarm_consensus.features.shared_state.protocol.kinds import SharedKind
 from swarm_consensus.features.shared_state.protocol.operations import SharedItem
-from swarm_consensus.features.site.client import SiteLocations
-from swarm_consensus.features.site.locations import Location
 from swarm_consensus.features.stop.client import FleetMotion, ReleasedStops
 from swarm_consensus.features.stop.protocol.messages import Motion, RobotMotion
-from swarm_consensus.features.tasks.client.duty import DutyReason
-from swarm_consensus.features.tasks.client.explanations import WorkExplanation
-from swarm_consensus.features.tasks.client.methods import TaskOutcome
-from swarm_consensus.features.tasks.client.state import TaskList, TaskState
-from swarm_consensus.features.tasks.client.waiting import TaskRun
-from swarm_consensus.features.tasks.protocol.execution.assignment import AssignedTask, TaskEnd
-from swarm_consensus.features.tasks.protocol.explanations import (
-    TaskCause,
-    TaskExplanation,
-    WorkerActivity,
-    WorkerSummary,
-)
-from swarm_consensus.features.tasks.protocol.itinerary import (
-    Itinerary,
-    LoadResolution,
-    LoadState,
-    TaskPlace,
-)
-from swarm_consensus.features.tasks.protocol.operations import ReportKind, TaskResultStatus
-from swarm_consensus.features.tasks.protocol.record import TaskStatus
 from swarm_consensus.features.tuning.client import TuningOutcome
 from swarm_consensus.features.tuning.listing import PolicyListing, SubjectPolicy
 

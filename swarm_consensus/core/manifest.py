@@ -256,7 +256,7 @@ class Manifest:
     """
     Declaration of one feature.
 
-    :param name: name of its directory in `features/`.
+    :param name: name of its directory in `features/`, or in a group there.
     :param requires: features whose modules it may import.
     :param consensus_settings: parameters of consensus_node, as the fields of a `FeatureSettings`.
     :param messages: numbers of peer messages; `records` has those of records on disk.
@@ -300,8 +300,7 @@ class Manifest:
 
     def module_name(self, module: str) -> str:
         """Return the full name of one of the feature's modules."""
-        parent = 'swarm_consensus' if self.name in PACKAGES else 'swarm_consensus.features'
-        return f'{parent}.{self.name}.{module}'
+        return f'{_package(self.name)}.{module}'
 
     def owns(self, kind: type[Any]) -> bool:
         """Return whether a class is defined in this feature."""
@@ -312,6 +311,11 @@ class Manifest:
         module, _, attribute = reference.partition(':')
         found = import_module(self.module_name(module))
         return getattr(found, attribute) if attribute else found
+
+
+def _package(name: str) -> str:
+    inner = name if name in PACKAGES else f'features.{FEATURES.get(name, name)}'
+    return f'swarm_consensus.{inner}'
 
 
 def check_unique(what: str, declared: Iterable[tuple[object, str]]) -> None:
@@ -330,7 +334,7 @@ def check_unique(what: str, declared: Iterable[tuple[object, str]]) -> None:
 @cache
 def manifests() -> tuple[Manifest, ...]:
     """Return the manifests of all features, in the order of `features.FEATURES`."""
-    found = [import_module(f'swarm_consensus.features.{x}.manifest').MANIFEST for x in FEATURES]
+    found = [import_module(f'{_package(name)}.manifest').MANIFEST for name in FEATURES]
     for name, manifest in zip(FEATURES, found, strict=True):
         if manifest.name != name:
             raise ValueError(f'feature {name}: set name={name!r} in its manifest.py')
@@ -353,7 +357,7 @@ def requester_services() -> tuple[Manifest, RequesterServices]:
 @cache
 def all_manifests() -> tuple[Manifest, ...]:
     """Return the manifests of `features.PACKAGES`, followed by those of the features."""
-    packages = (import_module(f'swarm_consensus.{name}.manifest').MANIFEST for name in PACKAGES)
+    packages = (import_module(f'{_package(name)}.manifest').MANIFEST for name in PACKAGES)
     return (*packages, *manifests())
 
 

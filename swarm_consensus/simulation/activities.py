@@ -12,15 +12,15 @@ import threading
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.loop.values.events import Input
-from swarm_consensus.features.missions.engine.registry import Registry
-from swarm_consensus.features.missions.messages import (
+from swarm_consensus.features.fleet.missions.engine.registry import Registry
+from swarm_consensus.features.fleet.missions.messages import (
     ActivityEnded,
     ActivityJob,
     ActivityKey,
     ActivityStop,
     StoppedNotification,
 )
-from swarm_consensus.features.missions.runtime.activity_context import ActivityContext
+from swarm_consensus.features.fleet.missions.runtime.activity_context import ActivityContext
 from swarm_consensus.simulation.world import World
 
 

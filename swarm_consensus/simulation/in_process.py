@@ -23,13 +23,13 @@ from swarm_consensus.core.loop.values.events import Input, Output, StatusReport
 from swarm_consensus.core.radio.keys.keys import Keys
 from swarm_consensus.core.radio.runtime.message_kinds import MESSAGE_KINDS
 from swarm_consensus.core.radio.wire.codec import BatchItem, Buffer, Codec
-from swarm_consensus.features.missions.engine.registry import Registry
-from swarm_consensus.features.missions.messages import (
+from swarm_consensus.features.fleet.missions.engine.registry import Registry
+from swarm_consensus.features.fleet.missions.messages import (
     ActivityJob,
     ActivityStop,
     StoppedNotification,
 )
-from swarm_consensus.features.schedules.messages import WallClockQuery, WallClockTime
+from swarm_consensus.features.fleet.schedules.messages import WallClockQuery, WallClockTime
 from swarm_consensus.simulation.activities import VirtualActivities
 from swarm_consensus.simulation.network import Faults, Network
 from swarm_consensus.simulation.observer import Observer

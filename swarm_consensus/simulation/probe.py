@@ -19,8 +19,8 @@ from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.features.agreed.protocol.agreement import Agreement
 from swarm_consensus.features.agreed.protocol.broadcast import PieceRules
 from swarm_consensus.features.agreed.runtime.feature import AgreedFeature
+from swarm_consensus.features.fleet.missions.protocol.state import with_missions
 from swarm_consensus.features.keyvalue.runtime import RANGE_VALUE_BYTES_MAX
-from swarm_consensus.features.missions.protocol.state import with_missions
 from swarm_consensus.features.shared_state.protocol.operations import SharedItem
 from swarm_consensus.features.shared_state.protocol.state import items_at
 from swarm_consensus.features.shared_state.runtime.feature import SharedFeature

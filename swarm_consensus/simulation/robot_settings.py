@@ -20,7 +20,7 @@ from swarm_consensus.core.ros.processes.compose import compose
 from swarm_consensus.core.settings.consensus_parameters import with_defaults
 from swarm_consensus.core.settings.exposure import missing_keys
 from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.features.missions.engine.registry import (
+from swarm_consensus.features.fleet.missions.engine.registry import (
     Registry,
     RegistryError,
     named_entry,

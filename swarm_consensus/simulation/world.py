@@ -43,7 +43,7 @@ from swarm_consensus.simulation.network import Faults, Network
 from swarm_consensus.simulation.observer import Observer
 
 if TYPE_CHECKING:
-    from swarm_consensus.features.missions.engine.registry import Registry
+    from swarm_consensus.features.fleet.missions.engine.registry import Registry
     from swarm_consensus.features.models.runtime.setup import ModelSetup
 
 # Minimum sleep, so that a robot whose tick is due now is not woken forever at the same instant.

@@ -1,8 +1,8 @@
 """
 What each robot does in a few words, and why it is not working if it is not.
 
-The robots derive that from the log (features/controls/activity.py). This module adds what only an
-observer sees.
+The robots derive that from the log (features/fleet/controls/activity.py). This module adds what
+only an observer sees.
 """
 
 from __future__ import annotations
@@ -10,8 +10,8 @@ from __future__ import annotations
 from enum import Enum
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.controls.activity import CHARGING_WORDS
-from swarm_consensus.features.controls.listing import ActivityCode, RobotSummary
+from swarm_consensus.features.fleet.controls.activity import CHARGING_WORDS
+from swarm_consensus.features.fleet.controls.listing import ActivityCode, RobotSummary
 from swarm_consensus.views.right_of_way import route_words
 from swarm_consensus.views.values import DutyRow, RobotRow, SwarmView, TaskLine, WorkerDuty
 

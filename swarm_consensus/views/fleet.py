@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.decide.values.types import Status
-from swarm_consensus.features.controls.listing import FleetListing, RobotSummary
+from swarm_consensus.features.fleet.controls.listing import FleetListing, RobotSummary
 
 
 @value

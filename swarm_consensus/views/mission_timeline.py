@@ -1,8 +1,9 @@
 """
 Groups the history of a mission into steps and their attempts.
 
-Robots report an event as a kind and a text (features/missions/engine/texts.py), so the numbers that
-connect events are parsed from that text. An event that does not match is a step of its own.
+Robots report an event as a kind and a text (features/fleet/missions/engine/texts.py), so the
+numbers that connect events are parsed from that text. An event that does not match is a step of its
+own.
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ import re
 from typing import Protocol
 
 from swarm_consensus.core.base.units import MS_PER_S
-from swarm_consensus.features.missions.protocol.activity_policy import (
+from swarm_consensus.features.fleet.missions.protocol.activity_policy import (
     ROBOT_ACTIVITY,
     SEARCH_ACTIVITY,
     TASK_ACTIVITY,

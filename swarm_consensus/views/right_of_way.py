@@ -6,10 +6,10 @@ from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decide.values.types import Status
-from swarm_consensus.features.routes.listing import ClosedArea, RouteListResponse, RouteState
+from swarm_consensus.features.fleet.routes.listing import ClosedArea, RouteListResponse, RouteState
 
 if TYPE_CHECKING:
-    from swarm_consensus.features.routes.client import RouteList
+    from swarm_consensus.features.fleet.routes.client import RouteList
 
 
 @value

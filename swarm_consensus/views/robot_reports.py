@@ -16,7 +16,7 @@ import re
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.health.nodes import silent_node_finding, status_findings
-from swarm_consensus.features.tasks.protocol.itinerary import shown_capabilities
+from swarm_consensus.features.fleet.tasks.protocol.itinerary import shown_capabilities
 from swarm_consensus.views.detectors import DETECTION, OK, SILENT_S, WARN
 from swarm_consensus.views.values import DutyRow, WorkerDuty
 

@@ -25,8 +25,8 @@ from swarm_consensus.core.health.finding_kinds import (
     TOPIC_TYPE,
     TRANSFORM_MISSING,
 )
-from swarm_consensus.features.driving.finding_kinds import NAV2_INPUT_DEAD
-from swarm_consensus.features.tasks.finding_kinds import WORKER_PAUSED, WORKER_SUSPECT
+from swarm_consensus.features.fleet.driving.finding_kinds import NAV2_INPUT_DEAD
+from swarm_consensus.features.fleet.tasks.finding_kinds import WORKER_PAUSED, WORKER_SUSPECT
 
 _WITHOUT_EVIDENCE = (DETECTOR_FAILED.code, BELIEFS_UNUSED.code)
 # The symptoms that a cause has on the same robot.

@@ -10,7 +10,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decide.values.estimates import NumberEstimate, parse_estimates
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.features.event_log.protocol.evidence import MeasuredNumber
-from swarm_consensus.features.site.locations import Location
+from swarm_consensus.features.fleet.site.locations import Location
 from swarm_consensus.views.detectors import DetectorRow
 from swarm_consensus.views.fleet import FleetView
 from swarm_consensus.views.right_of_way import RightOfWayView

@@ -14,9 +14,9 @@ from dataclasses import replace
 import threading
 from typing import ClassVar, Generic, TypeVar
 
-from swarm_consensus.features.tasks.client.places import load_text
-from swarm_consensus.features.tasks.protocol.book import ENDED_MAX
-from swarm_consensus.features.tasks.protocol.itinerary import Itinerary, LoadState
+from swarm_consensus.features.fleet.tasks.client.places import load_text
+from swarm_consensus.features.fleet.tasks.protocol.book import ENDED_MAX
+from swarm_consensus.features.fleet.tasks.protocol.itinerary import Itinerary, LoadState
 from swarm_consensus.views.values import MissionLine, TaskLine, WorkView
 
 Line = TypeVar('Line', TaskLine, MissionLine)

@@ -56,11 +56,12 @@ PROTOCOL = re.compile(r'core\.log\.raft\b|inference\.parameters\b|.*\.protocol\b
 PURE = re.compile(
     r'core\.base\b(?!\.(graph|geometry))|core\.base\.geometry\.(segments|types|uncertainty)\b'
     r'|core\.decide\.(values|policy|fusion)\b|core\.log\.state\.(replicated_type|storage_format)\b'
-    r'|core\.(loop\.values\.feature_values|settings\.size_limits)\b|features\.\w+\.settings'
-    r'|features\.site\.(blockages|locations|site)\b'
-    r'|features\.site\.graph\.(curves|exits|infill|lanes|open_floor|parking|paths|roadmap)\b'
-    r'|features\.site\.graph\.waypoints\b'
-    r'|core\.radio\.(pacing\.budget|pieces|wire\.(chunks|errors|frame))\b|features\.stations\.messages'
+    r'|core\.(loop\.values\.feature_values|settings\.size_limits)\b|features\.[\w.]+\.settings'
+    r'|features\.fleet\.site\.(blockages|locations|site)\b'
+    r'|features\.fleet\.site\.graph\.(curves|exits|infill|lanes|open_floor|parking)\b'
+    r'|features\.fleet\.site\.graph\.(paths|roadmap|waypoints)\b'
+    r'|core\.radio\.(pacing\.budget|pieces|wire\.(chunks|errors|frame))\b'
+    r'|features\.admin\.stations\.messages'
 )
 # Modules that may import ROS or each other.
 WITH_ROS = re.compile(
@@ -68,10 +69,12 @@ WITH_ROS = re.compile(
     r'|views\.(live|console|http\.(api|backend|call|node|openapi|operation|polling|resources))\b'
     r'|core\.(radio\.link\b|client\.(?!channel\b)|ros\.(?!patches|processes))'
     r'|core\.ros\.patches\.(?!catalog|findings|interface_imports|machine_id|native)'
-    r'|features\.(\w+\.(node|client|cli)|tasks\.worker|agents\.(assistant|cameras))\b'
-    r'|features\.routes\.(driver_node|wire)\b'
+    r'|features\.([\w.]+\.(node|client|cli)|fleet\.tasks\.worker|agents\.(assistant|cameras))\b'
+    r'|features\.fleet\.routes\.(driver_node|wire)\b'
 )
-IN_LOOP = re.compile(r'core\.(decide|log|loop|members|radio\.runtime)\b|features\.\w+\.runtime\b')
+IN_LOOP = re.compile(
+    r'core\.(decide|log|loop|members|radio\.runtime)\b|features\.[\w.]+\.runtime\b'
+)
 
 # A protocol gets time and random numbers from its caller, and does no I/O.
 WORLD = frozenset(
@@ -125,6 +128,12 @@ def inner(path: Path) -> str:
     return name_of(path).removeprefix(f'{PACKAGE}.')
 
 
+def feature_of(module: str) -> str:
+    """Return the feature to which a module belongs, or ''."""
+    found = (name for name, at in FEATURES.items() if f'{module}.'.startswith(f'features.{at}.'))
+    return next(found, '')
+
+
 @cache
 def sources() -> dict[Path, str]:
     """Return the text of every module."""
@@ -152,7 +161,7 @@ def is_allowed(importer: str, imported: Import) -> bool:
         is_store = importer.startswith('core.log.state.') and imported.inner.startswith(
             CORE_FEATURE
         )
-        return is_store or target[1] not in FEATURES
+        return is_store or target[1] in {'FEATURES', 'PACKAGES'}
     if importer.endswith('.manifest') and package != 'core':
         return bool(re.match(r'core\.(manifest|base\.graph|radio\.wire\.frame)\b', imported.inner))
     return target[0] in {'core', package, *PACKAGES[package].split()}
@@ -188,10 +197,13 @@ def test_every_module_imports_only_what_its_role_allows() -> None:
         ('features/stop/cli', 'from swarm_consensus.views import text'),
         ('inference', 'from swarm_consensus.features.models.protocol import merge'),
         ('core/loop/interface', 'from swarm_consensus.features.stop import messages'),
-        ('core/ros/node', 'from swarm_consensus.features import recall'),
+        ('core/ros/node', 'from swarm_consensus.features import mapping'),
         ('core/ros/node', 'from swarm_consensus.cli import main'),
-        ('core/log/state', 'from swarm_consensus.features.fleet_state import layout'),
-        ('core/log/state', 'if TYPE_CHECKING:\n    import swarm_consensus.features.tasks.protocol'),
+        ('core/log/state', 'from swarm_consensus.features.fleet.fleet_state import layout'),
+        (
+            'core/log/state',
+            'if TYPE_CHECKING:\n    import swarm_consensus.features.fleet.tasks.protocol',
+        ),
         ('core/log/state', 'from swarm_consensus.features.keyvalue import runtime'),
         ('core/ros/node', 'import onnxruntime'),
         ('core/client', 'from swarm_consensus.client import SwarmClient'),
@@ -249,9 +261,8 @@ def test_reading_guide_of_the_architecture_names_real_files_and_every_feature() 
 def test_features_import_exactly_the_features_that_they_require_and_no_cycle() -> None:
     imported: dict[str, set[str]] = {name: set() for name in FEATURES}
     for path, text in sources().items():
-        if own := re.match(r'features\.(\w+)', inner(path)):
-            found = [re.match(r'features\.(\w+)', each.inner) for each in imports_of(text, path)]
-            imported[own[1]] |= {each[1] for each in found if each} - {own[1]}
+        if own := feature_of(inner(path)):
+            imported[own] |= {feature_of(each.inner) for each in imports_of(text, path)} - {own, ''}
     assert imported == {each.name: set(each.requires) for each in manifests()}
     TopologicalSorter(imported).prepare()
 
@@ -262,16 +273,18 @@ def test_only_the_assistant_and_the_record_require_the_fleet() -> None:
 
 
 def test_core_names_no_module_of_a_feature_in_a_string() -> None:
-    named = re.compile(rf'features\.({"|".join(FEATURES)})\b')
+    named = re.compile(rf'features\.({"|".join(FEATURES.values())})\b')
     texts = [text for path, text in sources().items() if inner(path).startswith('core.')]
     assert {name for text in texts for name in named.findall(text)} == {'keyvalue'}
 
 
 def test_every_feature_has_a_manifest_and_a_readme() -> None:
-    for name in {path.parent.name for path in SOURCE.glob('features/*/*.py')}:
-        assert name in FEATURES, f'feature {name}: add it to FEATURES in features/__init__.py'
+    for path in SOURCE.glob('features/**/[!_]*.py'):
+        assert feature_of(inner(path)), f'add the feature of {path} to features/__init__.py'
+    for name, package in FEATURES.items():
         for file in ('manifest.py', 'README.md'):
-            assert (SOURCE / 'features' / name / file).exists(), f'feature {name}: write {file}'
+            path = SOURCE.joinpath('features', *package.split('.'), file)
+            assert path.exists(), f'feature {name}: write {file}'
 
 
 def test_no_directory_has_more_than_30_modules() -> None:

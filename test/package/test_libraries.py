@@ -52,8 +52,8 @@ def test_file_is_chosen_if_it_or_a_module_that_it_imports_uses_a_library(
 ) -> None:
     sources = {
         'test_direct.py': 'def test():\n    import scipy.ndimage',
-        'test_module.py': 'from swarm_consensus.features.site.graph import roadmap',
-        'test_name.py': 'from swarm_consensus.features.site.graph.roadmap import name',
+        'test_module.py': 'from swarm_consensus.features.fleet.site.graph import roadmap',
+        'test_name.py': 'from swarm_consensus.features.fleet.site.graph.roadmap import name',
         'test_unrelated.py': 'import scipyx, swarm_consensus.core.ros.patches.catalog',
     }
     for name, source in sources.items():

@@ -37,7 +37,7 @@ EXAMPLE_PROGRAMS = [
 PUBLIC = re.compile(
     r'client|missions|(msg|srv|action|simulation|examples)(\.\w+)*'
     r'|core\.(storage\.files|settings\.swarm_file)'
-    r'|features\.(event_log\.store\.reading|\w+\.messages)'
+    r'|features\.(event_log\.store\.reading|[\w.]+\.messages)'
 )
 
 # The upgrade guide, the specification and the generated references.
@@ -236,7 +236,7 @@ def test_examples_import_only_public_modules() -> None:
         'from swarm_consensus.core.settings.schema import sections',
         'from swarm_consensus.client.robot_client import RobotClient',
         'from swarm_consensus import client, features',
-        "activities: ['swarm_consensus.features.missions.node:drive']",
+        "activities: ['swarm_consensus.features.fleet.missions.node:drive']",
     ],
 )
 def test_import_check_detects_a_private_module(line: str) -> None:

@@ -10,7 +10,7 @@ import pytest
 from swarm_testing.manual import examples
 from swarm_testing.mission_play import Play
 
-from swarm_consensus.features.missions.protocol.events import MissionCompleted
+from swarm_consensus.features.fleet.missions.protocol.events import MissionCompleted
 from swarm_consensus.simulation.embedded import physics
 
 

@@ -17,11 +17,11 @@ APPLY = {
     'core/log/state/deduplication.py',
     'core/log/state/replicated.py',
     'core/log/state/storage_format.py',
-    'features/fleet_state/state.py',
-    'features/missions/protocol/tasks.py',
-    'features/search/protocol/table.py',
-    'features/tasks/protocol/data.py',
-    'features/tasks/protocol/state.py',
+    'features/fleet/fleet_state/state.py',
+    'features/fleet/missions/protocol/tasks.py',
+    'features/fleet/search/protocol/table.py',
+    'features/fleet/tasks/protocol/data.py',
+    'features/fleet/tasks/protocol/state.py',
     'operations/recovery/rewriting.py',
 }
 # These compare a format: to raise it, to derive its rules, or to refuse data of a newer one.

@@ -28,7 +28,7 @@ from swarm_consensus.features.agreed.protocol.instance import Instance
 from swarm_consensus.features.agreed.runtime.requests import AgreedRequests
 from swarm_consensus.features.agreed.runtime.subject import AgreedSubject
 from swarm_consensus.features.agreed.runtime.subjects import AgreedSubjects
-from swarm_consensus.features.fleet_state.layout import StateImage
+from swarm_consensus.features.fleet.fleet_state.layout import StateImage
 
 
 def two_members_at_once(patch: pytest.MonkeyPatch) -> None:

@@ -11,10 +11,10 @@ from swarm_testing.mission_driver import MissionDriver
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.examples.agent_team import team
-from swarm_consensus.features.missions.engine.payload import unpack
-from swarm_consensus.features.missions.protocol.events import MissionCompleted, MissionStatus
-from swarm_consensus.features.tasks.messages import WorkerUpdate
-from swarm_consensus.features.tasks.protocol.allocation.values import Worker
+from swarm_consensus.features.fleet.missions.engine.payload import unpack
+from swarm_consensus.features.fleet.missions.protocol.events import MissionCompleted, MissionStatus
+from swarm_consensus.features.fleet.tasks.messages import WorkerUpdate
+from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Worker
 from swarm_consensus.missions import Registry
 
 STEPS = ('drive', 'read_map', 'colour_ahead', 'think')

@@ -13,10 +13,10 @@ from swarm_testing.virtual_swarm import VirtualSwarm
 from swarm_consensus.examples.patterns.gather import gather
 from swarm_consensus.examples.patterns.patrol import LOW, patrol
 from swarm_consensus.examples.patterns.search_area import lanes, search
-from swarm_consensus.features.missions.engine.payload import unpack
-from swarm_consensus.features.missions.protocol.events import MissionCompleted, MissionStatus
-from swarm_consensus.features.tasks.messages import WorkerUpdate
-from swarm_consensus.features.tasks.protocol.allocation.values import Worker
+from swarm_consensus.features.fleet.missions.engine.payload import unpack
+from swarm_consensus.features.fleet.missions.protocol.events import MissionCompleted, MissionStatus
+from swarm_consensus.features.fleet.tasks.messages import WorkerUpdate
+from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Worker
 from swarm_consensus.missions import Registry
 
 MISSIONS = {'search': search, 'patrol': patrol, 'gather': gather}

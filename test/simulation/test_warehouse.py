@@ -15,9 +15,9 @@ from swarm_testing.virtual_swarm import VirtualSwarm
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.examples import warehouse
 from swarm_consensus.examples.warehouse import SHELVES, deliver
-from swarm_consensus.features.missions.protocol.events import MissionStatus
-from swarm_consensus.features.tasks.messages import WorkerUpdate
-from swarm_consensus.features.tasks.protocol.allocation.values import Worker
+from swarm_consensus.features.fleet.missions.protocol.events import MissionStatus
+from swarm_consensus.features.fleet.tasks.messages import WorkerUpdate
+from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Worker
 from swarm_consensus.missions import Registry
 
 ORDERS = 25

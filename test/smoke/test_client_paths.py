@@ -24,7 +24,7 @@ from swarm_testing.unicode_texts import texts
 from swarm_consensus.client import LoadResolution, NoAnswerError, Status, SwarmClient
 from swarm_consensus.core.client import calls as client_calls
 from swarm_consensus.core.client.channel.endpoint import channel_endpoints
-from swarm_consensus.features.access.history.messages import KeyringChange
+from swarm_consensus.features.admin.access.history.messages import KeyringChange
 
 # These depend on the time, or on the entries that a robot writes by itself.
 VARYING = {

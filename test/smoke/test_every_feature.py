@@ -6,7 +6,7 @@ from pathlib import Path
 
 
 def test_every_feature_has_a_smoke_test(repository: Path) -> None:
-    manifests = repository.glob('swarm_consensus/features/*/manifest.py')
+    manifests = repository.glob('swarm_consensus/features/**/manifest.py')
     wanted = {f'test_{each.parent.name}.py' for each in manifests}
     files = Path(__file__).parent.rglob('test_*.py')
     found = {each.name for each in files if 'def test_' in each.read_text()}

@@ -21,21 +21,24 @@ from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.core.storage.recovery import SqlitePlace
 from swarm_consensus.features.event_log.cli.mission_replay import Streams
-from swarm_consensus.features.keyvalue.messages import KeyValueResponse, RangeResponse
-from swarm_consensus.features.keyvalue.protocol.operations import Put, Revoke
-from swarm_consensus.features.missions.messages import (
+from swarm_consensus.features.fleet.missions.messages import (
     MissionRequest,
     MissionsRequest,
     MissionsResponse,
 )
-from swarm_consensus.features.missions.protocol.operations import Signal
-from swarm_consensus.features.objects.node.saved_map import FILE, decode_objects
-from swarm_consensus.features.recall.protocol.messages import Query
-from swarm_consensus.features.recall.store.database import MemoryStore
-from swarm_consensus.features.schedules.messages import ScheduleListRequest, ScheduleListResponse
+from swarm_consensus.features.fleet.missions.protocol.operations import Signal
+from swarm_consensus.features.fleet.schedules.messages import (
+    ScheduleListRequest,
+    ScheduleListResponse,
+)
+from swarm_consensus.features.fleet.tasks.messages import TasksRequest, TasksResponse
+from swarm_consensus.features.keyvalue.messages import KeyValueResponse, RangeResponse
+from swarm_consensus.features.keyvalue.protocol.operations import Put, Revoke
+from swarm_consensus.features.mapping.objects.node.saved_map import FILE, decode_objects
+from swarm_consensus.features.mapping.recall.protocol.messages import Query
+from swarm_consensus.features.mapping.recall.store.database import MemoryStore
 from swarm_consensus.features.shared_state.messages import SharedReadRequest, SharedReadResponse
 from swarm_consensus.features.stop.messages import ReleaseRequest, ReleaseResponse, StopNotification
-from swarm_consensus.features.tasks.messages import TasksRequest, TasksResponse
 from swarm_consensus.features.tuning.messages import PolicyListRequest, PolicyListResponse
 from swarm_consensus.operations.backup.archive import Archive
 from swarm_consensus.operations.backup.restore import restore

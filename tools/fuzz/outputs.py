@@ -15,8 +15,8 @@ from swarm_consensus.features.event_log.messages import StreamMessageReceived, S
 from swarm_consensus.features.event_log.store.book import StreamBook
 from swarm_consensus.features.event_log.store.copies import Copies
 from swarm_consensus.features.event_log.store.transfers import OutgoingBatch
-from swarm_consensus.features.objects.cli.replay import last_map
-from swarm_consensus.features.objects.messages import ObjectPageNotification
+from swarm_consensus.features.mapping.objects.cli.replay import last_map
+from swarm_consensus.features.mapping.objects.messages import ObjectPageNotification
 
 
 def consume(robot: str, outputs: Iterable[tuple[int, Output]]) -> None:

@@ -44,23 +44,23 @@ from swarm_consensus.core.ros.node.consensus_settings import robot_from
 from swarm_consensus.core.settings.consensus_parameters import with_defaults
 from swarm_consensus.core.storage.memory import DiskCopy, MemoryDisk
 from swarm_consensus.core.storage.recovery import open_recovering
-from swarm_consensus.features.objects.map.pages import MapPage
-from swarm_consensus.features.objects.messages import ObjectPagesUpdate
-from swarm_consensus.features.objects.runtime.pages import PAGE_KIND
-from swarm_consensus.features.shared_state.messages import SharedRequest
-from swarm_consensus.features.shared_state.protocol.operations import Action, SharedOperation
-from swarm_consensus.features.stations.messages import (
+from swarm_consensus.features.admin.stations.messages import (
     CallItem,
     CallOpened,
     EndCall,
     OpenCall,
     RobotHeard,
 )
-from swarm_consensus.features.stations.runtime.station import StationConfig, StationRuntime
+from swarm_consensus.features.admin.stations.runtime.station import StationConfig, StationRuntime
+from swarm_consensus.features.fleet.tasks.messages import TaskRequest, WorkerUpdate
+from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Task, Worker
+from swarm_consensus.features.fleet.tasks.protocol.operations import AddTask
+from swarm_consensus.features.mapping.objects.map.pages import MapPage
+from swarm_consensus.features.mapping.objects.messages import ObjectPagesUpdate
+from swarm_consensus.features.mapping.objects.runtime.pages import PAGE_KIND
+from swarm_consensus.features.shared_state.messages import SharedRequest
+from swarm_consensus.features.shared_state.protocol.operations import Action, SharedOperation
 from swarm_consensus.features.stop.messages import StopRequest
-from swarm_consensus.features.tasks.messages import TaskRequest, WorkerUpdate
-from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
-from swarm_consensus.features.tasks.protocol.operations import AddTask
 from swarm_consensus.simulation.observer import Observer
 from swarm_consensus.simulation.world import World
 

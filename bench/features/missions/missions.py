@@ -24,16 +24,20 @@ from swarm_consensus.client import AsyncioSwarmClient, SwarmClient
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.core.loop.values.events import Output
-from swarm_consensus.features.missions.engine.payload import pack
-from swarm_consensus.features.missions.messages import ActivityEnded, ActivityJob, MissionRequest
-from swarm_consensus.features.missions.protocol.events import (
+from swarm_consensus.features.fleet.missions.engine.payload import pack
+from swarm_consensus.features.fleet.missions.messages import (
+    ActivityEnded,
+    ActivityJob,
+    MissionRequest,
+)
+from swarm_consensus.features.fleet.missions.protocol.events import (
     ActivityCompleted,
     ActivityScheduled,
     ActivityStarted,
     MissionStarted,
     Recorded,
 )
-from swarm_consensus.features.missions.protocol.operations import BeginMission, EndKind
+from swarm_consensus.features.fleet.missions.protocol.operations import BeginMission, EndKind
 from swarm_consensus.missions import Interpreter, Registry
 from swarm_consensus.simulation.world import World
 

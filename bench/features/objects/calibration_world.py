@@ -17,13 +17,17 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.features.objects.map.matching import LikelyObjects
-from swarm_consensus.features.objects.map.object_map import MapSettings
-from swarm_consensus.features.objects.messages import ObjectPageNotification
-from swarm_consensus.features.objects.perception.assignment import assign
-from swarm_consensus.features.objects.perception.detections import Detections, FieldOfView
-from swarm_consensus.features.objects.perception.tracker import SECOND, Tracker, TrackerSettings
-from swarm_consensus.features.objects.runtime.sharing import MapSharing
+from swarm_consensus.features.mapping.objects.map.matching import LikelyObjects
+from swarm_consensus.features.mapping.objects.map.object_map import MapSettings
+from swarm_consensus.features.mapping.objects.messages import ObjectPageNotification
+from swarm_consensus.features.mapping.objects.perception.assignment import assign
+from swarm_consensus.features.mapping.objects.perception.detections import Detections, FieldOfView
+from swarm_consensus.features.mapping.objects.perception.tracker import (
+    SECOND,
+    Tracker,
+    TrackerSettings,
+)
+from swarm_consensus.features.mapping.objects.runtime.sharing import MapSharing
 
 Floats = NDArray[np.float64]
 

@@ -22,8 +22,8 @@ from bench.features.objects.objects_data import ROBOTS, Floats, Recording, read
 from bench.features.objects.objects_robots import CLASSES, NAMES, Moment, Radio, Robot, moments, run
 from bench.features.objects.objects_variations import EXAMINED, HELD_OUT
 from bench.rows import row
-from swarm_consensus.features.objects.map.object_map import LikelyObjects
-from swarm_consensus.features.objects.perception.assignment import assign
+from swarm_consensus.features.mapping.objects.map.object_map import LikelyObjects
+from swarm_consensus.features.mapping.objects.perception.assignment import assign
 
 SEED = 1
 # The scenarios are no loss, loss, and a partition for a third of the run.

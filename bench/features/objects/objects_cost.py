@@ -15,10 +15,10 @@ from typing import Any
 import numpy as np
 
 from bench.rows import row
-from swarm_consensus.features.objects.map.object_map import MapSettings, ObjectMap
-from swarm_consensus.features.objects.map.pages import TRACKS_PER_PAGE, page, reports
-from swarm_consensus.features.objects.perception.tracker import Tracks
-from swarm_consensus.features.objects.runtime.pages import decode_page, encode_page
+from swarm_consensus.features.mapping.objects.map.object_map import MapSettings, ObjectMap
+from swarm_consensus.features.mapping.objects.map.pages import TRACKS_PER_PAGE, page, reports
+from swarm_consensus.features.mapping.objects.perception.tracker import Tracks
+from swarm_consensus.features.mapping.objects.runtime.pages import decode_page, encode_page
 
 ROBOTS, OBJECTS, RATE_HZ = 5, 50, 10
 SECONDS, SETTLED_S = 30.0, 5.0

@@ -30,8 +30,12 @@ from bench.features.objects.objects_robots import (
     run,
 )
 from bench.rows import row
-from swarm_consensus.features.objects.perception.motion import MotionModel
-from swarm_consensus.features.objects.perception.tracker import Tracker, TrackerSettings, Tracks
+from swarm_consensus.features.mapping.objects.perception.motion import MotionModel
+from swarm_consensus.features.mapping.objects.perception.tracker import (
+    Tracker,
+    TrackerSettings,
+    Tracks,
+)
 
 Flags = NDArray[np.bool_]
 # The robots move almost all the time, at 0.07 m/s.

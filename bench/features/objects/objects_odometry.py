@@ -32,24 +32,28 @@ from bench.features.objects.objects_robots import (
 from bench.features.objects.objects_variations import Variation
 from bench.rows import row
 from swarm_consensus.core.decide.values.types import Status
-from swarm_consensus.features.objects.landmarks.filter import rotation
-from swarm_consensus.features.objects.landmarks.localization import (
+from swarm_consensus.features.mapping.objects.landmarks.filter import rotation
+from swarm_consensus.features.mapping.objects.landmarks.localization import (
     LandmarkLocalization,
     LocalizationResult,
     OdometryLook,
 )
-from swarm_consensus.features.objects.landmarks.slam import LandmarkSlam, SlamSettings
-from swarm_consensus.features.objects.map.absences import Visibility
-from swarm_consensus.features.objects.map.alignment import (
+from swarm_consensus.features.mapping.objects.landmarks.slam import LandmarkSlam, SlamSettings
+from swarm_consensus.features.mapping.objects.map.absences import Visibility
+from swarm_consensus.features.mapping.objects.map.alignment import (
     AlignmentSettings,
     Landmarks,
     align,
     fitted,
 )
-from swarm_consensus.features.objects.map.matching import LikelyObjects
-from swarm_consensus.features.objects.map.object_map import MapSettings
-from swarm_consensus.features.objects.perception.detections import Detections, FieldOfView
-from swarm_consensus.features.objects.runtime.labels import label_scores, label_status, undecided
+from swarm_consensus.features.mapping.objects.map.matching import LikelyObjects
+from swarm_consensus.features.mapping.objects.map.object_map import MapSettings
+from swarm_consensus.features.mapping.objects.perception.detections import Detections, FieldOfView
+from swarm_consensus.features.mapping.objects.runtime.labels import (
+    label_scores,
+    label_status,
+    undecided,
+)
 
 RANGE_M = 4.0
 # Time by which the odometry leads the actual motion.

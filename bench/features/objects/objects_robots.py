@@ -19,13 +19,20 @@ from swarm_consensus.core.decide.protocol.messages import RelayItem
 from swarm_consensus.core.decide.protocol.relay import FOR_EVER, KNOWN, Relay
 from swarm_consensus.core.decide.protocol.relay_records import RelayConfig
 from swarm_consensus.core.loop.values.events import Input
-from swarm_consensus.features.objects.map.absences import Visibility
-from swarm_consensus.features.objects.map.object_map import MapSettings
-from swarm_consensus.features.objects.messages import ObjectPageNotification, ObjectPagesUpdate
-from swarm_consensus.features.objects.perception.detections import Detections, FieldOfView
-from swarm_consensus.features.objects.perception.motion import MotionModel
-from swarm_consensus.features.objects.perception.tracker import Tracker, TrackerSettings, Tracks
-from swarm_consensus.features.objects.runtime.sharing import MapSharing
+from swarm_consensus.features.mapping.objects.map.absences import Visibility
+from swarm_consensus.features.mapping.objects.map.object_map import MapSettings
+from swarm_consensus.features.mapping.objects.messages import (
+    ObjectPageNotification,
+    ObjectPagesUpdate,
+)
+from swarm_consensus.features.mapping.objects.perception.detections import Detections, FieldOfView
+from swarm_consensus.features.mapping.objects.perception.motion import MotionModel
+from swarm_consensus.features.mapping.objects.perception.tracker import (
+    Tracker,
+    TrackerSettings,
+    Tracks,
+)
+from swarm_consensus.features.mapping.objects.runtime.sharing import MapSharing
 
 SECOND = 1_000_000_000
 NAMES = {robot: f'robot_{robot}' for robot in ROBOTS}

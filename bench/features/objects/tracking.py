@@ -14,8 +14,11 @@ from typing import Any
 import numpy as np
 
 from bench.rows import percentile, row
-from swarm_consensus.features.objects.node.convert import look_from_serialized, tracks_to_serialized
-from swarm_consensus.features.objects.perception.tracking import Tracking, TrackingSettings
+from swarm_consensus.features.mapping.objects.node.convert import (
+    look_from_serialized,
+    tracks_to_serialized,
+)
+from swarm_consensus.features.mapping.objects.perception.tracking import Tracking, TrackingSettings
 from swarm_consensus.inference.node.detection_messages import DetectedObjects, objects_to_serialized
 
 THINGS, MOVING, FALSE = 50, 10, 2

@@ -32,17 +32,17 @@ from bench.rows import percentile, row
 from bench.swarm_processes import Robots, loopback
 from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
 from swarm_consensus.core.radio.wire.frame import Frame
-from swarm_consensus.features.recall.protocol.messages import (
+from swarm_consensus.features.mapping.recall.protocol.messages import (
     Memory,
     MemoryNotification,
     Message,
     Query,
     RecallQuestion,
 )
-from swarm_consensus.features.recall.protocol.steps import Question
-from swarm_consensus.features.recall.store.database import BATCH, MemoryStore
-from swarm_consensus.features.recall.store.embedding import Embedder, model_folder
-from swarm_consensus.features.recall.store.worker import FILE
+from swarm_consensus.features.mapping.recall.protocol.steps import Question
+from swarm_consensus.features.mapping.recall.store.database import BATCH, MemoryStore
+from swarm_consensus.features.mapping.recall.store.embedding import Embedder, model_folder
+from swarm_consensus.features.mapping.recall.store.worker import FILE
 from swarm_consensus.simulation.observer import Observer
 
 MODEL = 'Xenova/all-MiniLM-L6-v2'

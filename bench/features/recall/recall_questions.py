@@ -14,9 +14,9 @@ from functools import partial
 import itertools
 import math
 
-from swarm_consensus.features.recall.protocol.effects import RecallFindings
-from swarm_consensus.features.recall.protocol.messages import Memory, Query
-from swarm_consensus.features.recall.protocol.steps import Question, parse_steps
+from swarm_consensus.features.mapping.recall.protocol.effects import RecallFindings
+from swarm_consensus.features.mapping.recall.protocol.messages import Memory, Query
+from swarm_consensus.features.mapping.recall.protocol.steps import Question, parse_steps
 from swarm_consensus.simulation.embedded.arena import HEIGHT_M, LABELS, WIDTH_M
 
 KINDS = ('what', 'where', 'when', 'how many', 'who', 'two steps')

@@ -8,13 +8,17 @@ from dataclasses import replace
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.core.settings.swarm_file import parse_swarm
-from swarm_consensus.features.recall.messages import RecallRequest, RecallResponse, SketchUpdate
-from swarm_consensus.features.recall.node.services import MemoryJob, carry_out
-from swarm_consensus.features.recall.protocol.messages import Memory
-from swarm_consensus.features.recall.protocol.steps import Question
-from swarm_consensus.features.recall.store.database import MemoryStore
-from swarm_consensus.features.recall.store.sketcher import Sketcher
-from swarm_consensus.features.recall.store.stems import word_stems
+from swarm_consensus.features.mapping.recall.messages import (
+    RecallRequest,
+    RecallResponse,
+    SketchUpdate,
+)
+from swarm_consensus.features.mapping.recall.node.services import MemoryJob, carry_out
+from swarm_consensus.features.mapping.recall.protocol.messages import Memory
+from swarm_consensus.features.mapping.recall.protocol.steps import Question
+from swarm_consensus.features.mapping.recall.store.database import MemoryStore
+from swarm_consensus.features.mapping.recall.store.sketcher import Sketcher
+from swarm_consensus.features.mapping.recall.store.stems import word_stems
 from swarm_consensus.simulation.in_process import InProcessSwarm
 from swarm_consensus.simulation.observer import Observer
 from swarm_consensus.simulation.robot_settings import settings_of

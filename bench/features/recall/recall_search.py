@@ -26,10 +26,10 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.examples.demo.search.eyes import RANGE_M
 from swarm_consensus.examples.demo.search.mission import STEP_S, Search, SearchOptions
 from swarm_consensus.examples.demo.search.robot import LOOK_S
-from swarm_consensus.features.objects.runtime.mapper import REMEMBER_S
-from swarm_consensus.features.recall.store.database import MemoryStore
-from swarm_consensus.features.recall.store.embedding import Embedder, model_folder
-from swarm_consensus.features.recall.store.sightings import ObjectSightings
+from swarm_consensus.features.mapping.objects.runtime.mapper import REMEMBER_S
+from swarm_consensus.features.mapping.recall.store.database import MemoryStore
+from swarm_consensus.features.mapping.recall.store.embedding import Embedder, model_folder
+from swarm_consensus.features.mapping.recall.store.sightings import ObjectSightings
 from swarm_consensus.simulation.embedded.physics import Physics
 
 GOAL = 45

@@ -14,12 +14,12 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import parse_swarm
-from swarm_consensus.features.site.checks import site_settings
-from swarm_consensus.features.tasks.messages import TaskChanged, TaskRequest
-from swarm_consensus.features.tasks.protocol.allocation.values import Task
-from swarm_consensus.features.tasks.protocol.operations import AddTask
-from swarm_consensus.features.tasks.protocol.record import TaskStatus
-from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
+from swarm_consensus.features.fleet.site.checks import site_settings
+from swarm_consensus.features.fleet.tasks.messages import TaskChanged, TaskRequest
+from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Task
+from swarm_consensus.features.fleet.tasks.protocol.operations import AddTask
+from swarm_consensus.features.fleet.tasks.protocol.record import TaskStatus
+from swarm_consensus.features.fleet.tasks.worker.settings import NavWorkerSettings
 from swarm_consensus.simulation.fleet.fleet import KinematicFleet
 from swarm_consensus.simulation.in_process import InProcessSwarm
 from swarm_consensus.simulation.node.parameters import SimulationSettings

@@ -17,9 +17,9 @@ from bench.rows import row
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.settings.swarm_file import parse_swarm
-from swarm_consensus.features.routes.protocol.agent_tracker import nearest
-from swarm_consensus.features.site.checks import site_settings
-from swarm_consensus.features.tasks.protocol.itinerary import TaskPlace
+from swarm_consensus.features.fleet.routes.protocol.agent_tracker import nearest
+from swarm_consensus.features.fleet.site.checks import site_settings
+from swarm_consensus.features.fleet.tasks.protocol.itinerary import TaskPlace
 from swarm_consensus.simulation.embedded import physics
 from swarm_consensus.simulation.embedded.site_arena import arena_of_site
 from swarm_consensus.simulation.fleet.body import ACCELERATION, KinematicBody

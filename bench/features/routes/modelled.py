@@ -13,9 +13,9 @@ from swarm_testing.route_world import LogModel, RouteWorld
 
 from bench.features.routes.workload import SPEED_M_S, WORK_S, Workload, lost_s
 from swarm_consensus.core.base.geometry.segments import close_pairs
-from swarm_consensus.features.routes.protocol.planner import RoutePlanner
-from swarm_consensus.features.routes.protocol.table import RouteTable
-from swarm_consensus.features.site.graph.parking import plan_parking
+from swarm_consensus.features.fleet.routes.protocol.planner import RoutePlanner
+from swarm_consensus.features.fleet.routes.protocol.table import RouteTable
+from swarm_consensus.features.fleet.site.graph.parking import plan_parking
 
 # Commits take 0.1 to 0.15 s, and one message in 200 is lost although the log retries.
 LOG = LogModel(latency=0.1, jitter=0.05, loss=0.005)

@@ -19,9 +19,9 @@ from bench.features.routes.workload import Workload
 from bench.features.site.maps import RADIUS_M, diagonal_aisles, given_floors
 from bench.rows import percentile, row
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
-from swarm_consensus.features.site.graph.cache import load_roadmap
-from swarm_consensus.features.site.graph.grid import FloorGrid, read_floor
-from swarm_consensus.features.site.graph.parking import SpotKind, plan_parking
+from swarm_consensus.features.fleet.site.graph.cache import load_roadmap
+from swarm_consensus.features.fleet.site.graph.grid import FloorGrid, read_floor
+from swarm_consensus.features.fleet.site.graph.parking import SpotKind, plan_parking
 
 WORLDS = Path(__file__).parents[3] / 'worlds'
 # The goal as a share of PIBT's tasks: by the size of the fleet, and where one passage is saturated.

@@ -11,9 +11,9 @@ import numpy as np
 from scipy.sparse import csr_matrix
 from scipy.sparse.csgraph import connected_components
 
-from swarm_consensus.features.site.graph.curves import TURN_MAX_RAD
-from swarm_consensus.features.site.graph.parking import SpotKind, plan_parking
-from swarm_consensus.features.site.graph.roadmap import Roadmap
+from swarm_consensus.features.fleet.site.graph.curves import TURN_MAX_RAD
+from swarm_consensus.features.fleet.site.graph.parking import SpotKind, plan_parking
+from swarm_consensus.features.fleet.site.graph.roadmap import Roadmap
 from swarm_consensus.simulation.fleet.body import ACCELERATION
 from swarm_consensus.simulation.nav2.course import TURN_MAX_RADPS
 

@@ -25,11 +25,11 @@ from bench.features.objects import calibration_world as detectors
 from bench.features.objects.calibration import SURE, Sample
 from bench.rows import row
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.features.search.protocol.rows import QuestionPhase
-from swarm_consensus.features.tasks.messages import TaskRequest, TaskResponse
-from swarm_consensus.features.tasks.protocol.allocation.values import Task
-from swarm_consensus.features.tasks.protocol.itinerary import AddTaskWithPlaces, TaskPlace
-from swarm_consensus.features.tasks.protocol.operations import AddTask
+from swarm_consensus.features.fleet.search.protocol.rows import QuestionPhase
+from swarm_consensus.features.fleet.tasks.messages import TaskRequest, TaskResponse
+from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Task
+from swarm_consensus.features.fleet.tasks.protocol.itinerary import AddTaskWithPlaces, TaskPlace
+from swarm_consensus.features.fleet.tasks.protocol.operations import AddTask
 
 GOALS = {'poor': 55.0, 'fair': None, 'good': 95.0}
 # `tracks_detected` for each detector: somewhat below its recall, since its misses repeat.

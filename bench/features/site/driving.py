@@ -8,15 +8,21 @@ import numpy as np
 
 from bench.features.site.maps import RADIUS_M
 from bench.rows import row
-from swarm_consensus.features.site.graph.cache import load_roadmap
-from swarm_consensus.features.site.graph.grid import FloorGrid
-from swarm_consensus.features.site.graph.roadmap import Roadmap
-from swarm_consensus.features.tasks.protocol.allocation.distances import STRAIGHT, TaskDistances
-from swarm_consensus.features.tasks.protocol.allocation.field import OpenTasks
-from swarm_consensus.features.tasks.protocol.allocation.greedy import sequential_greedy
-from swarm_consensus.features.tasks.protocol.allocation.scoring import RuleScoring, ScoringSetting
-from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
-from swarm_consensus.features.tasks.protocol.site_distances import SiteDistances
+from swarm_consensus.features.fleet.site.graph.cache import load_roadmap
+from swarm_consensus.features.fleet.site.graph.grid import FloorGrid
+from swarm_consensus.features.fleet.site.graph.roadmap import Roadmap
+from swarm_consensus.features.fleet.tasks.protocol.allocation.distances import (
+    STRAIGHT,
+    TaskDistances,
+)
+from swarm_consensus.features.fleet.tasks.protocol.allocation.field import OpenTasks
+from swarm_consensus.features.fleet.tasks.protocol.allocation.greedy import sequential_greedy
+from swarm_consensus.features.fleet.tasks.protocol.allocation.scoring import (
+    RuleScoring,
+    ScoringSetting,
+)
+from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Task, Worker
+from swarm_consensus.features.fleet.tasks.protocol.site_distances import SiteDistances
 
 GOALS = {'office_walls': 8, 'maze-32-32-2': 25}
 ROBOTS = 5

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import numpy as np
 
-from swarm_consensus.features.site.graph.grid import FloorGrid, read_floor
+from swarm_consensus.features.fleet.site.graph.grid import FloorGrid, read_floor
 
 RADIUS_M = 0.25
 # A cell of a Moving AI map holds one robot with some room to spare.

@@ -21,9 +21,9 @@ from bench.features.site import fleet
 from bench.features.site.driving import driving_rows
 from bench.features.site.maps import RADIUS_M, diagonal_aisles, given_floors, large_warehouse
 from bench.rows import row
-from swarm_consensus.features.site.graph.cache import load_roadmap
-from swarm_consensus.features.site.graph.grid import FloorGrid
-from swarm_consensus.features.site.settings import MARGIN_M
+from swarm_consensus.features.fleet.site.graph.cache import load_roadmap
+from swarm_consensus.features.fleet.site.graph.grid import FloorGrid
+from swarm_consensus.features.fleet.site.settings import MARGIN_M
 
 # Paths are compared for this many random goals, each from STARTS random places.
 GOALS = 8

@@ -12,14 +12,14 @@ from unittest.mock import patch
 from rclpy.serialization import serialize_message
 
 from swarm_consensus.core.settings.swarm_file import load_swarm
-from swarm_consensus.features.stations.endpoints import endpoints
-from swarm_consensus.features.stations.messages import (
+from swarm_consensus.features.admin.stations.endpoints import endpoints
+from swarm_consensus.features.admin.stations.messages import (
     AbandonCall,
     ItemArrived,
     OpenCall,
     RobotHeard,
 )
-from swarm_consensus.features.stations.node import station_node
+from swarm_consensus.features.admin.stations.node import station_node
 from swarm_consensus.msg import SwarmStatus
 
 STATUS = next(number for number, each in endpoints((), {}).items() if each.key == 'swarm_status')

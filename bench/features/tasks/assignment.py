@@ -20,7 +20,7 @@ import yaml
 from bench.rows import row
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
 from swarm_consensus.core.settings.swarm_file import parse_swarm
-from swarm_consensus.features.site.checks import site_settings
+from swarm_consensus.features.fleet.site.checks import site_settings
 from swarm_consensus.simulation.fleet.shift import TransportShift
 
 FILE = Path(__file__).parents[3] / 'worlds/shift/swarm.yaml'

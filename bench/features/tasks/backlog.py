@@ -19,11 +19,11 @@ from swarm_consensus.core.base.garbage import tamed_garbage_collector
 from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.core.loop.values.config import RuntimeConfig
-from swarm_consensus.features.tasks.messages import ExplainRequest, TaskRequest, TasksRequest
-from swarm_consensus.features.tasks.protocol.allocation.values import Task
-from swarm_consensus.features.tasks.protocol.book import TASKS_MAX
-from swarm_consensus.features.tasks.protocol.itinerary import AddTaskWithPlaces, TaskPlace
-from swarm_consensus.features.tasks.protocol.operations import AddTask, CancelTask
+from swarm_consensus.features.fleet.tasks.messages import ExplainRequest, TaskRequest, TasksRequest
+from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Task
+from swarm_consensus.features.fleet.tasks.protocol.book import TASKS_MAX
+from swarm_consensus.features.fleet.tasks.protocol.itinerary import AddTaskWithPlaces, TaskPlace
+from swarm_consensus.features.fleet.tasks.protocol.operations import AddTask, CancelTask
 
 # The requests that a program sends at once.
 BATCH = 50

@@ -16,7 +16,7 @@ from bench.rows import row
 from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.examples.demo.shift.run import UnattendedShift
-from swarm_consensus.features.controls.runtime import ControlFeature
+from swarm_consensus.features.fleet.controls.runtime import ControlFeature
 
 SECONDS = 900
 SEEDS = 2

@@ -30,8 +30,8 @@ from swarm_consensus.examples.demo.shift.run import (
     ShiftResult,
     UnattendedShift,
 )
-from swarm_consensus.features.schedules.protocol.table import ScheduleTable
-from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
+from swarm_consensus.features.fleet.schedules.protocol.table import ScheduleTable
+from swarm_consensus.features.fleet.tasks.worker.settings import NavWorkerSettings
 from swarm_consensus.simulation.in_process import START_S
 from swarm_consensus.simulation.node.parameters import SimulationSettings
 

@@ -10,7 +10,7 @@ from swarm_consensus.cli._sim.dashboard import served_dashboard
 from swarm_consensus.cli._sim.options import refuse_flags, swarm_with_overrides
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
 from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.features.site.site import Site
+from swarm_consensus.features.fleet.site.site import Site
 from swarm_consensus.simulation.fleet.advice import RunFigures, comparison_lines
 from swarm_consensus.simulation.fleet.shift import TransportShift
 

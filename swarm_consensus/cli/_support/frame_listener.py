@@ -20,7 +20,7 @@ from swarm_consensus.core.radio.wire.frame import (
 )
 from swarm_consensus.core.radio.wire.hashes import same_swarm, swarm_hash
 from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.features.access.identity import members_of, roles_of
+from swarm_consensus.features.admin.access.identity import members_of, roles_of
 
 # A request and its answer reach every robot, so the requests are this far apart for each robot.
 REQUEST_GAP_NS = 400 * MICROSECOND

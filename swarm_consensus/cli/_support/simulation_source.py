@@ -21,24 +21,28 @@ from swarm_consensus.core.decide.beliefs.messages import (
 from swarm_consensus.core.decide.runtime.subject_requests import SubjectRequests
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.loop.values.events import Output, StatusReport
-from swarm_consensus.features.controls.runtime import ControlFeature
-from swarm_consensus.features.keyvalue.protocol.operations import prefix_end
-from swarm_consensus.features.missions.messages import (
+from swarm_consensus.features.fleet.controls.runtime import ControlFeature
+from swarm_consensus.features.fleet.missions.messages import (
     MissionNotification,
     MissionView,
     MissionWatchRequest,
 )
-from swarm_consensus.features.missions.node.convert import state_to_message
-from swarm_consensus.features.objects.runtime.labels import label_scores, label_status, object_name
-from swarm_consensus.features.objects.runtime.sharing import MapSharing
-from swarm_consensus.features.routes.runtime import RouteFeature
-from swarm_consensus.features.schedules.runtime import ScheduleFeature
-from swarm_consensus.features.search.messages import SearchListRequest, SearchListResponse
-from swarm_consensus.features.search.runtime import SearchFeature
-from swarm_consensus.features.shift.protocol.figures import HOURS
-from swarm_consensus.features.site.settings import SiteSettings
-from swarm_consensus.features.tasks.messages import TaskChanged
-from swarm_consensus.features.tasks.protocol.record import TaskRecord
+from swarm_consensus.features.fleet.missions.node.convert import state_to_message
+from swarm_consensus.features.fleet.routes.runtime import RouteFeature
+from swarm_consensus.features.fleet.schedules.runtime import ScheduleFeature
+from swarm_consensus.features.fleet.search.messages import SearchListRequest, SearchListResponse
+from swarm_consensus.features.fleet.search.runtime import SearchFeature
+from swarm_consensus.features.fleet.shift.protocol.figures import HOURS
+from swarm_consensus.features.fleet.site.settings import SiteSettings
+from swarm_consensus.features.fleet.tasks.messages import TaskChanged
+from swarm_consensus.features.fleet.tasks.protocol.record import TaskRecord
+from swarm_consensus.features.keyvalue.protocol.operations import prefix_end
+from swarm_consensus.features.mapping.objects.runtime.labels import (
+    label_scores,
+    label_status,
+    object_name,
+)
+from swarm_consensus.features.mapping.objects.runtime.sharing import MapSharing
 from swarm_consensus.simulation.in_process import START_S, InProcessSwarm
 from swarm_consensus.views.console.scene import SimulationScene
 from swarm_consensus.views.fleet import FleetView

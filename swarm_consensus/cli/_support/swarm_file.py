@@ -35,8 +35,8 @@ def run_with_file(run: Callable[[argparse.Namespace], int], arguments: argparse.
     with ExitStack() as stack:
         if network.link != 'shared':
             # Imported late, since it loads the cryptography.
-            from swarm_consensus.features.stations.own_station import station_domain
-            from swarm_consensus.features.stations.station_spec import station_graph
+            from swarm_consensus.features.admin.stations.own_station import station_domain
+            from swarm_consensus.features.admin.stations.station_spec import station_graph
 
             try:
                 domain, started = stack.enter_context(station_domain(swarm, arguments.station))

@@ -18,7 +18,7 @@ from swarm_consensus.core.settings.schema import ParameterTable, Section, YamlSc
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.features.agents.judge.checks import JUDGE, JUDGE_CHECKS
 from swarm_consensus.features.agents.settings import AGENT_PARAMETERS, CHANGES
-from swarm_consensus.features.recall.checks import BUILT_IN_KINDS
+from swarm_consensus.features.mapping.recall.checks import BUILT_IN_KINDS
 
 AGENTS = Section(
     'agents', 'What language models may change through `swarm mcp`.', AGENT_PARAMETERS, rank=90

@@ -46,7 +46,7 @@ from swarm_consensus.features.agents.judge.question import Case
 from swarm_consensus.features.agents.judge.replies import AnswerError
 from swarm_consensus.features.agents.judge.settings import JUDGE_PARAMETERS
 from swarm_consensus.features.agents.judge.validation import PIXELS_MAX, validate_judge
-from swarm_consensus.features.recall.client import Memories, MemoryList, RecalledMemory
+from swarm_consensus.features.mapping.recall.client import Memories, MemoryList, RecalledMemory
 from swarm_consensus.inference.errors import FrameError
 from swarm_consensus.inference.node.sensors import stamp_and_frame
 from swarm_consensus.inference.pixels import read_image

@@ -26,8 +26,8 @@ from swarm_consensus.core.log.state.snapshots import SnapshotError, restore_stat
 from swarm_consensus.core.log.state.storage_format import STORAGE_FORMAT
 from swarm_consensus.core.storage.files import atomic_write
 from swarm_consensus.core.storage.folder import make_folder, sync_folder, validate_name
-from swarm_consensus.features.backup.files import content_of
-from swarm_consensus.features.backup.part import (
+from swarm_consensus.features.admin.backup.files import content_of
+from swarm_consensus.features.admin.backup.part import (
     FILES,
     RECORDS,
     STATE,
@@ -36,7 +36,7 @@ from swarm_consensus.features.backup.part import (
     tar_header,
     tar_padding,
 )
-from swarm_consensus.features.fleet_state.state import FleetState
+from swarm_consensus.features.fleet.fleet_state.state import FleetState
 
 INDEX_NAME = 'backup.json'
 _FORMAT_NAME, _MAGIC, _VERSION = 'format', b'swarm_consensus backup ', 1

@@ -17,9 +17,9 @@ import zipfile
 import zlib
 
 from swarm_consensus.core.storage.journal import read_journal
-from swarm_consensus.features.backup.files import MEMORIES, content_of
+from swarm_consensus.features.admin.backup.files import MEMORIES, content_of
 from swarm_consensus.features.event_log.protocol import mcap, segments
-from swarm_consensus.features.objects.node.saved_map import decode_objects
+from swarm_consensus.features.mapping.objects.node.saved_map import decode_objects
 from swarm_consensus.operations.backup.archive import Archive, BackupError
 
 # Besides BadZipFile, `zipfile` raises these for a damaged header.

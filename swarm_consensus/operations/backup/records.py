@@ -14,7 +14,7 @@ from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.log.state.replicated import ReplicatedState
 from swarm_consensus.core.radio.runtime.message_kinds import record_codec
-from swarm_consensus.features.access.stored_changes import recorded_changes
+from swarm_consensus.features.admin.access.stored_changes import recorded_changes
 from swarm_consensus.features.agreed.manifest import MANIFEST as AGREED
 from swarm_consensus.features.agreed.protocol.effects import SubjectKept
 from swarm_consensus.features.agreed.runtime.accusations import Accusation

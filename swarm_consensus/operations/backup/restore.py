@@ -31,11 +31,11 @@ from swarm_consensus.core.storage.folder import make_folder, sync_folder
 from swarm_consensus.core.storage.generation import Generation, restored_generation
 from swarm_consensus.core.storage.set_aside import salvage_records
 from swarm_consensus.core.storage.sqlite import SqliteStorage
-from swarm_consensus.features.access.history.merging import MergedHistory, merge_histories
-from swarm_consensus.features.access.stored_changes import change_records
+from swarm_consensus.features.admin.access.history.merging import MergedHistory, merge_histories
+from swarm_consensus.features.admin.access.stored_changes import change_records
+from swarm_consensus.features.fleet.tasks.manifest import LOAD_KEY
 from swarm_consensus.features.stop.protocol.messages import Stop
 from swarm_consensus.features.stop.runtime.records import kept_stops
-from swarm_consensus.features.tasks.manifest import LOAD_KEY
 from swarm_consensus.operations.backup.archive import Archive, BackupError
 from swarm_consensus.operations.backup.records import MergedRecords
 from swarm_consensus.operations.recovery.known_keys import known_changes

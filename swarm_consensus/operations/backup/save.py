@@ -26,7 +26,7 @@ from swarm_consensus.core.loop.values.client_errors import RobotNotFoundError
 from swarm_consensus.core.ros.context import make_context, make_executor
 from swarm_consensus.core.ros.patches.participant import destroy_last_node
 from swarm_consensus.core.ros.patches.polling_future import PollingFuture
-from swarm_consensus.features.backup.part import PartSummary
+from swarm_consensus.features.admin.backup.part import PartSummary
 from swarm_consensus.operations.backup.archive import (
     Archive,
     ArchiveIndex,

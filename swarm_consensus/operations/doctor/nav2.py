@@ -12,10 +12,10 @@ from dataclasses import replace
 
 from swarm_consensus.core.decide.beliefs.belief_health import listed
 from swarm_consensus.core.health.finding import Finding, findings_from_text
-from swarm_consensus.features.driving.inputs.report import INPUTS_SUBJECT, UNCHECKED_KEY
-from swarm_consensus.features.routes.manifest import ROUTE_DRIVER
-from swarm_consensus.features.routes.nav2_check.report import ADVICE, SUBJECT, UNEXAMINED
-from swarm_consensus.features.tasks.manifest import NAV_WORKER
+from swarm_consensus.features.fleet.driving.inputs.report import INPUTS_SUBJECT, UNCHECKED_KEY
+from swarm_consensus.features.fleet.routes.manifest import ROUTE_DRIVER
+from swarm_consensus.features.fleet.routes.nav2_check.report import ADVICE, SUBJECT, UNEXAMINED
+from swarm_consensus.features.fleet.tasks.manifest import NAV_WORKER
 from swarm_consensus.operations.doctor.examination import Examination
 from swarm_consensus.operations.doctor.statuses import NodeStatus
 

@@ -10,7 +10,7 @@ from swarm_consensus.core.decide.beliefs.belief_health import listed
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.health.finding_kinds import RELEASE_DIFFERS
 from swarm_consensus.core.members.comparison.releases import UPDATE_FIX
-from swarm_consensus.features.stations.status_values import ONLY_ROBOTS, REASON
+from swarm_consensus.features.admin.stations.status_values import ONLY_ROBOTS, REASON
 from swarm_consensus.operations.doctor.examination import Examination
 from swarm_consensus.operations.doctor.statuses import NodeStatus
 from swarm_consensus.operations.finding_kinds import KEY_REFUSED, ROBOT_ABSENT, ROBOT_UNLISTED

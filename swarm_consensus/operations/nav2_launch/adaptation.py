@@ -8,8 +8,8 @@ from swarm_consensus.core.base.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.ros.processes.compose import compose
 from swarm_consensus.core.settings.names.renaming import resolve_name
 from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.features.routes.manifest import ROUTE_DRIVER
-from swarm_consensus.features.site.settings import SiteSettings
+from swarm_consensus.features.fleet.routes.manifest import ROUTE_DRIVER
+from swarm_consensus.features.fleet.site.settings import SiteSettings
 from swarm_consensus.features.stop.manifest import VELOCITY_GATE
 from swarm_consensus.operations.nav2_launch.command import LaunchedNode, NodeCommandLine
 from swarm_consensus.operations.nav2_launch.fleet_values import lay_over

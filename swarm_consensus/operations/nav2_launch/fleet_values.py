@@ -10,7 +10,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from swarm_consensus.features.routes.nav2_check.plugins import MPPI, PURE_PURSUIT, ROTATION_SHIM
+from swarm_consensus.features.fleet.routes.nav2_check.plugins import (
+    MPPI,
+    PURE_PURSUIT,
+    ROTATION_SHIM,
+)
 from swarm_consensus.operations.nav2_launch.command import LaunchedNode
 from swarm_consensus.operations.nav2_launch.parameter_files import FlatParameters, parameters_for
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 import math
 
-from swarm_consensus.features.site.locations import Location
+from swarm_consensus.features.fleet.site.locations import Location
 
 
 def initial_pose_from(text: str, locations: Sequence[Location]) -> tuple[float, float, float]:

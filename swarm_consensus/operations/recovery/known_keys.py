@@ -8,9 +8,9 @@ from pathlib import Path
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.storage.database import DATABASE_FILE
 from swarm_consensus.core.storage.set_aside import salvage_records
-from swarm_consensus.features.access.history.merging import MergedHistory
-from swarm_consensus.features.access.history.messages import KeyringChange
-from swarm_consensus.features.access.stored_changes import (
+from swarm_consensus.features.admin.access.history.merging import MergedHistory
+from swarm_consensus.features.admin.access.history.messages import KeyringChange
+from swarm_consensus.features.admin.access.stored_changes import (
     CHANGES_FILE,
     read_changes_file,
     recorded_changes,

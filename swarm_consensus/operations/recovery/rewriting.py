@@ -20,7 +20,7 @@ from swarm_consensus.core.storage.generation import (
 )
 from swarm_consensus.core.storage.port import Recovered, Storage
 from swarm_consensus.core.storage.recovery import StorageLocation
-from swarm_consensus.features.fleet_state.state import FleetState
+from swarm_consensus.features.fleet.fleet_state.state import FleetState
 from swarm_consensus.operations.recovery.plan import RecoveryError, RecoveryPlan
 
 # A joining robot stays bound by what it said in agreements, and keeps the changes of keys, its

@@ -16,7 +16,7 @@ from swarm_consensus.core.radio.keys.key_files import PUBLIC_FILE, key_file
 from swarm_consensus.core.ros.processes.domains import domain_for
 from swarm_consensus.core.settings.exposure import KEYS_FOLDER
 from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.features.site.shape import RobotShape
+from swarm_consensus.features.fleet.site.shape import RobotShape
 from swarm_consensus.operations.setup.model_settings import ModelSetting
 from swarm_consensus.operations.setup.shell_environment import environment_files, source_command
 

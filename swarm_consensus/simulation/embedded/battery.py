@@ -9,7 +9,7 @@ from random import Random
 from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.core.base.units import HOUR_S
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.charging.protocol.readings import BatteryReading, SupplyStatus
+from swarm_consensus.features.fleet.charging.protocol.readings import BatteryReading, SupplyStatus
 
 # A robot charges within this distance of a charger, and below this speed.
 CHARGER_M = 0.35

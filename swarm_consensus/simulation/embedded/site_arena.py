@@ -16,13 +16,13 @@ from scipy.ndimage import distance_transform_edt
 from swarm_consensus.core.base.geometry.occupancy import FREE, grid_of_walls
 from swarm_consensus.core.base.geometry.types import Point, Pose
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.site.summary import MORE_PARKING
+from swarm_consensus.features.fleet.site.summary import MORE_PARKING
 from swarm_consensus.simulation.embedded import arena as plain
 from swarm_consensus.simulation.embedded.arena import Arena, Thing, Wall
 
 if TYPE_CHECKING:
-    from swarm_consensus.features.site.graph.grid import FloorGrid
-    from swarm_consensus.features.site.site import Site
+    from swarm_consensus.features.fleet.site.graph.grid import FloorGrid
+    from swarm_consensus.features.fleet.site.site import Site
 
 # MuJoCo renders up to 10,000 shapes.
 BOXES_MAX = 9000

@@ -9,8 +9,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.core.base.geometry.types import Point, Pose
-from swarm_consensus.features.routes.driving.scan import FloorScan
-from swarm_consensus.features.site.graph.roadmap import Roadmap
+from swarm_consensus.features.fleet.routes.driving.scan import FloorScan
+from swarm_consensus.features.fleet.site.graph.roadmap import Roadmap
 from swarm_consensus.simulation.embedded.battery import Battery
 from swarm_consensus.simulation.fleet.floor import (
     FloorBody,

@@ -15,10 +15,10 @@ import math
 from random import Random
 
 from swarm_consensus.core.base.geometry.types import Point, Pose, bearing
-from swarm_consensus.features.driving.protocol.calls import CallEnd, EndCallback
-from swarm_consensus.features.routes.driving.legs import angle
-from swarm_consensus.features.site.graph.outline import RobotOutline
-from swarm_consensus.features.site.locations import Location
+from swarm_consensus.features.fleet.driving.protocol.calls import CallEnd, EndCallback
+from swarm_consensus.features.fleet.routes.driving.legs import angle
+from swarm_consensus.features.fleet.site.graph.outline import RobotOutline
+from swarm_consensus.features.fleet.site.locations import Location
 from swarm_consensus.simulation.fleet.body import KinematicBody
 from swarm_consensus.simulation.nav2.course import Velocity, turn_rate
 from swarm_consensus.simulation.nav2.model import REST

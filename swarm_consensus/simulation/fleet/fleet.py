@@ -11,22 +11,22 @@ from swarm_consensus.core.base.geometry.types import Point, Pose
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding, merge_findings
 from swarm_consensus.core.loop.values.events import Output
-from swarm_consensus.features.keyvalue.messages import RangeResponse
-from swarm_consensus.features.routes.listing import RouteListResponse
-from swarm_consensus.features.routes.messages import HeldPath, ObstacleQuery, RouteSearch
-from swarm_consensus.features.routes.searches import search
-from swarm_consensus.features.site.graph.roadmap import Roadmap
-from swarm_consensus.features.site.settings import SiteSettings
-from swarm_consensus.features.stop.settings import VelocityGateSettings
-from swarm_consensus.features.tasks.messages import (
+from swarm_consensus.features.fleet.routes.listing import RouteListResponse
+from swarm_consensus.features.fleet.routes.messages import HeldPath, ObstacleQuery, RouteSearch
+from swarm_consensus.features.fleet.routes.searches import search
+from swarm_consensus.features.fleet.site.graph.roadmap import Roadmap
+from swarm_consensus.features.fleet.site.settings import SiteSettings
+from swarm_consensus.features.fleet.tasks.messages import (
     DirectiveChanged,
     ExplainResponse,
     TaskRenewal,
     TaskStop,
 )
-from swarm_consensus.features.tasks.settings import TaskSettings
-from swarm_consensus.features.tasks.worker.findings import worker_findings
-from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
+from swarm_consensus.features.fleet.tasks.settings import TaskSettings
+from swarm_consensus.features.fleet.tasks.worker.findings import worker_findings
+from swarm_consensus.features.fleet.tasks.worker.settings import NavWorkerSettings
+from swarm_consensus.features.keyvalue.messages import RangeResponse
+from swarm_consensus.features.stop.settings import VelocityGateSettings
 from swarm_consensus.simulation.fleet.body import KinematicBody
 from swarm_consensus.simulation.fleet.dock import DOCK_SERVERS, ChargingDock, DockServer
 from swarm_consensus.simulation.fleet.floor import SharedFloor

@@ -12,8 +12,8 @@ from numpy.typing import NDArray
 from scipy.ndimage import distance_transform_edt, map_coordinates, maximum_filter
 
 from swarm_consensus.core.base.geometry.types import Point, Pose
-from swarm_consensus.features.site.graph.grid import FloorGrid
-from swarm_consensus.features.site.graph.outline import RobotOutline
+from swarm_consensus.features.fleet.site.graph.grid import FloorGrid
+from swarm_consensus.features.fleet.site.graph.outline import RobotOutline
 
 # A contact has ended once the gap is this wide.
 PARTED_M = 0.1

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from swarm_consensus.core.base.units import MS_PER_S, SECOND
-from swarm_consensus.features.routes.driving.driver import RouteDriver
-from swarm_consensus.features.routes.protocol.phase import RoutePhase
+from swarm_consensus.features.fleet.routes.driving.driver import RouteDriver
+from swarm_consensus.features.fleet.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.stop.protocol.floor_limit import FloorLimit
 from swarm_consensus.features.stop.settings import VelocityGateSettings
 from swarm_consensus.simulation.fleet.body import KinematicBody

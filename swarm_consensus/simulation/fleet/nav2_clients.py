@@ -7,13 +7,13 @@ from collections.abc import Callable, Sequence
 from swarm_consensus.core.base.geometry.types import Point3, Pose
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.loop.values.events import Input
-from swarm_consensus.features.driving.protocol.calls import CallEnd
-from swarm_consensus.features.driving.protocol.nav2_driver import Nav2Driver
-from swarm_consensus.features.routes.driving.controller import SpeedCap
-from swarm_consensus.features.routes.driving.driver import RouteDriver
-from swarm_consensus.features.routes.driving.scan import ObstacleFinder
-from swarm_consensus.features.routes.protocol.agent_position import DockLine
-from swarm_consensus.features.site.graph.roadmap import Roadmap
+from swarm_consensus.features.fleet.driving.protocol.calls import CallEnd
+from swarm_consensus.features.fleet.driving.protocol.nav2_driver import Nav2Driver
+from swarm_consensus.features.fleet.routes.driving.controller import SpeedCap
+from swarm_consensus.features.fleet.routes.driving.driver import RouteDriver
+from swarm_consensus.features.fleet.routes.driving.scan import ObstacleFinder
+from swarm_consensus.features.fleet.routes.protocol.agent_position import DockLine
+from swarm_consensus.features.fleet.site.graph.roadmap import Roadmap
 from swarm_consensus.simulation.nav2.model import GoalEnd, Nav2Model, Nav2State
 
 _ENDS = {

@@ -15,9 +15,9 @@ import math
 import numpy as np
 
 from swarm_consensus.core.base.geometry.types import Point, Pose
-from swarm_consensus.features.routes.driving.legs import dense
-from swarm_consensus.features.site.graph.curves import smoothed
-from swarm_consensus.features.site.graph.exits import departures
+from swarm_consensus.features.fleet.routes.driving.legs import dense
+from swarm_consensus.features.fleet.site.graph.curves import smoothed
+from swarm_consensus.features.fleet.site.graph.exits import departures
 from swarm_consensus.simulation.fleet.body import ROBOT_GAP_M, KinematicBody
 from swarm_consensus.simulation.fleet.detours import REACH_M, detour
 from swarm_consensus.simulation.fleet.floor import FloorBody, position_of

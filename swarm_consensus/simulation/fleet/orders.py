@@ -12,7 +12,7 @@ from typing import NamedTuple, NoReturn
 from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.loop.values.events import Input
-from swarm_consensus.features.tasks.messages import (
+from swarm_consensus.features.fleet.tasks.messages import (
     TaskEnded,
     TaskRenewal,
     TaskStepRenewal,
@@ -21,10 +21,10 @@ from swarm_consensus.features.tasks.messages import (
     WorkerPause,
     WorkerUpdate,
 )
-from swarm_consensus.features.tasks.protocol.allocation.values import Worker
-from swarm_consensus.features.tasks.protocol.execution.assignment import AssignedTask, TaskEnd
-from swarm_consensus.features.tasks.protocol.execution.execution import ExecutionResult
-from swarm_consensus.features.tasks.protocol.execution.orders import (
+from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Worker
+from swarm_consensus.features.fleet.tasks.protocol.execution.assignment import AssignedTask, TaskEnd
+from swarm_consensus.features.fleet.tasks.protocol.execution.execution import ExecutionResult
+from swarm_consensus.features.fleet.tasks.protocol.execution.orders import (
     AwardReport,
     CancelHandler,
     HandlerResult,
@@ -35,12 +35,12 @@ from swarm_consensus.features.tasks.protocol.execution.orders import (
     SendReport,
     StartHandler,
 )
-from swarm_consensus.features.tasks.protocol.execution.worker_core import WorkerCore
-from swarm_consensus.features.tasks.protocol.explanations import UNKNOWN
-from swarm_consensus.features.tasks.protocol.itinerary import APPROACH, TRANSPORT
-from swarm_consensus.features.tasks.protocol.operations import REASON_CHARACTERS_MAX
-from swarm_consensus.features.tasks.worker.plans import execution_plan, offered_capabilities
-from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
+from swarm_consensus.features.fleet.tasks.protocol.execution.worker_core import WorkerCore
+from swarm_consensus.features.fleet.tasks.protocol.explanations import UNKNOWN
+from swarm_consensus.features.fleet.tasks.protocol.itinerary import APPROACH, TRANSPORT
+from swarm_consensus.features.fleet.tasks.protocol.operations import REASON_CHARACTERS_MAX
+from swarm_consensus.features.fleet.tasks.worker.plans import execution_plan, offered_capabilities
+from swarm_consensus.features.fleet.tasks.worker.settings import NavWorkerSettings
 
 
 class _SentOrder(NamedTuple):

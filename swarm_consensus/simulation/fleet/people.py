@@ -11,7 +11,7 @@ import math
 from random import Random
 
 from swarm_consensus.core.base.geometry.types import Point
-from swarm_consensus.features.site.graph.roadmap import Roadmap
+from swarm_consensus.features.fleet.site.graph.roadmap import Roadmap
 from swarm_consensus.simulation.fleet.floor import Bystander, FloorBody, SharedFloor, position_of
 from swarm_consensus.simulation.node.parameters import SimulationSettings
 

@@ -15,18 +15,18 @@ import math
 from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.loop.values.events import Input
-from swarm_consensus.features.driving.protocol.motion import RobotLocation
-from swarm_consensus.features.routes.driving.controller import ARRIVED_M
-from swarm_consensus.features.routes.driving.driver import RouteDriver
-from swarm_consensus.features.routes.driving.scan import ObstacleFinder
-from swarm_consensus.features.routes.protocol.agent_position import dock_lines
-from swarm_consensus.features.shift.protocol.log import ShiftLog
-from swarm_consensus.features.site.settings import SiteSettings
+from swarm_consensus.features.fleet.driving.protocol.motion import RobotLocation
+from swarm_consensus.features.fleet.routes.driving.controller import ARRIVED_M
+from swarm_consensus.features.fleet.routes.driving.driver import RouteDriver
+from swarm_consensus.features.fleet.routes.driving.scan import ObstacleFinder
+from swarm_consensus.features.fleet.routes.protocol.agent_position import dock_lines
+from swarm_consensus.features.fleet.shift.protocol.log import ShiftLog
+from swarm_consensus.features.fleet.site.settings import SiteSettings
+from swarm_consensus.features.fleet.tasks.messages import TaskRenewal, TaskStop
+from swarm_consensus.features.fleet.tasks.protocol.directive import Directive
+from swarm_consensus.features.fleet.tasks.worker.plans import new_core
+from swarm_consensus.features.fleet.tasks.worker.settings import NavWorkerSettings
 from swarm_consensus.features.stop.settings import VelocityGateSettings
-from swarm_consensus.features.tasks.messages import TaskRenewal, TaskStop
-from swarm_consensus.features.tasks.protocol.directive import Directive
-from swarm_consensus.features.tasks.worker.plans import new_core
-from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
 from swarm_consensus.simulation.fleet.body import KinematicBody
 from swarm_consensus.simulation.fleet.dock import DockServer
 from swarm_consensus.simulation.fleet.gate import FloorGate

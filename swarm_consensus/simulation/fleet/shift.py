@@ -11,22 +11,22 @@ from swarm_consensus.core.base.geometry.types import Pose
 from swarm_consensus.core.base.units import HOUR_S, MS_PER_S, SECOND
 from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.features.site.locations import Location
-from swarm_consensus.features.site.settings import MARGIN_M
-from swarm_consensus.features.site.site import Site
-from swarm_consensus.features.site.summary import MORE_PARKING
-from swarm_consensus.features.stop.settings import VelocityGateSettings
-from swarm_consensus.features.tasks.messages import TaskChanged, TaskRequest, TaskResponse
-from swarm_consensus.features.tasks.protocol.allocation.values import Task
-from swarm_consensus.features.tasks.protocol.itinerary import (
+from swarm_consensus.features.fleet.site.locations import Location
+from swarm_consensus.features.fleet.site.settings import MARGIN_M
+from swarm_consensus.features.fleet.site.site import Site
+from swarm_consensus.features.fleet.site.summary import MORE_PARKING
+from swarm_consensus.features.fleet.tasks.messages import TaskChanged, TaskRequest, TaskResponse
+from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Task
+from swarm_consensus.features.fleet.tasks.protocol.itinerary import (
     AddTaskWithPlaces,
     LoadState,
     TaskPlace,
 )
-from swarm_consensus.features.tasks.protocol.operations import AddTask
-from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
-from swarm_consensus.features.tasks.protocol.state import with_tasks
-from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
+from swarm_consensus.features.fleet.tasks.protocol.operations import AddTask
+from swarm_consensus.features.fleet.tasks.protocol.record import TaskRecord, TaskStatus
+from swarm_consensus.features.fleet.tasks.protocol.state import with_tasks
+from swarm_consensus.features.fleet.tasks.worker.settings import NavWorkerSettings
+from swarm_consensus.features.stop.settings import VelocityGateSettings
 from swarm_consensus.simulation.fleet.advice import RunFigures
 from swarm_consensus.simulation.fleet.body import KinematicBody
 from swarm_consensus.simulation.fleet.fleet import KinematicFleet

@@ -9,8 +9,8 @@ from random import Random
 import numpy as np
 
 from swarm_consensus.core.base.geometry.types import Point
-from swarm_consensus.features.site.graph.parking import SpotKind
-from swarm_consensus.features.site.site import Site
+from swarm_consensus.features.fleet.site.graph.parking import SpotKind
+from swarm_consensus.features.fleet.site.site import Site
 
 # Robots start within this path of a location if they can, so that a short run shows deliveries.
 NEAR_M = 20.0

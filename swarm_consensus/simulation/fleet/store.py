@@ -8,12 +8,15 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.loop.values.events import Input
-from swarm_consensus.features.charging.protocol.board import PREFIX
+from swarm_consensus.features.fleet.charging.protocol.board import PREFIX
+from swarm_consensus.features.fleet.routes.listing import RouteListRequest, RouteListResponse
+from swarm_consensus.features.fleet.tasks.messages import ExplainRequest, ExplainResponse
+from swarm_consensus.features.fleet.tasks.protocol.execution.survey import (
+    RoutesCallback,
+    WorkCallback,
+)
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest, RangeRequest, RangeResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Delete, Item, Put, prefix_end
-from swarm_consensus.features.routes.listing import RouteListRequest, RouteListResponse
-from swarm_consensus.features.tasks.messages import ExplainRequest, ExplainResponse
-from swarm_consensus.features.tasks.protocol.execution.survey import RoutesCallback, WorkCallback
 
 # Request keys start here, apart from those of other callers.
 FIRST_KEY = 1 << 40

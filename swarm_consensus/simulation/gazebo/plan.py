@@ -18,7 +18,7 @@ from swarm_consensus.core.ros.processes.child_process import ProcessCommand
 from swarm_consensus.core.ros.processes.compose import PACKAGE
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_paths import package_share
-from swarm_consensus.features.site.settings import SiteSettings
+from swarm_consensus.features.fleet.site.settings import SiteSettings
 from swarm_consensus.simulation.embedded.arena import Arena
 from swarm_consensus.simulation.embedded.site_arena import SiteArena
 from swarm_consensus.simulation.gazebo import (

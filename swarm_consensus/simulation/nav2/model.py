@@ -14,7 +14,7 @@ from typing import Literal
 
 from swarm_consensus.core.base.geometry.types import Point, Pose
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.driving.protocol.nav2_codes import Nav2Code
+from swarm_consensus.features.fleet.driving.protocol.nav2_codes import Nav2Code
 from swarm_consensus.simulation.nav2.course import Chassis, PlannedPath, Velocity, turn_rate
 from swarm_consensus.simulation.nav2.given_path import TOLERATED_S, GivenPath
 from swarm_consensus.simulation.nav2.planned_path import ControlledPath

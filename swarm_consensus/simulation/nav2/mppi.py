@@ -12,7 +12,7 @@ import math
 from typing import Self
 
 from swarm_consensus.core.base.geometry.types import Point, Pose, bearing
-from swarm_consensus.features.routes.driving.legs import angle
+from swarm_consensus.features.fleet.routes.driving.legs import angle
 from swarm_consensus.simulation.nav2.course import Velocity, advance
 from swarm_consensus.simulation.nav2.given_path import GivenPath
 

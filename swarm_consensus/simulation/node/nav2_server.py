@@ -17,7 +17,7 @@ from rclpy.node import Node
 
 from swarm_consensus.core.base.geometry.rigid import quaternion_yaw
 from swarm_consensus.core.base.geometry.types import Pose
-from swarm_consensus.features.driving.protocol.nav2_codes import Nav2Code
+from swarm_consensus.features.fleet.driving.protocol.nav2_codes import Nav2Code
 from swarm_consensus.simulation.nav2.course import Velocity
 from swarm_consensus.simulation.nav2.model import GoalEnd, Nav2Model, Nav2Result, Nav2State
 

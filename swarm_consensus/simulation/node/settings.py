@@ -11,7 +11,7 @@ import msgspec
 from swarm_consensus.core.base.geometry.types import Point, Pose
 from swarm_consensus.core.base.graph.name_rules import NameKind, name_problem
 from swarm_consensus.core.base.parameter import Value
-from swarm_consensus.features.site.settings import SiteSettings
+from swarm_consensus.features.fleet.site.settings import SiteSettings
 from swarm_consensus.simulation.embedded.arena import START_APART_M, Arena, draw, rooms
 from swarm_consensus.simulation.embedded.radio import ShadowedRadio
 from swarm_consensus.simulation.nav2.localization import AHEAD_S

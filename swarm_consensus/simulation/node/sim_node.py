@@ -28,7 +28,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.ros.executor import node_main
 from swarm_consensus.core.ros.managed import StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
-from swarm_consensus.features.site.settings import SiteSettings
+from swarm_consensus.features.fleet.site.settings import SiteSettings
 from swarm_consensus.features.stop.node.velocity_topics import twist_of
 from swarm_consensus.simulation.embedded.odometry import WheelOdometry
 from swarm_consensus.simulation.embedded.physics import Physics, missing

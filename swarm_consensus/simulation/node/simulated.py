@@ -12,8 +12,8 @@ from swarm_consensus.core.ros.processes.compose import compose, swarm_node
 from swarm_consensus.core.settings.schema import ParameterTable, Section, YamlSchema
 from swarm_consensus.core.settings.swarm import ListedNode, Robot, Swarm
 from swarm_consensus.core.settings.swarm_paths import resolve
-from swarm_consensus.features.routes.manifest import ROUTE_DRIVER
-from swarm_consensus.features.site.checks import site_parameters
+from swarm_consensus.features.fleet.routes.manifest import ROUTE_DRIVER
+from swarm_consensus.features.fleet.site.checks import site_parameters
 from swarm_consensus.features.stop.manifest import VELOCITY_GATE
 from swarm_consensus.simulation.manifest import SIM_NODE
 from swarm_consensus.simulation.node.parameters import SIMULATION_PARAMETERS, SimulationSettings

@@ -17,7 +17,7 @@ import msgspec
 
 from swarm_consensus.client import AsyncioSwarmClient, LoadResolution
 from swarm_consensus.core.client.cli.arguments import place_or_name
-from swarm_consensus.features.dispatch.documents import Coordinates, PlaceInput
+from swarm_consensus.features.fleet.dispatch.documents import Coordinates, PlaceInput
 from swarm_consensus.views.console.panel import PanelContext
 from swarm_consensus.views.console.web_requests import json_value, refusal, refuse_reserved
 from swarm_consensus.views.http.call import AppliedChange

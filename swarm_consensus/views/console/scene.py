@@ -7,8 +7,8 @@ from dataclasses import field
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decide.values.types import Status
-from swarm_consensus.features.schedules.listing import ScheduleState
-from swarm_consensus.features.search.messages import SearchListResponse
+from swarm_consensus.features.fleet.schedules.listing import ScheduleState
+from swarm_consensus.features.fleet.search.messages import SearchListResponse
 from swarm_consensus.views.fleet_map.floor import FloorPlan
 from swarm_consensus.views.values import DutyRow, ObjectLine
 from swarm_consensus.views.work_record.documents import HistoryRow

@@ -14,7 +14,7 @@ from PIL import Image
 
 from swarm_consensus.core.base.geometry.occupancy import FREE, OCCUPIED, Rectangle, grid_of_walls
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.site.graph.map_file import read_map_cells
+from swarm_consensus.features.fleet.site.graph.map_file import read_map_cells
 
 # Larger grids are reduced, so that drawing stays fast.
 SIDE_MAX = 2048

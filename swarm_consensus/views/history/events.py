@@ -12,7 +12,7 @@ from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decide.values.estimates import parse_estimates
 from swarm_consensus.core.decide.values.types import Level, Status
-from swarm_consensus.features.work_record.entries import RELEASE_STOP, AnyEntry, ControlEntry
+from swarm_consensus.features.fleet.work_record.entries import RELEASE_STOP, AnyEntry, ControlEntry
 from swarm_consensus.views.evidence.ids import DecisionId
 from swarm_consensus.views.history.reader import WRITE_DELAY_S, EventLogError, EventLogReader
 from swarm_consensus.views.history.records import (

@@ -13,14 +13,14 @@ import msgspec
 from swarm_consensus.client import AsyncioSwarmClient
 from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
 from swarm_consensus.core.loop.values.client_errors import RobotNotFoundError, SwarmClientError
-from swarm_consensus.features.dispatch.documents import (
+from swarm_consensus.features.fleet.dispatch.documents import (
     EventPage,
     MissionPage,
     TaskDocument,
     TaskPage,
     WorkEvent,
 )
-from swarm_consensus.features.dispatch.messages import PageKind
+from swarm_consensus.features.fleet.dispatch.messages import PageKind
 from swarm_consensus.views.console.panel import IN_PROCESS, PanelContext
 from swarm_consensus.views.http.problems import ProblemCode, ProblemError, problem_of
 from swarm_consensus.views.live.client_pool import ClientPool

@@ -14,9 +14,9 @@ from msgspec import Meta, Struct
 
 from swarm_consensus.client.asyncio_client import AsyncioSwarmClient
 from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
-from swarm_consensus.features.dispatch.documents import WITHOUT_NUL, InputDocument, about
-from swarm_consensus.features.dispatch.messages import PAGE_ITEMS_MAX
-from swarm_consensus.features.tasks.protocol.operations import REASON_CHARACTERS_MAX
+from swarm_consensus.features.fleet.dispatch.documents import WITHOUT_NUL, InputDocument, about
+from swarm_consensus.features.fleet.dispatch.messages import PAGE_ITEMS_MAX
+from swarm_consensus.features.fleet.tasks.protocol.operations import REASON_CHARACTERS_MAX
 from swarm_consensus.views.http.backend import SWARM_TIMEOUT_S, SwarmBackend
 from swarm_consensus.views.http.polling import EventPolls
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import asyncio
 import time
 
-from swarm_consensus.features.dispatch.documents import EventPage
-from swarm_consensus.features.dispatch.messages import PAGE_ITEMS_MAX
+from swarm_consensus.features.fleet.dispatch.documents import EventPage
+from swarm_consensus.features.fleet.dispatch.messages import PAGE_ITEMS_MAX
 from swarm_consensus.views.http.backend import SwarmBackend
 
 POLL_S = 0.2

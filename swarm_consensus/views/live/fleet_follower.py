@@ -9,7 +9,7 @@ from swarm_consensus.client import SwarmClient
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.loop.values.client_errors import SwarmClientError
-from swarm_consensus.features.controls.listing import FleetListing
+from swarm_consensus.features.fleet.controls.listing import FleetListing
 from swarm_consensus.views.fleet import FleetView
 
 ANSWER_S = 5.0

@@ -22,7 +22,7 @@ from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from swarm_consensus.core.base.geometry.rigid import quaternion_yaw
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.ros.qos import latched_qos
-from swarm_consensus.features.stations.node.demand import MIRROR_NODE
+from swarm_consensus.features.admin.stations.node.demand import MIRROR_NODE
 from swarm_consensus.views.fleet_map.floor import floor_of_grid
 from swarm_consensus.views.fleet_map.state import FleetMap, FleetMapOptions, wrong_frame
 

@@ -8,7 +8,7 @@ from rclpy.logging import LoggingSeverity
 
 from swarm_consensus.core.health.finding import Severity
 from swarm_consensus.core.ros.node.consensus_diagnostics import DiagnosticExtras
-from swarm_consensus.features.tasks.node.convert import is_pause
+from swarm_consensus.features.fleet.tasks.node.convert import is_pause
 from swarm_consensus.msg import WorkerState
 from swarm_consensus.views.robot_reports import RobotReports
 from swarm_consensus.views.values import WorkerDuty

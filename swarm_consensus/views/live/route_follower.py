@@ -9,7 +9,7 @@ import time
 
 from swarm_consensus.client import Status, SwarmClient, SwarmClientError
 from swarm_consensus.core.base.reasons import INACTIVE
-from swarm_consensus.features.stations.status_values import LACKED_RIGHTS
+from swarm_consensus.features.admin.stations.status_values import LACKED_RIGHTS
 from swarm_consensus.views.right_of_way import RightOfWayView, view_of_listing
 
 ANSWER_S = 5.0

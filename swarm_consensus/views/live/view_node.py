@@ -88,7 +88,7 @@ def _message(marker: Marker, number: int) -> MarkerMessage:
 def map_message(path: Path, frame_id: str) -> OccupancyGrid:
     """Return the content of a map file; raise ValueError if it is unusable."""
     # Imported late, because it needs numpy and Pillow.
-    from swarm_consensus.features.site.graph.map_file import read_map_cells
+    from swarm_consensus.features.fleet.site.graph.map_file import read_map_cells
 
     cells, resolution, (x, y, _), _ = read_map_cells(path)
     message = OccupancyGrid(data=array('b', cells.tobytes()))

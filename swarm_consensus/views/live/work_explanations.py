@@ -16,10 +16,10 @@ from swarm_consensus.client import (
     WorkerActivity,
     WorkExplanation,
 )
-from swarm_consensus.features.site.locations import Location
-from swarm_consensus.features.tasks.client.explanations import TaskTexts, if_available
-from swarm_consensus.features.tasks.protocol.explanations import TaskCause, TaskExplanation
-from swarm_consensus.features.tasks.protocol.itinerary import Itinerary
+from swarm_consensus.features.fleet.site.locations import Location
+from swarm_consensus.features.fleet.tasks.client.explanations import TaskTexts, if_available
+from swarm_consensus.features.fleet.tasks.protocol.explanations import TaskCause, TaskExplanation
+from swarm_consensus.features.fleet.tasks.protocol.itinerary import Itinerary
 from swarm_consensus.views.values import TaskLine, WorkView
 from swarm_consensus.views.work import with_itinerary
 

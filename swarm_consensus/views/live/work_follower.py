@@ -26,8 +26,8 @@ from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.loop.values.events import RobotStatus
 from swarm_consensus.core.ros.qos import NO_EVENTS, reliable_qos
 from swarm_consensus.core.ros.same_fields import from_message
-from swarm_consensus.features.missions.client.pages import MissionPages
-from swarm_consensus.features.missions.client.values import report_from
+from swarm_consensus.features.fleet.missions.client.pages import MissionPages
+from swarm_consensus.features.fleet.missions.client.values import report_from
 from swarm_consensus.msg import MissionState
 from swarm_consensus.msg import TaskState as TaskStateMessage
 from swarm_consensus.views.live.fleet_follower import FleetFollower

@@ -10,7 +10,7 @@ import zlib
 
 from msgspec import Struct
 
-from swarm_consensus.features.dispatch.documents import about
+from swarm_consensus.features.fleet.dispatch.documents import about
 
 RowKind = Literal['order', 'mission', 'control', 'stop', 'finding']
 ROW_KINDS: tuple[RowKind, ...] = get_args(RowKind)

@@ -12,7 +12,7 @@ from functools import reduce
 from itertools import pairwise
 import math
 
-from swarm_consensus.features.work_record.entries import GapEntry
+from swarm_consensus.features.fleet.work_record.entries import GapEntry
 from swarm_consensus.views.work_record.documents import HistoryGap
 from swarm_consensus.views.work_record.stream import StoredEntry, StreamSpan
 from swarm_consensus.views.work_record.table import utc

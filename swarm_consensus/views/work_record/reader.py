@@ -10,8 +10,12 @@ import math
 import time
 from typing import TypeVar
 
-from swarm_consensus.features.missions.protocol.events import MissionStatus
-from swarm_consensus.features.work_record.entries import MissionStatusEntry, OrderEntry, StopEntry
+from swarm_consensus.features.fleet.missions.protocol.events import MissionStatus
+from swarm_consensus.features.fleet.work_record.entries import (
+    MissionStatusEntry,
+    OrderEntry,
+    StopEntry,
+)
 from swarm_consensus.views.history.reader import EventLogError, EventLogReader, StreamRefusedError
 from swarm_consensus.views.text import NO_ROBOT
 from swarm_consensus.views.values import RobotRow, SwarmView

@@ -14,7 +14,7 @@ import msgspec
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.features.event_log.settings import WORK_RECORD
-from swarm_consensus.features.work_record.entries import AnyEntry, GapEntry, StopEntry
+from swarm_consensus.features.fleet.work_record.entries import AnyEntry, GapEntry, StopEntry
 from swarm_consensus.views.history.reader import EventLogReader
 from swarm_consensus.views.work_record.table import EntryTable, MergedEntry
 

@@ -10,8 +10,8 @@ import math
 from statistics import median_high
 
 from swarm_consensus.core.base.units import MS_PER_S
-from swarm_consensus.features.tasks.protocol.record import TaskStatus
-from swarm_consensus.features.work_record.entries import (
+from swarm_consensus.features.fleet.tasks.protocol.record import TaskStatus
+from swarm_consensus.features.fleet.work_record.entries import (
     RELEASE_STOP,
     AnyEntry,
     ControlEntry,

@@ -31,8 +31,8 @@ from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.schema import sections
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.features.agents.node import AgentNode
+from swarm_consensus.features.fleet.tasks.worker.nav_worker import NavWorker
 from swarm_consensus.features.stop.node.velocity_gate import VelocityGateNode
-from swarm_consensus.features.tasks.worker.nav_worker import NavWorker
 from swarm_consensus.inference.node.inference_node import InferenceNode
 
 NODES = {

@@ -19,7 +19,7 @@ from swarm_testing.processes import Process, ProcessGroup
 from swarm_consensus.cli.main import main
 from swarm_consensus.core.ros.host_addresses import interface_addresses
 from swarm_consensus.core.settings.swarm_file import load_swarm
-from swarm_consensus.features.site.graph.map_file import read_map_cells
+from swarm_consensus.features.fleet.site.graph.map_file import read_map_cells
 
 MAP = Path(__file__).resolve().parents[3] / 'worlds' / 'two_rooms' / 'map.yaml'
 SWARM = [sys.executable, '-m', 'swarm_consensus.cli.main']

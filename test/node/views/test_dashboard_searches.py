@@ -12,8 +12,8 @@ from swarm_consensus.cli._support.simulation_dashboard import fleet_survey, watc
 SCOUTS = f"""
 import io
 from PIL import Image
-from swarm_consensus.features.search.protocol import operations as op, rows
-from swarm_consensus.features.search.runtime import SearchFeature
+from swarm_consensus.features.fleet.search.protocol import operations as op, rows
+from swarm_consensus.features.fleet.search.runtime import SearchFeature
 
 def operations():
     things = [rows.SeenObject(f'object_{{x}}', {EVIL!r}, 0.6, x, 1.0, 0.0) for x in (1.0, 2.0)]

@@ -23,7 +23,7 @@ from swarm_testing.swarm_probe import SwarmProbe
 
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.health.finding import Finding, Severity
-from swarm_consensus.features.controls.listing import FleetListing, RobotSummary, TaskOutlook
+from swarm_consensus.features.fleet.controls.listing import FleetListing, RobotSummary, TaskOutlook
 from swarm_consensus.views.detectors import DetectorRow, DetectorState
 from swarm_consensus.views.fleet import FleetView
 from swarm_consensus.views.live.access import Access

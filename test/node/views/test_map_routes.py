@@ -8,8 +8,8 @@ from swarm_testing.doctor_fleet import Fleet
 from swarm_testing.keyed_swarm import OBSERVER, OPERATOR, write_keys_section
 from swarm_testing.node_probe import NodeProbe
 
-from swarm_consensus.features.routes.messages import RoutePose
-from swarm_consensus.features.routes.wire import QOS, pose_message
+from swarm_consensus.features.fleet.routes.messages import RoutePose
+from swarm_consensus.features.fleet.routes.wire import QOS, pose_message
 
 
 def submit(page):

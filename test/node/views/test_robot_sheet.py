@@ -66,7 +66,7 @@ def test_the_sheet_shows_a_robot_and_subscribes_to_its_camera_only_while_open(pr
     robots.start_all()
     model = detector(tmp_path, EVIL)
     start(processes, 'inference.node.inference_node', task='detection', model=str(model))
-    start(processes, 'features.tasks.worker.nav_worker')
+    start(processes, 'features.fleet.tasks.worker.nav_worker')
     served = Served(processes, tmp_path / 'token')
     with NodeProbe('/robot_1') as probe, console_page(served.url, 'map/robot/robot_1') as page:
         node, sheet = probe.node, page.locator('.detail-robot')

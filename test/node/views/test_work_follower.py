@@ -12,7 +12,7 @@ from swarm_testing.polling import wait_until
 from swarm_testing.robot_processes import RobotProcesses
 
 from swarm_consensus.client import SwarmClient
-from swarm_consensus.features.tasks.client.methods import Tasks
+from swarm_consensus.features.fleet.tasks.client.methods import Tasks
 from swarm_consensus.views.live import work_follower
 from swarm_consensus.views.live.listener import Listener
 from swarm_consensus.views.values import WorkView

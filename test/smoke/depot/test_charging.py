@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from swarm_testing.polling import until
 
-from swarm_consensus.features.charging.protocol.board import HOLDERS
+from swarm_consensus.features.fleet.charging.protocol.board import HOLDERS
 
 
 @pytest.fixture

@@ -4,8 +4,8 @@ import json
 
 from swarm_testing.http_api import POINT
 
-from swarm_consensus.features.dispatch.messages import PageKind
-from swarm_consensus.features.tasks.protocol.operations import TaskResultStatus
+from swarm_consensus.features.fleet.dispatch.messages import PageKind
+from swarm_consensus.features.fleet.tasks.protocol.operations import TaskResultStatus
 
 
 async def test_a_name_is_dispatched_once_at_any_robot(robot_1, robot_2):

@@ -16,7 +16,7 @@ from swarm_consensus.core.settings.swarm_file import load_swarm
 
 @pytest.mark.usefixtures('station')
 def test_a_new_key_has_the_rights_of_its_role_and_is_revoked(swarm, swarm_file, monkeypatch):
-    monkeypatch.setattr('swarm_consensus.features.access.cli.running.CONFIRM_S', WAIT_S)
+    monkeypatch.setattr('swarm_consensus.features.admin.access.cli.running.CONFIRM_S', WAIT_S)
     keys = f'swarm keys {swarm_file} --as {OPERATOR}'
     admitted = run_command(f'{keys} --admit ada {holder("ada").key.hex()} --role observer')
     assert 'change 1 holds on: robot_1, robot_2\n' in admitted

@@ -14,9 +14,9 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.log.raft.effects import Persist
 from swarm_consensus.core.storage.sqlite import SqliteStorage
-from swarm_consensus.features.backup.capture import PartCapture
-from swarm_consensus.features.backup.messages import BackupRequest, BackupResponse
-from swarm_consensus.features.backup.part import PartSummary
+from swarm_consensus.features.admin.backup.capture import PartCapture
+from swarm_consensus.features.admin.backup.messages import BackupRequest, BackupResponse
+from swarm_consensus.features.admin.backup.part import PartSummary
 from swarm_consensus.operations.backup.archive import ArchiveIndex, finish_archive, new_archive
 from swarm_testing.virtual_swarm import VirtualSwarm
 

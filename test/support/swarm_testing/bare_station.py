@@ -17,8 +17,8 @@ from swarm_consensus.core.radio.keys.keys import Keys
 from swarm_consensus.core.radio.link.port import open_link
 from swarm_consensus.core.settings.network_parameters import link_parameters
 from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.features.stations.endpoints import LIVE_ONLY, mirrored_endpoints
-from swarm_consensus.features.stations.messages import (
+from swarm_consensus.features.admin.stations.endpoints import LIVE_ONLY, mirrored_endpoints
+from swarm_consensus.features.admin.stations.messages import (
     AbandonCall,
     CallEnded,
     CallStatus,
@@ -26,7 +26,7 @@ from swarm_consensus.features.stations.messages import (
     OpenCall,
     RobotHeard,
 )
-from swarm_consensus.features.stations.runtime.station import StationConfig, StationRuntime
+from swarm_consensus.features.admin.stations.runtime.station import StationConfig, StationRuntime
 from swarm_testing.patience import WAIT_S
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from random import Random
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.features.tasks.messages import (
+from swarm_consensus.features.fleet.tasks.messages import (
     TaskEnded,
     TaskRequest,
     TaskResponse,
@@ -14,15 +14,15 @@ from swarm_consensus.features.tasks.messages import (
     WorkerPause,
     WorkerUpdate,
 )
-from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
-from swarm_consensus.features.tasks.protocol.itinerary import (
+from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Task, Worker
+from swarm_consensus.features.fleet.tasks.protocol.itinerary import (
     TRANSPORT,
     AddTaskWithPlaces,
     LoadResolution,
     ResolveTransport,
     TaskPlace,
 )
-from swarm_consensus.features.tasks.protocol.operations import AddTask, ReportKind
+from swarm_consensus.features.fleet.tasks.protocol.operations import AddTask, ReportKind
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 PICKUP, SHELF = TaskPlace(1.0, 0.0, location='inbound'), TaskPlace(9.0, 0.0, location='shelf')

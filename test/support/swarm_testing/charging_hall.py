@@ -6,23 +6,23 @@ import math
 from pathlib import Path
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.features.charging.protocol.battery import BatteryGauge
-from swarm_consensus.features.charging.protocol.board import PREFIX
-from swarm_consensus.features.charging.protocol.charging import Charging
-from swarm_consensus.features.charging.protocol.readings import BatteryReading, SupplyStatus
-from swarm_consensus.features.charging.settings import ChargingSettings
-from swarm_consensus.features.driving.protocol.calls import CallEnd
-from swarm_consensus.features.driving.protocol.motion import RobotLocation
+from swarm_consensus.features.fleet.charging.protocol.battery import BatteryGauge
+from swarm_consensus.features.fleet.charging.protocol.board import PREFIX
+from swarm_consensus.features.fleet.charging.protocol.charging import Charging
+from swarm_consensus.features.fleet.charging.protocol.readings import BatteryReading, SupplyStatus
+from swarm_consensus.features.fleet.charging.settings import ChargingSettings
+from swarm_consensus.features.fleet.driving.protocol.calls import CallEnd
+from swarm_consensus.features.fleet.driving.protocol.motion import RobotLocation
+from swarm_consensus.features.fleet.site.graph.cache import load_roadmap
+from swarm_consensus.features.fleet.site.graph.grid import read_floor
+from swarm_consensus.features.fleet.site.locations import Location
+from swarm_consensus.features.fleet.site.site import Site
+from swarm_consensus.features.fleet.tasks.protocol.execution.duty import Duty
+from swarm_consensus.features.fleet.tasks.protocol.execution.survey import WorkerSurvey
+from swarm_consensus.features.fleet.tasks.protocol.execution.worker_core import WorkerCore
+from swarm_consensus.features.fleet.tasks.worker.findings import worker_findings
 from swarm_consensus.features.keyvalue.protocol.operations import prefix_end
 from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
-from swarm_consensus.features.site.graph.cache import load_roadmap
-from swarm_consensus.features.site.graph.grid import read_floor
-from swarm_consensus.features.site.locations import Location
-from swarm_consensus.features.site.site import Site
-from swarm_consensus.features.tasks.protocol.execution.duty import Duty
-from swarm_consensus.features.tasks.protocol.execution.survey import WorkerSurvey
-from swarm_consensus.features.tasks.protocol.execution.worker_core import WorkerCore
-from swarm_consensus.features.tasks.worker.findings import worker_findings
 
 MAP = Path(__file__).parents[3] / 'worlds/two_rooms/map.yaml'
 ROADMAP = load_roadmap(read_floor(MAP), 0.2, margin=0.5)

@@ -17,32 +17,35 @@ from swarm_consensus.core.members.messages import DepartureRequest, DepartureRes
 from swarm_consensus.core.members.runtime.voter_changes import first_membership
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.core.storage.generation import restored_generation
-from swarm_consensus.features.controls.messages import ControlRequest, ParkAlarm, ParkAlarmEnded
-from swarm_consensus.features.controls.runtime import ControlFeature
-from swarm_consensus.features.findings.messages import AcknowledgeRequest
-from swarm_consensus.features.fleet_state.state import FleetState
-from swarm_consensus.features.routes.areas import closure_of
-from swarm_consensus.features.routes.messages import RouteRequest
-from swarm_consensus.features.routes.protocol.operations import (
+from swarm_consensus.features.admin.findings.messages import AcknowledgeRequest
+from swarm_consensus.features.fleet.controls.messages import (
+    ControlRequest,
+    ParkAlarm,
+    ParkAlarmEnded,
+)
+from swarm_consensus.features.fleet.controls.runtime import ControlFeature
+from swarm_consensus.features.fleet.fleet_state.state import FleetState
+from swarm_consensus.features.fleet.routes.areas import closure_of
+from swarm_consensus.features.fleet.routes.messages import RouteRequest
+from swarm_consensus.features.fleet.routes.protocol.operations import (
     ClearRobot,
     CloseFloor,
     ReopenFloor,
     SetManual,
 )
-from swarm_consensus.features.routes.protocol.table import RouteTable
-from swarm_consensus.features.site.checks import site_settings
-from swarm_consensus.features.stop.messages import ReleaseRequest, StopRequest
-from swarm_consensus.features.tasks.client.places import task_place
-from swarm_consensus.features.tasks.manifest import LOAD_KEY
-from swarm_consensus.features.tasks.messages import (
+from swarm_consensus.features.fleet.routes.protocol.table import RouteTable
+from swarm_consensus.features.fleet.site.checks import site_settings
+from swarm_consensus.features.fleet.tasks.client.places import task_place
+from swarm_consensus.features.fleet.tasks.manifest import LOAD_KEY
+from swarm_consensus.features.fleet.tasks.messages import (
     DrainRequest,
     ExplainRequest,
     TaskEnded,
     TaskRequest,
     TermsRequest,
 )
-from swarm_consensus.features.tasks.protocol.allocation.values import Task
-from swarm_consensus.features.tasks.protocol.control_values import (
+from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Task
+from swarm_consensus.features.fleet.tasks.protocol.control_values import (
     AddTaskWithTerms,
     ConfirmStep,
     OrderRobot,
@@ -51,13 +54,14 @@ from swarm_consensus.features.tasks.protocol.control_values import (
     SetLocation,
     TaskTerms,
 )
-from swarm_consensus.features.tasks.protocol.itinerary import (
+from swarm_consensus.features.fleet.tasks.protocol.itinerary import (
     AddTaskWithPlaces,
     LoadResolution,
     ResolveTransport,
     TaskPlace,
 )
-from swarm_consensus.features.tasks.protocol.operations import AddTask, CancelTask
+from swarm_consensus.features.fleet.tasks.protocol.operations import AddTask, CancelTask
+from swarm_consensus.features.stop.messages import ReleaseRequest, StopRequest
 from swarm_consensus.simulation.fleet.shift import fleet_of
 from swarm_consensus.simulation.in_process import InProcessSwarm
 from swarm_consensus.simulation.robot_settings import settings_of

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 
 from swarm_consensus.core.base.geometry.types import point_to_mm
-from swarm_consensus.features.controls.listing import ActivityCode
+from swarm_consensus.features.fleet.controls.listing import ActivityCode
 from swarm_testing.depot_truth import RESERVE
 
 

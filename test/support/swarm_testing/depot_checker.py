@@ -14,8 +14,8 @@ from __future__ import annotations
 
 import math
 
-from swarm_consensus.features.tasks.messages import TermsRequest
-from swarm_consensus.features.tasks.protocol.control_values import ConfirmStep
+from swarm_consensus.features.fleet.tasks.messages import TermsRequest
+from swarm_consensus.features.fleet.tasks.protocol.control_values import ConfirmStep
 from swarm_consensus.views.work_record.gaps import RESTORED
 from swarm_testing.depot import TIMEOUT_NS
 from swarm_testing.depot_activities import ActivityRules

@@ -6,8 +6,8 @@ from functools import partial
 import json
 import math
 
-from swarm_consensus.features.missions.messages import MissionRequest
-from swarm_consensus.features.missions.protocol.operations import BeginMission
+from swarm_consensus.features.fleet.missions.messages import MissionRequest
+from swarm_consensus.features.fleet.missions.protocol.operations import BeginMission
 from swarm_testing.depot import DOOR, LOCATIONS
 from swarm_testing.depot_episode import Episodes
 from swarm_testing.depot_truth import TOWED, USER_GOAL, WAITING

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from itertools import count
 
-from swarm_consensus.features.controls.messages import ConfirmButton
+from swarm_consensus.features.fleet.controls.messages import ConfirmButton
 from swarm_testing.depot import LOCATIONS
 from swarm_testing.depot_truth import DELIVERED, TOWED, WAITING
 

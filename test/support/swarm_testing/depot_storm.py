@@ -14,7 +14,7 @@ from collections import Counter
 from random import Random
 import time
 
-from swarm_consensus.features.controls.listing import ActivityCode
+from swarm_consensus.features.fleet.controls.listing import ActivityCode
 from swarm_testing.depot import Depot
 from swarm_testing.depot_checker import DepotChecker
 from swarm_testing.depot_controls import Controls

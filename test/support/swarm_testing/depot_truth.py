@@ -11,8 +11,8 @@ import math
 
 from swarm_consensus.core.base.geometry.types import point_to_metres
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.features.tasks.messages import TaskStepRenewal
-from swarm_consensus.features.tasks.protocol.allocation.values import ONE_ROBOT
+from swarm_consensus.features.fleet.tasks.messages import TaskStepRenewal
+from swarm_consensus.features.fleet.tasks.protocol.allocation.values import ONE_ROBOT
 from swarm_testing.depot_floor import FreeFloor
 
 WAITING = 'at its pickup'

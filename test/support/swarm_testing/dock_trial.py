@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 
 from swarm_consensus.core.settings.swarm_file import parse_swarm
-from swarm_consensus.features.site.checks import site_settings
+from swarm_consensus.features.fleet.site.checks import site_settings
 from swarm_consensus.simulation.fleet.shift import TransportShift
 
 MAP = Path(__file__).parents[3] / 'worlds' / 'two_rooms' / 'map.yaml'

@@ -26,7 +26,7 @@ from swarm_consensus.core.ros.processes import middleware
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import parse_swarm
-from swarm_consensus.features.stations.status_values import ONLY_ROBOTS, REASON
+from swarm_consensus.features.admin.stations.status_values import ONLY_ROBOTS, REASON
 from swarm_consensus.operations.doctor.diagnosis import Diagnosis, diagnose
 from swarm_consensus.operations.doctor.network.examine import NetworkObservation
 from swarm_consensus.operations.doctor.observation import Observation

@@ -8,7 +8,7 @@ import numpy as np
 from PIL import Image
 
 from swarm_consensus.core.settings.swarm_file import load_swarm
-from swarm_consensus.features.site.checks import site_settings
+from swarm_consensus.features.fleet.site.checks import site_settings
 
 CELL_M = 0.05
 DESCRIPTION = {

@@ -13,7 +13,7 @@ from tempfile import TemporaryDirectory
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.examples.demo.shift.run import ShiftFault, UnattendedShift
-from swarm_consensus.features.site.checks import site_settings
+from swarm_consensus.features.fleet.site.checks import site_settings
 from swarm_consensus.simulation.fleet.fleet import KinematicFleet
 from swarm_consensus.simulation.fleet.shift import TransportShift
 from swarm_consensus.simulation.in_process import InProcessSwarm

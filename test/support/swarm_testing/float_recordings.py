@@ -18,11 +18,11 @@ from swarm_consensus.core.ros.node.recording import settings_of
 from swarm_consensus.core.settings.consensus_parameters import with_defaults
 from swarm_consensus.core.storage.recovery import Opened
 from swarm_consensus.features.event_log.messages import TrailRequest
-from swarm_consensus.features.missions.node.recording import code_of
-from swarm_consensus.features.missions.protocol.events import MissionStatus
-from swarm_consensus.features.tasks.messages import TaskRequest, WorkerUpdate
-from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
-from swarm_consensus.features.tasks.protocol.operations import AddTask
+from swarm_consensus.features.fleet.missions.node.recording import code_of
+from swarm_consensus.features.fleet.missions.protocol.events import MissionStatus
+from swarm_consensus.features.fleet.tasks.messages import TaskRequest, WorkerUpdate
+from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Task, Worker
+from swarm_consensus.features.fleet.tasks.protocol.operations import AddTask
 from swarm_consensus.missions import Mission, Registry
 from swarm_consensus.simulation import world
 from swarm_consensus.simulation.network import Faults

@@ -2,7 +2,7 @@
 
 import numpy as np
 
-from swarm_consensus.features.routes.driving.scan import FloorScan
+from swarm_consensus.features.fleet.routes.driving.scan import FloorScan
 from swarm_consensus.simulation.fleet.floor import cast_rays
 
 RADIUS_M, RANGE_M = 0.2, 3.5

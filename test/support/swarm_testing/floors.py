@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from swarm_consensus.core.base.geometry.occupancy import FREE, Rectangle, grid_of_walls
-from swarm_consensus.features.site.graph.cache import load_roadmap
-from swarm_consensus.features.site.graph.grid import FloorGrid
-from swarm_consensus.features.site.graph.roadmap import Roadmap
+from swarm_consensus.features.fleet.site.graph.cache import load_roadmap
+from swarm_consensus.features.fleet.site.graph.grid import FloorGrid
+from swarm_consensus.features.fleet.site.graph.roadmap import Roadmap
 
 
 def roadmap_of(walls: Iterable[Rectangle], width_m: float, height_m: float) -> Roadmap:

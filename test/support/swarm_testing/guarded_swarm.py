@@ -14,9 +14,9 @@ from typing import Any
 from diagnostic_msgs.msg import DiagnosticArray
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.access.history.changes import CHANGES, signed
-from swarm_consensus.features.access.history.key_history import KeyHistory
-from swarm_consensus.features.access.history.messages import KeyringChange
+from swarm_consensus.features.admin.access.history.changes import CHANGES, signed
+from swarm_consensus.features.admin.access.history.key_history import KeyHistory
+from swarm_consensus.features.admin.access.history.messages import KeyringChange
 from swarm_consensus.msg import Decision
 from swarm_consensus.srv import KeyValue, Propose, Read, Remember, Stop
 from swarm_testing.environment import UNWANTED

@@ -28,5 +28,5 @@ def import_statements(text: str) -> list[ast.Import | ast.ImportFrom]:
 
 def fleet_runtimes(modules: Iterable[str]) -> set[str]:
     """Return the features of the fleet whose runtime or engine is among the modules."""
-    pattern = r'\bfeatures\.(\w+)\.(?:runtime|engine)\b'
+    pattern = r'\bfeatures\.fleet\.(\w+)\.(?:runtime|engine)\b'
     return set(re.findall(pattern, ' '.join(modules))) & FLEET

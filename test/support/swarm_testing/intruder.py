@@ -30,8 +30,8 @@ from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
 from swarm_consensus.core.radio.wire.frame import Frame
 from swarm_consensus.core.settings.network_parameters import link_parameters
 from swarm_consensus.core.settings.swarm_file import load_swarm
-from swarm_consensus.features.stations.endpoints import endpoints
-from swarm_consensus.features.stations.messages import (
+from swarm_consensus.features.admin.stations.endpoints import endpoints
+from swarm_consensus.features.admin.stations.messages import (
     CallEnded,
     CallStatus,
     ItemArrived,
@@ -39,7 +39,7 @@ from swarm_consensus.features.stations.messages import (
     RobotHeard,
     RobotLost,
 )
-from swarm_consensus.features.stations.runtime.station import StationConfig, StationRuntime
+from swarm_consensus.features.admin.stations.runtime.station import StationConfig, StationRuntime
 from swarm_testing.patience import WAIT_S
 from swarm_testing.polling import wait_until
 

@@ -6,9 +6,9 @@ from dataclasses import replace
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.radio.keys.keyring import Keyring
-from swarm_consensus.features.access.history.changes import digest, signed
-from swarm_consensus.features.access.history.messages import KeyringChange
-from swarm_consensus.features.access.messages import (
+from swarm_consensus.features.admin.access.history.changes import digest, signed
+from swarm_consensus.features.admin.access.history.messages import KeyringChange
+from swarm_consensus.features.admin.access.messages import (
     KeyChangeRequest,
     KeyChangeResponse,
     KeyReport,

@@ -7,7 +7,7 @@ from pathlib import Path
 import time
 from typing import Any
 
-from swarm_consensus.features.missions.node.activities import ActivityContext
+from swarm_consensus.features.fleet.missions.node.activities import ActivityContext
 from swarm_consensus.missions import Delivery, Mission, Retry
 
 STEPS = 10

@@ -9,8 +9,8 @@ from typing import Any
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.loop.values.events import Output
-from swarm_consensus.features.missions.engine.payload import pack, unpack
-from swarm_consensus.features.missions.messages import (
+from swarm_consensus.features.fleet.missions.engine.payload import pack, unpack
+from swarm_consensus.features.fleet.missions.messages import (
     ActivityEnded,
     ActivityJob,
     ActivityKey,
@@ -21,14 +21,14 @@ from swarm_consensus.features.missions.messages import (
     MissionResponse,
     UserOperation,
 )
-from swarm_consensus.features.missions.protocol.events import Event, MissionStatus
-from swarm_consensus.features.missions.protocol.operations import (
+from swarm_consensus.features.fleet.missions.protocol.events import Event, MissionStatus
+from swarm_consensus.features.fleet.missions.protocol.operations import (
     BeginMission,
     CancelMission,
     EndKind,
     Signal,
 )
-from swarm_consensus.features.missions.protocol.rows import MissionRow
+from swarm_consensus.features.fleet.missions.protocol.rows import MissionRow
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 Act = Callable[[str, Any], object]

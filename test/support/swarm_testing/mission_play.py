@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import Any
 
-from swarm_consensus.features.missions.engine.payload import pack, unpack
-from swarm_consensus.features.missions.protocol.events import (
+from swarm_consensus.features.fleet.missions.engine.payload import pack, unpack
+from swarm_consensus.features.fleet.missions.protocol.events import (
     CLOSING_TYPES,
     ActivityCancelled,
     ActivityCancelRequested,

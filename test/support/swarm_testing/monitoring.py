@@ -12,7 +12,7 @@ import subprocess
 from prometheus_client.parser import text_string_to_metric_families
 import pytest
 
-from swarm_consensus.features.metrics.cli.grafana import dashboard
+from swarm_consensus.features.admin.metrics.cli.grafana import dashboard
 from swarm_testing.patience import WAIT_S
 
 needs_prometheus = pytest.mark.skipif(

@@ -19,7 +19,7 @@ from tf2_msgs.msg import TFMessage
 
 from swarm_consensus.core.base.geometry.types import Pose
 from swarm_consensus.core.decide.values.types import Status
-from swarm_consensus.features.driving.protocol.nav2_codes import Nav2Code
+from swarm_consensus.features.fleet.driving.protocol.nav2_codes import Nav2Code
 from swarm_consensus.msg import KeyValueItem, Task, TaskOrder, WorkerState
 from swarm_consensus.simulation.nav2.course import advance
 from swarm_consensus.simulation.nav2.model import REST, GoalEnd, Nav2Model, Nav2State

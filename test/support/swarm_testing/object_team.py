@@ -9,13 +9,16 @@ from typing import Any
 import numpy as np
 
 from swarm_consensus.core.loop.values.events import Input
-from swarm_consensus.features.objects.map.identities import Remembered
-from swarm_consensus.features.objects.map.matching import LikelyObjects
-from swarm_consensus.features.objects.map.object_map import MapSettings
-from swarm_consensus.features.objects.messages import ObjectPageNotification, ObjectPagesUpdate
-from swarm_consensus.features.objects.perception.detections import Detections, FieldOfView
-from swarm_consensus.features.objects.perception.tracker import Tracker, TrackerSettings
-from swarm_consensus.features.objects.runtime.sharing import MapSharing
+from swarm_consensus.features.mapping.objects.map.identities import Remembered
+from swarm_consensus.features.mapping.objects.map.matching import LikelyObjects
+from swarm_consensus.features.mapping.objects.map.object_map import MapSettings
+from swarm_consensus.features.mapping.objects.messages import (
+    ObjectPageNotification,
+    ObjectPagesUpdate,
+)
+from swarm_consensus.features.mapping.objects.perception.detections import Detections, FieldOfView
+from swarm_consensus.features.mapping.objects.perception.tracker import Tracker, TrackerSettings
+from swarm_consensus.features.mapping.objects.runtime.sharing import MapSharing
 from swarm_testing.things import SECOND, Floats
 
 ALL_AROUND = FieldOfView(np.array([0.0, 0.0, 5.0]), np.eye(3), 7.0, 7.0, 100.0)

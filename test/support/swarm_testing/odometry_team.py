@@ -6,14 +6,14 @@ import math
 
 import numpy as np
 
-from swarm_consensus.features.objects.landmarks.filter import rotation
-from swarm_consensus.features.objects.landmarks.frames import SavedLandmarks
-from swarm_consensus.features.objects.landmarks.localization import OdometryLook
-from swarm_consensus.features.objects.landmarks.slam import SlamSettings
-from swarm_consensus.features.objects.map.object_map import MapSettings
-from swarm_consensus.features.objects.perception.detections import Detections, FieldOfView
-from swarm_consensus.features.objects.runtime.localization import MapLocalizer
-from swarm_consensus.features.objects.runtime.sharing import MapSharing
+from swarm_consensus.features.mapping.objects.landmarks.filter import rotation
+from swarm_consensus.features.mapping.objects.landmarks.frames import SavedLandmarks
+from swarm_consensus.features.mapping.objects.landmarks.localization import OdometryLook
+from swarm_consensus.features.mapping.objects.landmarks.slam import SlamSettings
+from swarm_consensus.features.mapping.objects.map.object_map import MapSettings
+from swarm_consensus.features.mapping.objects.perception.detections import Detections, FieldOfView
+from swarm_consensus.features.mapping.objects.runtime.localization import MapLocalizer
+from swarm_consensus.features.mapping.objects.runtime.sharing import MapSharing
 from swarm_testing.object_team import Sharer
 from swarm_testing.things import LABELS, SECOND, Floats
 

@@ -34,7 +34,7 @@ CONSTANTS = {
         'views.live.server': 'ANSWER_S',
         'views.console.panels.work': 'ANSWER_S',
     },
-    'keys': {'features.access.cli.running': 'CONFIRM_S'},
+    'keys': {'features.admin.access.cli.running': 'CONFIRM_S'},
 }
 
 

@@ -33,8 +33,8 @@ from swarm_consensus.core.ros.node.recording import runtime_factory
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome
 from swarm_consensus.features.agreed.protocol.rules import judge
-from swarm_consensus.features.fleet_state.state import FleetState
-from swarm_consensus.features.site.checks import site_settings
+from swarm_consensus.features.fleet.fleet_state.state import FleetState
+from swarm_consensus.features.fleet.site.checks import site_settings
 from swarm_consensus.missions import Interpreter
 from swarm_consensus.simulation.observer import Observer
 from swarm_consensus.simulation.robot_settings import resized

@@ -8,14 +8,18 @@ from typing import Any
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
-from swarm_consensus.features.recall.messages import RecallRequest, RecallResponse, SketchUpdate
-from swarm_consensus.features.recall.node.services import MemoryJob, carry_out
-from swarm_consensus.features.recall.protocol.messages import Memory, Query, Relation
-from swarm_consensus.features.recall.protocol.steps import Question, parse_steps
-from swarm_consensus.features.recall.settings import KindRules
-from swarm_consensus.features.recall.store.database import MemoryStore
-from swarm_consensus.features.recall.store.sketcher import Sketcher
-from swarm_consensus.features.recall.store.stems import word_stems
+from swarm_consensus.features.mapping.recall.messages import (
+    RecallRequest,
+    RecallResponse,
+    SketchUpdate,
+)
+from swarm_consensus.features.mapping.recall.node.services import MemoryJob, carry_out
+from swarm_consensus.features.mapping.recall.protocol.messages import Memory, Query, Relation
+from swarm_consensus.features.mapping.recall.protocol.steps import Question, parse_steps
+from swarm_consensus.features.mapping.recall.settings import KindRules
+from swarm_consensus.features.mapping.recall.store.database import MemoryStore
+from swarm_consensus.features.mapping.recall.store.sketcher import Sketcher
+from swarm_consensus.features.mapping.recall.store.stems import word_stems
 from swarm_consensus.simulation.network import Faults
 from swarm_testing.virtual_swarm import VirtualSwarm
 

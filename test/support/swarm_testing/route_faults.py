@@ -10,14 +10,14 @@ from random import Random
 
 import numpy as np
 
-from swarm_consensus.features.routes.protocol import operations as ops
-from swarm_consensus.features.routes.protocol.phase import RoutePhase
-from swarm_consensus.features.routes.protocol.planner import RoutePlanner
-from swarm_consensus.features.site.graph.cache import load_roadmap
-from swarm_consensus.features.site.graph.grid import FloorGrid
-from swarm_consensus.features.site.graph.parking import SpotKind
-from swarm_consensus.features.site.locations import Location
-from swarm_consensus.features.site.site import Site
+from swarm_consensus.features.fleet.routes.protocol import operations as ops
+from swarm_consensus.features.fleet.routes.protocol.phase import RoutePhase
+from swarm_consensus.features.fleet.routes.protocol.planner import RoutePlanner
+from swarm_consensus.features.fleet.site.graph.cache import load_roadmap
+from swarm_consensus.features.fleet.site.graph.grid import FloorGrid
+from swarm_consensus.features.fleet.site.graph.parking import SpotKind
+from swarm_consensus.features.fleet.site.locations import Location
+from swarm_consensus.features.fleet.site.site import Site
 from swarm_testing.route_checker import RouteChecker, gap, reachable
 from swarm_testing.route_world import RouteWorld
 

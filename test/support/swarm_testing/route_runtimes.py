@@ -7,10 +7,10 @@ import math
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.loop.values.events import StatusReport
-from swarm_consensus.features.routes import messages
-from swarm_consensus.features.routes.protocol.phase import RoutePhase
-from swarm_consensus.features.routes.protocol.table import RouteTable
-from swarm_consensus.features.site.settings import SiteSettings
+from swarm_consensus.features.fleet.routes import messages
+from swarm_consensus.features.fleet.routes.protocol.phase import RoutePhase
+from swarm_consensus.features.fleet.routes.protocol.table import RouteTable
+from swarm_consensus.features.fleet.site.settings import SiteSettings
 from swarm_consensus.simulation.network import Faults
 from swarm_testing.carriers import COARSE, TICK_S
 from swarm_testing.virtual_swarm import VirtualSwarm

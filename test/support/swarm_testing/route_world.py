@@ -7,14 +7,14 @@ from itertools import count
 import math
 from random import Random
 
-from swarm_consensus.features.routes.protocol.agent import RouteAgent
-from swarm_consensus.features.routes.protocol.agent_effects import PlanWanted, Propose
-from swarm_consensus.features.routes.protocol.agent_leader import BATCH_S, ProgressBatcher
-from swarm_consensus.features.routes.protocol.clearance import ClearanceRule
-from swarm_consensus.features.routes.protocol.phase import RoutePhase
-from swarm_consensus.features.routes.protocol.planner import RoutePlanner
-from swarm_consensus.features.routes.protocol.table import RouteTable
-from swarm_consensus.features.site.graph.parking import ParkingRules, plan_parking
+from swarm_consensus.features.fleet.routes.protocol.agent import RouteAgent
+from swarm_consensus.features.fleet.routes.protocol.agent_effects import PlanWanted, Propose
+from swarm_consensus.features.fleet.routes.protocol.agent_leader import BATCH_S, ProgressBatcher
+from swarm_consensus.features.fleet.routes.protocol.clearance import ClearanceRule
+from swarm_consensus.features.fleet.routes.protocol.phase import RoutePhase
+from swarm_consensus.features.fleet.routes.protocol.planner import RoutePlanner
+from swarm_consensus.features.fleet.routes.protocol.table import RouteTable
+from swarm_consensus.features.fleet.site.graph.parking import ParkingRules, plan_parking
 
 TOLERANCE_M = 0.1
 # A driver confirms the path of a new goal after this time.

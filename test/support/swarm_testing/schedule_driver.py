@@ -2,9 +2,9 @@
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.settings.swarm_file import parse_swarm
-from swarm_consensus.features.schedules import messages
-from swarm_consensus.features.schedules.protocol import table
-from swarm_consensus.features.schedules.runtime import ScheduleFeature
+from swarm_consensus.features.fleet.schedules import messages
+from swarm_consensus.features.fleet.schedules.protocol import table
+from swarm_consensus.features.fleet.schedules.runtime import ScheduleFeature
 from swarm_consensus.simulation.in_process import START_S
 from swarm_consensus.simulation.robot_settings import settings_of
 from swarm_testing.virtual_swarm import VirtualSwarm

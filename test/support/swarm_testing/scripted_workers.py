@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.features.tasks.messages import (
+from swarm_consensus.features.fleet.tasks.messages import (
     ExplainRequest,
     ExplainResponse,
     TaskEnded,
@@ -12,8 +12,8 @@ from swarm_consensus.features.tasks.messages import (
     TaskStop,
     WorkerUpdate,
 )
-from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
-from swarm_consensus.features.tasks.protocol.operations import AddTask, ReportKind
+from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Task, Worker
+from swarm_consensus.features.fleet.tasks.protocol.operations import AddTask, ReportKind
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 

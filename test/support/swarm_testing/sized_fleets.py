@@ -7,8 +7,8 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from swarm_consensus.core.settings.swarm_file import parse_swarm
-from swarm_consensus.features.site.checks import site_settings
-from swarm_consensus.features.tasks.protocol.itinerary import LoadState
+from swarm_consensus.features.fleet.site.checks import site_settings
+from swarm_consensus.features.fleet.tasks.protocol.itinerary import LoadState
 from swarm_consensus.simulation.fleet.shift import TransportShift
 
 WORLDS = Path(__file__).parents[3] / 'worlds'

@@ -10,8 +10,8 @@ from types import SimpleNamespace
 from typing import Any
 
 from swarm_consensus.client import LoadResolution
-from swarm_consensus.features.dispatch.messages import PageKind
-from swarm_consensus.features.recall.store.sharing import stored_kind
+from swarm_consensus.features.fleet.dispatch.messages import PageKind
+from swarm_consensus.features.mapping.recall.store.sharing import stored_kind
 from swarm_testing.client_methods import ALL_METHODS, example_arguments
 from swarm_testing.unicode_robot import ARRAYS, MODEL, ROBOT, STREAM
 

@@ -22,7 +22,7 @@ from rclpy.qos import DurabilityPolicy, QoSProfile, qos_profile_sensor_data
 from sensor_msgs.msg import BatteryState, LaserScan
 from tf2_msgs.msg import TFMessage
 
-from swarm_consensus.features.site.graph.map_file import read_map_cells
+from swarm_consensus.features.fleet.site.graph.map_file import read_map_cells
 
 NAMESPACE = '/tb4'
 ODOM = 'platform/odom'

@@ -12,7 +12,7 @@ from typing import Any
 from swarm_consensus.core.loop.values.events import FrameArrived, Output
 from swarm_consensus.core.radio.keys.keys import Keys
 from swarm_consensus.core.radio.wire.frame import Frame
-from swarm_consensus.features.stations.messages import (
+from swarm_consensus.features.admin.stations.messages import (
     CallEnded,
     CallItem,
     CallOpened,
@@ -22,7 +22,7 @@ from swarm_consensus.features.stations.messages import (
     RobotHeard,
     RobotLost,
 )
-from swarm_consensus.features.stations.runtime.station import StationConfig, StationRuntime
+from swarm_consensus.features.admin.stations.runtime.station import StationConfig, StationRuntime
 from swarm_consensus.simulation.host import Host
 from swarm_testing.virtual_swarm import VirtualSwarm
 

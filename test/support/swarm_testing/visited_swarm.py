@@ -18,8 +18,8 @@ import zstandard
 from swarm_consensus.core.ros.processes.node_commands import node_commands
 from swarm_consensus.core.settings.exposure import Exposure, exposure_of
 from swarm_consensus.core.settings.swarm_file import load_swarm
-from swarm_consensus.features.stations.identity import station_identity
-from swarm_consensus.features.stations.station_spec import compose_station
+from swarm_consensus.features.admin.stations.identity import station_identity
+from swarm_consensus.features.admin.stations.station_spec import compose_station
 from swarm_testing import commands, zenoh_network
 from swarm_testing.environment import UNWANTED
 from swarm_testing.namespaces import Hosts

@@ -15,8 +15,8 @@ from swarm_consensus.features.event_log.messages import JsonRecords
 from swarm_consensus.features.event_log.node.trail import json_append
 from swarm_consensus.features.event_log.settings import WORK_RECORD, StreamSettings
 from swarm_consensus.features.event_log.store.stream import Stream
-from swarm_consensus.features.work_record.messages import RecordRequest
-from swarm_consensus.features.work_record.runtime.recorder import WorkRecorder
+from swarm_consensus.features.fleet.work_record.messages import RecordRequest
+from swarm_consensus.features.fleet.work_record.runtime.recorder import WorkRecorder
 from swarm_consensus.simulation.in_process import START_S
 from swarm_consensus.simulation.observer import Observer, Observers
 from swarm_consensus.views.history.reader import EventLogError, EventLogReader

@@ -7,7 +7,7 @@ import pytest
 from swarm_consensus.cli.main import main
 from swarm_consensus.core.client.cli.arguments import Parser
 from swarm_consensus.core.client.cli.asking import add_robot_actions
-from swarm_consensus.features.routes import cli as routes
+from swarm_consensus.features.fleet.routes import cli as routes
 
 
 @pytest.mark.parametrize(

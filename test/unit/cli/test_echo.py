@@ -19,12 +19,16 @@ from swarm_consensus.core.log.state.commands import (
 from swarm_consensus.core.radio.pieces import BatchPiece, OutgoingLane
 from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
 from swarm_consensus.core.radio.wire.frame import FrameHeader, TrafficClass
+from swarm_consensus.features.fleet.missions.protocol.log_command import MissionCommand
+from swarm_consensus.features.fleet.missions.protocol.operations import CancelMission
+from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Task
+from swarm_consensus.features.fleet.tasks.protocol.commands import TaskCommand, TaskWithDataCommand
+from swarm_consensus.features.fleet.tasks.protocol.operations import (
+    AddTask,
+    AddTaskWithData,
+    CancelTask,
+)
 from swarm_consensus.features.keyvalue.protocol.operations import Put, Transaction
-from swarm_consensus.features.missions.protocol.log_command import MissionCommand
-from swarm_consensus.features.missions.protocol.operations import CancelMission
-from swarm_consensus.features.tasks.protocol.allocation.values import Task
-from swarm_consensus.features.tasks.protocol.commands import TaskCommand, TaskWithDataCommand
-from swarm_consensus.features.tasks.protocol.operations import AddTask, AddTaskWithData, CancelTask
 
 
 def header(traffic_class: int = TrafficClass.LOG, to: str = '') -> FrameHeader:

@@ -13,8 +13,8 @@ import yaml
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.core.settings.swarm_file import load_swarm
-from swarm_consensus.features.site.graph.map_file import read_map_cells
-from swarm_consensus.features.site.shape import RobotShape
+from swarm_consensus.features.fleet.site.graph.map_file import read_map_cells
+from swarm_consensus.features.fleet.site.shape import RobotShape
 from swarm_consensus.operations.setup.from_robot import reader
 from swarm_consensus.operations.setup.from_robot.nav2_values import READ_NODES, read_names
 from swarm_consensus.operations.setup.from_robot.snapshot import (

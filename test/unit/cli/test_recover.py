@@ -33,7 +33,7 @@ from swarm_consensus.core.storage.generation import (
     stored_generation,
 )
 from swarm_consensus.core.storage.recovery import SqlitePlace, open_recovering
-from swarm_consensus.features.fleet_state.state import FleetState
+from swarm_consensus.features.fleet.fleet_state.state import FleetState
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 
 ROBOTS = ('r1', 'r2', 'r3', 'r4', 'r5')

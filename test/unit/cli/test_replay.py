@@ -15,8 +15,8 @@ from swarm_consensus.core.loop.recording.comparer import Divergence
 from swarm_consensus.core.loop.recording.content import RecordedDecision
 from swarm_consensus.core.loop.recording.replay import ReplayResult
 from swarm_consensus.core.radio.wire.codec import Codec
-from swarm_consensus.features.objects.map.pages import MapPage, TrackReport
-from swarm_consensus.features.objects.messages import ObjectPageNotification
+from swarm_consensus.features.mapping.objects.map.pages import MapPage, TrackReport
+from swarm_consensus.features.mapping.objects.messages import ObjectPageNotification
 
 DECIDED = RecordedDecision('goal', 'dock', 'COMMITTED', 'DECIDED', 7)
 

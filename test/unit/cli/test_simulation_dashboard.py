@@ -20,11 +20,11 @@ from swarm_consensus.cli.dashboard import TOKEN_VARIABLE
 from swarm_consensus.cli.main import main
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.settings.swarm_file import parse_swarm
-from swarm_consensus.features.missions.messages import MissionRequest
-from swarm_consensus.features.missions.protocol.operations import BeginMission
-from swarm_consensus.features.tasks.messages import TaskRequest, WorkerUpdate
-from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
-from swarm_consensus.features.tasks.protocol.operations import AddTask
+from swarm_consensus.features.fleet.missions.messages import MissionRequest
+from swarm_consensus.features.fleet.missions.protocol.operations import BeginMission
+from swarm_consensus.features.fleet.tasks.messages import TaskRequest, WorkerUpdate
+from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Task, Worker
+from swarm_consensus.features.fleet.tasks.protocol.operations import AddTask
 from swarm_consensus.missions import Mission, Registry
 from swarm_consensus.simulation.in_process import InProcessSwarm
 from swarm_consensus.simulation.robot_settings import RobotSettings, settings_of

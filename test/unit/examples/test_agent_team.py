@@ -15,8 +15,8 @@ from swarm_testing.agent_script import TOKENS, call
 from swarm_testing.mission_play import Play
 
 from swarm_consensus.examples import agent_team
-from swarm_consensus.features.missions.engine.payload import unpack
-from swarm_consensus.features.missions.protocol.events import (
+from swarm_consensus.features.fleet.missions.engine.payload import unpack
+from swarm_consensus.features.fleet.missions.protocol.events import (
     ActivityLost,
     ActivityScheduled,
     Event,

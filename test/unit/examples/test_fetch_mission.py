@@ -8,8 +8,8 @@ import pytest
 from swarm_testing.mission_play import Play
 
 from swarm_consensus.examples import fetch_mission
-from swarm_consensus.features.missions.engine.interpreter import Interpreter
-from swarm_consensus.features.missions.protocol.events import (
+from swarm_consensus.features.fleet.missions.engine.interpreter import Interpreter
+from swarm_consensus.features.fleet.missions.protocol.events import (
     ActivityLost,
     ActivityScheduled,
     MissionCancelled,

@@ -13,7 +13,7 @@ import pytest
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.health.machine import MACHINE, MachineReport, why_temporary
 from swarm_consensus.core.ros.silent_topics import nearest_topics
-from swarm_consensus.features.stations.status_values import REASON
+from swarm_consensus.features.admin.stations.status_values import REASON
 from swarm_consensus.operations.doctor.causes import causes
 from swarm_consensus.operations.doctor.examination import Examination
 from swarm_consensus.operations.doctor.machines import clock_findings

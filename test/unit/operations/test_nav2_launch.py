@@ -9,8 +9,12 @@ import rclpy
 import yaml
 
 from swarm_consensus.core.settings.swarm_file import load_swarm
-from swarm_consensus.features.routes.nav2_check.plugins import MPPI, PURE_PURSUIT, ROTATION_SHIM
-from swarm_consensus.features.site.locations import Location
+from swarm_consensus.features.fleet.routes.nav2_check.plugins import (
+    MPPI,
+    PURE_PURSUIT,
+    ROTATION_SHIM,
+)
+from swarm_consensus.features.fleet.site.locations import Location
 from swarm_consensus.operations.nav2_launch.adaptation import Nav2Adaptation, ignored_file_warnings
 from swarm_consensus.operations.nav2_launch.command import NodeCommandLine
 from swarm_consensus.operations.nav2_launch.fleet_values import lay_over

@@ -7,12 +7,12 @@ from swarm_testing.floors import roadmap_of
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.settings.swarm_file import parse_swarm
-from swarm_consensus.features.tasks.client.worker import assigned_task
-from swarm_consensus.features.tasks.messages import TaskRenewal, TaskRequest
-from swarm_consensus.features.tasks.node.convert import go_to_message, step_to_message
-from swarm_consensus.features.tasks.protocol.allocation.values import Task
-from swarm_consensus.features.tasks.protocol.itinerary import AddTaskWithPlaces, TaskPlace
-from swarm_consensus.features.tasks.protocol.operations import AddTask
+from swarm_consensus.features.fleet.tasks.client.worker import assigned_task
+from swarm_consensus.features.fleet.tasks.messages import TaskRenewal, TaskRequest
+from swarm_consensus.features.fleet.tasks.node.convert import go_to_message, step_to_message
+from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Task
+from swarm_consensus.features.fleet.tasks.protocol.itinerary import AddTaskWithPlaces, TaskPlace
+from swarm_consensus.features.fleet.tasks.protocol.operations import AddTask
 from swarm_consensus.simulation.fleet.fleet import KinematicFleet
 from swarm_consensus.simulation.fleet.orders import task_of
 from swarm_consensus.simulation.in_process import InProcessSwarm

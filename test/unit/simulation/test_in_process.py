@@ -10,17 +10,17 @@ import pytest
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.core.settings.swarm_file import parse_swarm
-from swarm_consensus.features.missions.messages import (
+from swarm_consensus.features.fleet.missions.messages import (
     MissionNotification,
     MissionRequest,
     MissionWatchRequest,
 )
-from swarm_consensus.features.missions.node.activities import OutcomeUnknown
-from swarm_consensus.features.missions.protocol.events import MissionStatus
-from swarm_consensus.features.missions.protocol.operations import BeginMission
-from swarm_consensus.features.tasks.messages import TaskGo, TaskRequest, WorkerUpdate
-from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
-from swarm_consensus.features.tasks.protocol.operations import AddTask
+from swarm_consensus.features.fleet.missions.node.activities import OutcomeUnknown
+from swarm_consensus.features.fleet.missions.protocol.events import MissionStatus
+from swarm_consensus.features.fleet.missions.protocol.operations import BeginMission
+from swarm_consensus.features.fleet.tasks.messages import TaskGo, TaskRequest, WorkerUpdate
+from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Task, Worker
+from swarm_consensus.features.fleet.tasks.protocol.operations import AddTask
 from swarm_consensus.missions import Delivery, Mission, Registry
 from swarm_consensus.simulation.in_process import InProcessSwarm
 from swarm_consensus.simulation.robot_settings import RobotSettings, settings_of

@@ -9,9 +9,9 @@ import pytest
 from swarm_testing.floors import roadmap_of
 
 from swarm_consensus.core.settings.swarm_file import parse_swarm
-from swarm_consensus.features.tasks.messages import TaskRequest
-from swarm_consensus.features.tasks.protocol.allocation.values import Task
-from swarm_consensus.features.tasks.protocol.operations import AddTask
+from swarm_consensus.features.fleet.tasks.messages import TaskRequest
+from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Task
+from swarm_consensus.features.fleet.tasks.protocol.operations import AddTask
 from swarm_consensus.simulation.fleet.fleet import KinematicFleet
 from swarm_consensus.simulation.in_process import InProcessSwarm
 from swarm_consensus.simulation.node.parameters import SimulationSettings

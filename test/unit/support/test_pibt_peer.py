@@ -9,8 +9,8 @@ import sys
 import numpy as np
 import pytest
 
-from swarm_consensus.features.site.graph.cache import load_roadmap
-from swarm_consensus.features.site.graph.grid import FloorGrid
+from swarm_consensus.features.fleet.site.graph.cache import load_roadmap
+from swarm_consensus.features.fleet.site.graph.grid import FloorGrid
 
 # Two rooms, one door and two dead ends.
 PLAN = '#.#######', '#.#.#####', '....#....', '....#....', '.........', '....#....', '....#....'

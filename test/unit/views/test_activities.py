@@ -10,12 +10,12 @@ import pytest
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.health.finding import Finding, Severity
-from swarm_consensus.features.charging.protocol.battery import BatteryGauge
-from swarm_consensus.features.charging.protocol.readings import BatteryReading
-from swarm_consensus.features.charging.settings import ChargingSettings
-from swarm_consensus.features.controls.listing import FleetListing, RobotSummary
-from swarm_consensus.features.routes.listing import RouteState
-from swarm_consensus.features.tasks.protocol.execution.duty import Duty
+from swarm_consensus.features.fleet.charging.protocol.battery import BatteryGauge
+from swarm_consensus.features.fleet.charging.protocol.readings import BatteryReading
+from swarm_consensus.features.fleet.charging.settings import ChargingSettings
+from swarm_consensus.features.fleet.controls.listing import FleetListing, RobotSummary
+from swarm_consensus.features.fleet.routes.listing import RouteState
+from swarm_consensus.features.fleet.tasks.protocol.execution.duty import Duty
 from swarm_consensus.operations.doctor.examination import absent_robots
 from swarm_consensus.views.activities import ActivityKind, RobotActivity, activities
 from swarm_consensus.views.detectors import ERROR, OK, SILENT_S, WARN

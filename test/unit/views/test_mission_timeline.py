@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from types import SimpleNamespace
 
-from swarm_consensus.features.missions.engine.texts import describe
-from swarm_consensus.features.missions.protocol import events as e
-from swarm_consensus.features.missions.protocol.activity_policy import (
+from swarm_consensus.features.fleet.missions.engine.texts import describe
+from swarm_consensus.features.fleet.missions.protocol import events as e
+from swarm_consensus.features.fleet.missions.protocol.activity_policy import (
     ROBOT_ACTIVITY,
     Delivery,
     Retry,

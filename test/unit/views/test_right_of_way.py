@@ -9,9 +9,9 @@ import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.client import RobotNotFoundError, Status
-from swarm_consensus.features.routes.client import FloorOutcome, RouteList
-from swarm_consensus.features.routes.listing import ClosedArea, RouteState
-from swarm_consensus.features.stations.status_values import LACKED_RIGHTS
+from swarm_consensus.features.admin.stations.status_values import LACKED_RIGHTS
+from swarm_consensus.features.fleet.routes.client import FloorOutcome, RouteList
+from swarm_consensus.features.fleet.routes.listing import ClosedArea, RouteState
 from swarm_consensus.views.activities import activities
 from swarm_consensus.views.live.access import Access
 from swarm_consensus.views.live.route_follower import REFUSED_S, RouteFollower

@@ -6,7 +6,7 @@ import random
 
 import pytest
 
-from swarm_consensus.features.tasks.protocol.book import ENDED_MAX
+from swarm_consensus.features.fleet.tasks.protocol.book import ENDED_MAX
 from swarm_consensus.views.values import MissionLine, TaskLine
 from swarm_consensus.views.work import MissionCopy, TaskCopy, work_view
 

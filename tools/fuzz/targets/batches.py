@@ -40,9 +40,9 @@ from swarm_consensus.core.log.state.commands import COMMANDS, keyvalue_command
 from swarm_consensus.core.radio.runtime.message_kinds import KINDS, MESSAGES
 from swarm_consensus.core.radio.wire.codec import Unknown
 from swarm_consensus.core.radio.wire.errors import MalformedError
-from swarm_consensus.features.access.history import changes
-from swarm_consensus.features.access.history.messages import KeyNews, KeyringChange
-from swarm_consensus.features.access.runtime import log_key
+from swarm_consensus.features.admin.access.history import changes
+from swarm_consensus.features.admin.access.history.messages import KeyNews, KeyringChange
+from swarm_consensus.features.admin.access.runtime import log_key
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 
 

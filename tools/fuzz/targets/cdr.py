@@ -34,11 +34,11 @@ from swarm_consensus.core.loop.values.events import FrameUnreadable
 from swarm_consensus.core.radio.wire.frame import FrameHeader
 from swarm_consensus.core.ros import serialized
 from swarm_consensus.core.ros.transform_topics import steps_from_serialized
-from swarm_consensus.features.objects.node import convert
-from swarm_consensus.features.stations.endpoints import Endpoint, endpoints
-from swarm_consensus.features.stations.node.gateway.audit import brief
-from swarm_consensus.features.stations.node.gateway.permission import needs_of
-from swarm_consensus.features.stations.node.gateway.untrusted import read_request
+from swarm_consensus.features.admin.stations.endpoints import Endpoint, endpoints
+from swarm_consensus.features.admin.stations.node.gateway.audit import brief
+from swarm_consensus.features.admin.stations.node.gateway.permission import needs_of
+from swarm_consensus.features.admin.stations.node.gateway.untrusted import read_request
+from swarm_consensus.features.mapping.objects.node import convert
 from swarm_consensus.inference.errors import FrameError
 from swarm_consensus.inference.node import range_messages
 from swarm_consensus.inference.node.detection_messages import DetectedObjects, objects_to_serialized

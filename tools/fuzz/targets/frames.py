@@ -25,7 +25,7 @@ from swarm_consensus.core.radio.pieces import BatchPiece
 from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
 from swarm_consensus.core.radio.wire.frame import FrameHeader
 from swarm_consensus.core.ros.serialized import frame_from_serialized, frame_to_serialized
-from swarm_consensus.features.stations.protocol.messages import SessionRequest
+from swarm_consensus.features.admin.stations.protocol.messages import SessionRequest
 
 
 class Wrapping(IntFlag):

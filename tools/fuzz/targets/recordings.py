@@ -31,7 +31,7 @@ from swarm_consensus.core.radio.wire.errors import KeysError
 from swarm_consensus.core.ros.node.recording import runtime_factory, settings_of
 from swarm_consensus.core.storage.memory import MemoryDisk
 from swarm_consensus.core.storage.recovery import open_recovering
-from swarm_consensus.features.objects.cli.replay import pages_in
+from swarm_consensus.features.mapping.objects.cli.replay import pages_in
 
 _FILE = FOLDER / 'recording.mcap'
 _TOPIC = '/r1/recording'

@@ -1,8 +1,8 @@
 """
 The public keys that count in a swarm, each with a name and a role.
 
-A keyring starts with the members that the files name. features/access/ then admits and revokes
-keys while the swarm runs. One thread changes a keyring; any thread may read it.
+A keyring starts with the members that the files name. features/admin/access/ then admits and
+revokes keys while the swarm runs. One thread changes a keyring; any thread may read it.
 """
 
 from __future__ import annotations

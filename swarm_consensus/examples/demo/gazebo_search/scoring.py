@@ -10,7 +10,7 @@ from rich.table import Table
 from swarm_consensus.client import Level, MapObject, Status
 from swarm_consensus.core.base.quantities import floor_percent
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.objects.perception.assignment import assign
+from swarm_consensus.features.mapping.objects.perception.assignment import assign
 from swarm_consensus.simulation.embedded.arena import Thing
 
 # An object counts as found within this distance of its true position.

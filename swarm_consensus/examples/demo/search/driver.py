@@ -7,9 +7,9 @@ import math
 
 from swarm_consensus.core.base.geometry.types import Point, Pose
 from swarm_consensus.core.loop.values.events import Input
-from swarm_consensus.features.tasks.messages import TaskEnded, TaskStepRenewal, TaskStop
-from swarm_consensus.features.tasks.protocol.operations import ReportKind
-from swarm_consensus.features.tasks.protocol.record import TaskRecord
+from swarm_consensus.features.fleet.tasks.messages import TaskEnded, TaskStepRenewal, TaskStop
+from swarm_consensus.features.fleet.tasks.protocol.operations import ReportKind
+from swarm_consensus.features.fleet.tasks.protocol.record import TaskRecord
 from swarm_consensus.simulation.embedded.physics import Physics
 from swarm_consensus.simulation.nav2.model import REST, GoalEnd, Nav2Model
 from swarm_consensus.simulation.node.pilot import Map, Pilot

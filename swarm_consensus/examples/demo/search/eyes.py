@@ -10,9 +10,13 @@ import numpy as np
 
 from swarm_consensus.core.base.geometry.rigid import Transform
 from swarm_consensus.core.settings.swarm_paths import resolve
-from swarm_consensus.features.objects.perception.detections import Detections, FieldOfView
-from swarm_consensus.features.objects.perception.own_pose import spread
-from swarm_consensus.features.objects.perception.tracking import NEAR_M, TO_OPTICAL, WHOLE_SHARE
+from swarm_consensus.features.mapping.objects.perception.detections import Detections, FieldOfView
+from swarm_consensus.features.mapping.objects.perception.own_pose import spread
+from swarm_consensus.features.mapping.objects.perception.tracking import (
+    NEAR_M,
+    TO_OPTICAL,
+    WHOLE_SHARE,
+)
 from swarm_consensus.inference.detection.detector import Detector, Thresholds
 from swarm_consensus.inference.pixels import pixels_of
 from swarm_consensus.inference.places.camera import Camera, CameraCalibration

@@ -30,19 +30,23 @@ from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.examples.demo.search.eyes import Eyes, load_detector
 from swarm_consensus.examples.demo.search.movers import Movers
 from swarm_consensus.examples.demo.search.robot import DETECTED, SearchRobot
-from swarm_consensus.features.objects.perception.assignment import assign
-from swarm_consensus.features.objects.perception.detections import Detections
-from swarm_consensus.features.objects.perception.tracker import Tracker, TrackerSettings, Tracks
-from swarm_consensus.features.objects.runtime.labels import object_name
-from swarm_consensus.features.search.listing import QuestionState, SearchState
-from swarm_consensus.features.search.messages import (
+from swarm_consensus.features.fleet.search.listing import QuestionState, SearchState
+from swarm_consensus.features.fleet.search.messages import (
     SearchChangeRequest,
     SearchListRequest,
     SearchListResponse,
     SearchOrder,
 )
-from swarm_consensus.features.search.protocol.rows import QuestionPhase, SearchPhase
-from swarm_consensus.features.tasks.messages import TaskChanged
+from swarm_consensus.features.fleet.search.protocol.rows import QuestionPhase, SearchPhase
+from swarm_consensus.features.fleet.tasks.messages import TaskChanged
+from swarm_consensus.features.mapping.objects.perception.assignment import assign
+from swarm_consensus.features.mapping.objects.perception.detections import Detections
+from swarm_consensus.features.mapping.objects.perception.tracker import (
+    Tracker,
+    TrackerSettings,
+    Tracks,
+)
+from swarm_consensus.features.mapping.objects.runtime.labels import object_name
 from swarm_consensus.simulation.embedded.arena import LABELS, Arena, draw
 from swarm_consensus.simulation.embedded.physics import Physics
 from swarm_consensus.simulation.embedded.radio import ShadowedRadio

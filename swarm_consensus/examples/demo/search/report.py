@@ -20,7 +20,7 @@ from swarm_consensus.examples.demo.search.mission import (
     FoundObject,
     SearchOutcome,
 )
-from swarm_consensus.features.search.listing import QuestionState
+from swarm_consensus.features.fleet.search.listing import QuestionState
 from swarm_consensus.simulation.embedded.arena import HEIGHT_M, WIDTH_M
 from swarm_consensus.simulation.embedded.model import TOP_FOV_DEG, TOP_HEIGHT_M
 

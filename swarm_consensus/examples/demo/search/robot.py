@@ -1,7 +1,7 @@
 """
 Simulated user nodes of one robot: detect, share tracks, drive to tasks and report.
 
-The scout of features/search chooses the viewpoints, and a model of Nav2 drives to them.
+The scout of features/fleet/search chooses the viewpoints, and a model of Nav2 drives to them.
 """
 
 from __future__ import annotations
@@ -21,18 +21,18 @@ from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.core.loop.values.events import Input, Output
 from swarm_consensus.examples.demo.search.driver import SearchDriver
 from swarm_consensus.examples.demo.search.eyes import Eyes
-from swarm_consensus.features.objects.map.identities import Identity
-from swarm_consensus.features.objects.map.object_map import MapSettings
-from swarm_consensus.features.objects.messages import ObjectPageNotification
-from swarm_consensus.features.objects.perception.detections import Detections
-from swarm_consensus.features.objects.perception.tracker import Tracker, TrackerSettings
-from swarm_consensus.features.objects.runtime.sharing import MapSharing
-from swarm_consensus.features.search.messages import ScoutNotification
-from swarm_consensus.features.search.scouting.scout import Scout
-from swarm_consensus.features.search.settings import SearchSettings
-from swarm_consensus.features.site.settings import SiteSettings
-from swarm_consensus.features.tasks.messages import TaskStepRenewal, TaskStop, WorkerUpdate
-from swarm_consensus.features.tasks.protocol.allocation.values import Worker
+from swarm_consensus.features.fleet.search.messages import ScoutNotification
+from swarm_consensus.features.fleet.search.scouting.scout import Scout
+from swarm_consensus.features.fleet.search.settings import SearchSettings
+from swarm_consensus.features.fleet.site.settings import SiteSettings
+from swarm_consensus.features.fleet.tasks.messages import TaskStepRenewal, TaskStop, WorkerUpdate
+from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Worker
+from swarm_consensus.features.mapping.objects.map.identities import Identity
+from swarm_consensus.features.mapping.objects.map.object_map import MapSettings
+from swarm_consensus.features.mapping.objects.messages import ObjectPageNotification
+from swarm_consensus.features.mapping.objects.perception.detections import Detections
+from swarm_consensus.features.mapping.objects.perception.tracker import Tracker, TrackerSettings
+from swarm_consensus.features.mapping.objects.runtime.sharing import MapSharing
 from swarm_consensus.simulation.embedded.physics import LIDAR_RANGE_M, Physics
 from swarm_consensus.simulation.node.pilot import SPEED_MPS, Map
 

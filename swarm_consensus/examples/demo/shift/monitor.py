@@ -6,7 +6,7 @@ from collections.abc import Container
 from dataclasses import dataclass
 import math
 
-from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
+from swarm_consensus.features.fleet.tasks.protocol.record import TaskRecord, TaskStatus
 from swarm_consensus.simulation.fleet.body import KinematicBody
 from swarm_consensus.simulation.fleet.fleet import KinematicFleet
 from swarm_consensus.simulation.fleet.robot import FleetRobot

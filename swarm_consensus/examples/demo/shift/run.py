@@ -15,14 +15,14 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.examples.demo.shift.monitor import BodyMonitor, EndedTasks, is_in_passage
-from swarm_consensus.features.schedules.definition import next_after
-from swarm_consensus.features.schedules.protocol.table import (
+from swarm_consensus.features.fleet.schedules.definition import next_after
+from swarm_consensus.features.fleet.schedules.protocol.table import (
     ScheduleRow,
     ScheduleSpec,
     ScheduleTable,
 )
-from swarm_consensus.features.site.checks import site_settings
-from swarm_consensus.features.tasks.messages import TaskChanged
+from swarm_consensus.features.fleet.site.checks import site_settings
+from swarm_consensus.features.fleet.tasks.messages import TaskChanged
 from swarm_consensus.simulation.fleet.body import KinematicBody
 from swarm_consensus.simulation.fleet.shift import fleet_of
 from swarm_consensus.simulation.fleet.time_use import TimeUse

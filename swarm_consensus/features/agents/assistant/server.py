@@ -22,7 +22,7 @@ from swarm_consensus.features.agents.assistant.robot_link import RobotLink
 from swarm_consensus.features.agents.assistant.tools import SwarmTools
 from swarm_consensus.features.agents.settings import CHANGES
 from swarm_consensus.features.agents.texts import quoted
-from swarm_consensus.features.recall.store.sharing import stored_kind
+from swarm_consensus.features.mapping.recall.store.sharing import stored_kind
 
 READS = (
     *('swarm_status', 'read_decisions', 'read_objects', 'read_tasks', 'read_missions'),

@@ -42,17 +42,21 @@ from swarm_consensus.features.agents.images import jpeg
 from swarm_consensus.features.agents.texts import quoted
 from swarm_consensus.features.event_log.client.methods import AsyncioEventLog
 from swarm_consensus.features.event_log.client.values import LogRecord
-from swarm_consensus.features.missions.client.methods import AsyncioMissionMethods
-from swarm_consensus.features.missions.client.pages import MissionPages
-from swarm_consensus.features.objects.client import AsyncioObjects
-from swarm_consensus.features.recall.client import AsyncioMemories
-from swarm_consensus.features.search.client import AsyncioSearchMethods
-from swarm_consensus.features.site.client import AsyncioSiteMethods
+from swarm_consensus.features.fleet.missions.client.methods import AsyncioMissionMethods
+from swarm_consensus.features.fleet.missions.client.pages import MissionPages
+from swarm_consensus.features.fleet.search.client import AsyncioSearchMethods
+from swarm_consensus.features.fleet.site.client import AsyncioSiteMethods
+from swarm_consensus.features.fleet.tasks.client.explanations import (
+    TaskTexts,
+    if_available,
+    obstacle,
+)
+from swarm_consensus.features.fleet.tasks.client.methods import AsyncioTasks
+from swarm_consensus.features.fleet.tasks.client.places import itinerary_text
+from swarm_consensus.features.mapping.objects.client import AsyncioObjects
+from swarm_consensus.features.mapping.recall.client import AsyncioMemories
 from swarm_consensus.features.stop.client import AsyncioFleet
 from swarm_consensus.features.stop.protocol.messages import PERSON
-from swarm_consensus.features.tasks.client.explanations import TaskTexts, if_available, obstacle
-from swarm_consensus.features.tasks.client.methods import AsyncioTasks
-from swarm_consensus.features.tasks.client.places import itinerary_text
 from swarm_consensus.inference.errors import FrameError
 
 # Time spent collecting the current decisions.

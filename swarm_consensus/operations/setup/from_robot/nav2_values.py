@@ -8,14 +8,14 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from swarm_consensus.features.routes.nav2_check.sections import (
+from swarm_consensus.features.fleet.routes.nav2_check.sections import (
     CONTROLLER_SERVER,
     LOCAL_COSTMAP,
     VELOCITY_SMOOTHER,
     Nav2Section,
     UnreadParameterError,
 )
-from swarm_consensus.features.site.shape import RobotShape, footprint_from, shape_from
+from swarm_consensus.features.fleet.site.shape import RobotShape, footprint_from, shape_from
 from swarm_consensus.operations.setup.from_robot.snapshot import RobotSnapshot
 
 READ_NODES = (CONTROLLER_SERVER, LOCAL_COSTMAP, VELOCITY_SMOOTHER)

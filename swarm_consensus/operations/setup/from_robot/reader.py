@@ -13,8 +13,12 @@ from rclpy.impl.implementation_singleton import rclpy_implementation
 from rclpy.qos import DurabilityPolicy, QoSProfile
 
 from swarm_consensus.core.client.cli.own_node import create_own_node
-from swarm_consensus.features.driving.node.parameter_reader import ABSENT, SILENT, ParameterReader
-from swarm_consensus.features.routes.nav2_check.sections import NodeValues
+from swarm_consensus.features.fleet.driving.node.parameter_reader import (
+    ABSENT,
+    SILENT,
+    ParameterReader,
+)
+from swarm_consensus.features.fleet.routes.nav2_check.sections import NodeValues
 from swarm_consensus.operations.setup.from_robot.announcements import AnnouncementListener
 from swarm_consensus.operations.setup.from_robot.nav2_values import READ_NODES, read_names
 from swarm_consensus.operations.setup.from_robot.robot_graph import RobotGraph

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarm_consensus.features.routes.nav2_check.sections import (
+from swarm_consensus.features.fleet.routes.nav2_check.sections import (
     AMCL,
     CONTROLLER_SERVER,
     VELOCITY_SMOOTHER,

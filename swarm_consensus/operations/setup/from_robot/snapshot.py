@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from swarm_consensus.features.routes.nav2_check.sections import CONTROLLER_SERVER, NodeValues
+from swarm_consensus.features.fleet.routes.nav2_check.sections import CONTROLLER_SERVER, NodeValues
 
 # The values of `velocity_gate.message`, by ROS type.
 VELOCITY_TYPES = {

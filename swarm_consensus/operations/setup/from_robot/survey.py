@@ -6,13 +6,13 @@ from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
 
-from swarm_consensus.features.routes.nav2_check.sections import (
+from swarm_consensus.features.fleet.routes.nav2_check.sections import (
     CONTROLLER_SERVER,
     UnreadParameterError,
 )
-from swarm_consensus.features.site.settings import SiteSettings
-from swarm_consensus.features.site.shape import RobotShape
-from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
+from swarm_consensus.features.fleet.site.settings import SiteSettings
+from swarm_consensus.features.fleet.site.shape import RobotShape
+from swarm_consensus.features.fleet.tasks.worker.settings import NavWorkerSettings
 from swarm_consensus.operations.setup.from_robot import nav2_values
 from swarm_consensus.operations.setup.from_robot.map_files import map_files
 from swarm_consensus.operations.setup.from_robot.network import network_values

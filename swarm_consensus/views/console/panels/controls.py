@@ -7,10 +7,10 @@ import math
 
 from aiohttp import web
 
-from swarm_consensus.features.charging.finding_kinds import CHARGER_HELD
-from swarm_consensus.features.charging.protocol.board import HOLDERS
-from swarm_consensus.features.controls.listing import TaskOutlook
-from swarm_consensus.features.controls.locations_yaml import locations_yaml
+from swarm_consensus.features.fleet.charging.finding_kinds import CHARGER_HELD
+from swarm_consensus.features.fleet.charging.protocol.board import HOLDERS
+from swarm_consensus.features.fleet.controls.listing import TaskOutlook
+from swarm_consensus.features.fleet.controls.locations_yaml import locations_yaml
 from swarm_consensus.views.console.operation_adapter import OperationAdapter
 from swarm_consensus.views.console.panel import Collections, Panel
 from swarm_consensus.views.console.web_requests import refusal

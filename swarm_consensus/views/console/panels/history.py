@@ -17,7 +17,7 @@ from rclpy.serialization import deserialize_message
 
 from swarm_consensus.core.health.machine import MACHINE, MachineReport
 from swarm_consensus.core.ros.node.consensus_diagnostics import parse_diagnostic_extras
-from swarm_consensus.features.dispatch.messages import PAGE_ITEMS_MAX
+from swarm_consensus.features.fleet.dispatch.messages import PAGE_ITEMS_MAX
 from swarm_consensus.views.console.panel import NO_EVENT_LOG, Panel, PanelContext
 from swarm_consensus.views.console.web_requests import json_response, refusal
 from swarm_consensus.views.history.events import LISTED_STREAMS, event_page

@@ -15,7 +15,7 @@ from msgspec import Meta, Struct
 from swarm_consensus.client import AsyncioSwarmClient
 from swarm_consensus.core.client.values import Decision
 from swarm_consensus.core.loop.values.client_errors import SwarmClientError
-from swarm_consensus.features.dispatch.documents import about
+from swarm_consensus.features.fleet.dispatch.documents import about
 from swarm_consensus.views.http.call import ApiCall, LongName
 from swarm_consensus.views.http.limits import TRANSFER_S
 from swarm_consensus.views.http.operation import operation

@@ -10,7 +10,7 @@ from msgspec import Meta, Struct
 from swarm_consensus.core.client.decision_watch.changes import has_support_age
 from swarm_consensus.core.client.values import Decision
 from swarm_consensus.core.decide.values.types import ANY_REVISION, Level
-from swarm_consensus.features.dispatch.documents import InputDocument, MayBeStale, about
+from swarm_consensus.features.fleet.dispatch.documents import InputDocument, MayBeStale, about
 from swarm_consensus.views.decision_log import line_of
 from swarm_consensus.views.evidence.decision_lookup import heard_robots
 from swarm_consensus.views.evidence.decisions import explain_line

@@ -13,9 +13,9 @@ import msgspec
 from msgspec import Meta
 
 from swarm_consensus.core.radio.keys.rights import covers
-from swarm_consensus.features.dispatch.documents import EventPage, about
-from swarm_consensus.features.dispatch.messages import PAGE_ITEMS_MAX
-from swarm_consensus.features.dispatch.protocol.journal import EVENT_ID_PATTERN
+from swarm_consensus.features.fleet.dispatch.documents import EventPage, about
+from swarm_consensus.features.fleet.dispatch.messages import PAGE_ITEMS_MAX
+from swarm_consensus.features.fleet.dispatch.protocol.journal import EVENT_ID_PATTERN
 from swarm_consensus.views.http.call import ApiCall, WaitSeconds
 from swarm_consensus.views.http.limits import TRANSFER_S
 from swarm_consensus.views.http.operation import operation, parsed

@@ -11,7 +11,12 @@ from msgspec import Meta, Struct
 
 from swarm_consensus.core.health.finding import Severity
 from swarm_consensus.core.radio.keys.rights import STOP_ROBOTS
-from swarm_consensus.features.dispatch.documents import InputDocument, MayBeStale, WorkName, about
+from swarm_consensus.features.fleet.dispatch.documents import (
+    InputDocument,
+    MayBeStale,
+    WorkName,
+    about,
+)
 from swarm_consensus.features.stop.client import FleetMotion
 from swarm_consensus.features.stop.protocol.messages import UNNAMED, Motion
 from swarm_consensus.views.console.web_requests import refusal_reason

@@ -10,7 +10,7 @@ from aiohttp import web
 from msgspec import Meta
 
 from swarm_consensus.core.radio.keys.rights import covers
-from swarm_consensus.features.dispatch.documents import about
+from swarm_consensus.features.fleet.dispatch.documents import about
 from swarm_consensus.views.history.reader import EventLogError
 from swarm_consensus.views.http.call import ApiCall, OptionalLongName, PageSize
 from swarm_consensus.views.http.operation import operation

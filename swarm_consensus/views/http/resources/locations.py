@@ -7,14 +7,14 @@ from typing import Annotated
 import msgspec
 from msgspec import Struct
 
-from swarm_consensus.features.dispatch.documents import (
+from swarm_consensus.features.fleet.dispatch.documents import (
     Coordinate,
     InputDocument,
     MayBeStale,
     WorkName,
     about,
 )
-from swarm_consensus.features.site.locations import NO_SITE
+from swarm_consensus.features.fleet.site.locations import NO_SITE
 from swarm_consensus.views.http.backend import SWARM_TIMEOUT_S
 from swarm_consensus.views.http.call import AllowStale, ApiCall, AppliedChange, ChangeCall
 from swarm_consensus.views.http.operation import operation

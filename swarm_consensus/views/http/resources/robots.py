@@ -7,8 +7,8 @@ from typing import Annotated
 from msgspec import Struct
 
 from swarm_consensus.core.decide.values.types import Status
-from swarm_consensus.features.controls.listing import ActivityCode, FleetListing, RobotSummary
-from swarm_consensus.features.dispatch.documents import (
+from swarm_consensus.features.fleet.controls.listing import ActivityCode, FleetListing, RobotSummary
+from swarm_consensus.features.fleet.dispatch.documents import (
     InputDocument,
     MayBeStale,
     PlaceInput,
@@ -16,8 +16,8 @@ from swarm_consensus.features.dispatch.documents import (
     about,
     plain_place,
 )
-from swarm_consensus.features.tasks.protocol.explanations import WorkerActivity, WorkerSummary
-from swarm_consensus.features.tasks.protocol.itinerary import shown_capabilities
+from swarm_consensus.features.fleet.tasks.protocol.explanations import WorkerActivity, WorkerSummary
+from swarm_consensus.features.fleet.tasks.protocol.itinerary import shown_capabilities
 from swarm_consensus.views.http.backend import SWARM_TIMEOUT_S, RobotSession
 from swarm_consensus.views.http.call import (
     AllowStale,

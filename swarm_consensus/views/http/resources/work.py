@@ -11,7 +11,7 @@ from msgspec import Struct
 
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.radio.keys.rights import covers
-from swarm_consensus.features.dispatch.documents import (
+from swarm_consensus.features.fleet.dispatch.documents import (
     InputDocument,
     MissionDocument,
     MissionPage,
@@ -24,8 +24,8 @@ from swarm_consensus.features.dispatch.documents import (
     about,
     plain_place,
 )
-from swarm_consensus.features.tasks.protocol.itinerary import LoadResolution
-from swarm_consensus.features.tasks.protocol.record import data_key
+from swarm_consensus.features.fleet.tasks.protocol.itinerary import LoadResolution
+from swarm_consensus.features.fleet.tasks.protocol.record import data_key
 from swarm_consensus.views.http.backend import SWARM_TIMEOUT_S
 from swarm_consensus.views.http.call import (
     AllowStale,

@@ -15,10 +15,10 @@ from swarm_testing.node_probe import NodeProbe
 from swarm_testing.robot_processes import RobotProcesses
 
 from swarm_consensus.core.ros.qos import latched_qos
-from swarm_consensus.features.driving.node import parameter_reader
-from swarm_consensus.features.routes.driver_node import health
-from swarm_consensus.features.routes.driver_node.node import RouteDriverNode
-from swarm_consensus.features.site.graph.map_file import read_map_cells
+from swarm_consensus.features.fleet.driving.node import parameter_reader
+from swarm_consensus.features.fleet.routes.driver_node import health
+from swarm_consensus.features.fleet.routes.driver_node.node import RouteDriverNode
+from swarm_consensus.features.fleet.site.graph.map_file import read_map_cells
 from swarm_consensus.views.live.listener import Listener
 
 CODES = {'follow-path-missing', 'map-differs', 'nav2-assumption', 'nav2-slow'}

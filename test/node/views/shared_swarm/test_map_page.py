@@ -23,7 +23,7 @@ from swarm_testing.dashboard import EVIL, Served
 from swarm_testing.node_probe import NodeProbe
 
 from swarm_consensus.core.ros.qos import latched_qos
-from swarm_consensus.features.stations.node.demand import MIRROR_NODE
+from swarm_consensus.features.admin.stations.node.demand import MIRROR_NODE
 from swarm_consensus.msg import Decision, MapObject, ObjectMap, WorkerState
 from swarm_consensus.views.fleet_map.state import FleetMap, FleetMapOptions
 from swarm_consensus.views.live.map_topics import MapTopics

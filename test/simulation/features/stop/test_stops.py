@@ -11,8 +11,8 @@ import pytest
 from swarm_testing.seeds import seeds
 from swarm_testing.simulations.stops import StopStorm
 
-from swarm_consensus.features.missions.runtime.activities import ActivityHost
-from swarm_consensus.features.missions.runtime.goal_journal import GoalJournal
+from swarm_consensus.features.fleet.missions.runtime.activities import ActivityHost
+from swarm_consensus.features.fleet.missions.runtime.goal_journal import GoalJournal
 from swarm_consensus.features.stop.protocol.fleet_stop import FleetStop
 from swarm_consensus.features.stop.protocol.messages import Motion, Stop
 from swarm_consensus.features.stop.runtime import feature

@@ -15,19 +15,19 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decide.beliefs.messages import DecisionMade
 from swarm_consensus.core.decide.policy.policy import Policies
 from swarm_consensus.core.settings.swarm_file import load_swarm
-from swarm_consensus.features.objects.map.absences import Visibility
-from swarm_consensus.features.objects.map.object_map import MapSettings
-from swarm_consensus.features.objects.messages import ObjectPageNotification
-from swarm_consensus.features.objects.perception.detections import Detections, FieldOfView
-from swarm_consensus.features.objects.perception.tracker import Tracker, TrackerSettings
-from swarm_consensus.features.objects.runtime.sharing import MapSharing
-from swarm_consensus.features.objects.settings import ObjectSettings
-from swarm_consensus.features.search import messages
-from swarm_consensus.features.search.protocol.rows import SearchPhase
-from swarm_consensus.features.search.protocol.table import SearchTable
-from swarm_consensus.features.search.scouting.scout import Scout
-from swarm_consensus.features.search.settings import SearchSettings
-from swarm_consensus.features.site.settings import SiteSettings
+from swarm_consensus.features.fleet.search import messages
+from swarm_consensus.features.fleet.search.protocol.rows import SearchPhase
+from swarm_consensus.features.fleet.search.protocol.table import SearchTable
+from swarm_consensus.features.fleet.search.scouting.scout import Scout
+from swarm_consensus.features.fleet.search.settings import SearchSettings
+from swarm_consensus.features.fleet.site.settings import SiteSettings
+from swarm_consensus.features.mapping.objects.map.absences import Visibility
+from swarm_consensus.features.mapping.objects.map.object_map import MapSettings
+from swarm_consensus.features.mapping.objects.messages import ObjectPageNotification
+from swarm_consensus.features.mapping.objects.perception.detections import Detections, FieldOfView
+from swarm_consensus.features.mapping.objects.perception.tracker import Tracker, TrackerSettings
+from swarm_consensus.features.mapping.objects.runtime.sharing import MapSharing
+from swarm_consensus.features.mapping.objects.settings import ObjectSettings
 from swarm_consensus.simulation.fleet.shift import fleet_of
 from swarm_consensus.simulation.robot_settings import settings_of
 from swarm_testing.virtual_swarm import VirtualSwarm

@@ -13,13 +13,17 @@ from typing import Any
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.loop.values.events import Input
-from swarm_consensus.features.missions.engine.context import Mission
-from swarm_consensus.features.missions.engine.payload import pack, unpack
-from swarm_consensus.features.missions.engine.registry import Registry
-from swarm_consensus.features.missions.messages import ActivityEnded, ActivityJob, ActivityStop
-from swarm_consensus.features.missions.protocol.activity_policy import ANY_ROBOT, Delivery
-from swarm_consensus.features.missions.protocol.operations import BeginMission, EndKind
-from swarm_consensus.features.missions.runtime.goal_journal import GoalJournal
+from swarm_consensus.features.fleet.missions.engine.context import Mission
+from swarm_consensus.features.fleet.missions.engine.payload import pack, unpack
+from swarm_consensus.features.fleet.missions.engine.registry import Registry
+from swarm_consensus.features.fleet.missions.messages import (
+    ActivityEnded,
+    ActivityJob,
+    ActivityStop,
+)
+from swarm_consensus.features.fleet.missions.protocol.activity_policy import ANY_ROBOT, Delivery
+from swarm_consensus.features.fleet.missions.protocol.operations import BeginMission, EndKind
+from swarm_consensus.features.fleet.missions.runtime.goal_journal import GoalJournal
 from swarm_testing.simulations.event_log.fragile_folder import FragileFolder
 
 ACTION = 'move'

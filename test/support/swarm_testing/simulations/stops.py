@@ -21,13 +21,13 @@ from swarm_consensus.core.log.raft.entry import Restored
 from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.core.loop.values.events import NameTaken, Output
-from swarm_consensus.features.missions.messages import (
+from swarm_consensus.features.fleet.missions.messages import (
     ActivityJob,
     ActivityStop,
     MissionRequest,
     UserOperation,
 )
-from swarm_consensus.features.missions.protocol.operations import CancelMission
+from swarm_consensus.features.fleet.missions.protocol.operations import CancelMission
 from swarm_consensus.features.stop.messages import (
     GateUpdate,
     ReleaseRequest,

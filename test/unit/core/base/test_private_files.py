@@ -11,9 +11,9 @@ from swarm_consensus.core.base.private_files import create_private, make_private
 from swarm_consensus.core.loop.recording.growing_file import END
 from swarm_consensus.core.loop.recording.mending import mend
 from swarm_consensus.features.event_log.store.mcap_file import McapFile
-from swarm_consensus.features.recall.cli import recall
-from swarm_consensus.features.search.cli import questions
-from swarm_consensus.features.search.protocol.rows import QuestionImage
+from swarm_consensus.features.fleet.search.cli import questions
+from swarm_consensus.features.fleet.search.protocol.rows import QuestionImage
+from swarm_consensus.features.mapping.recall.cli import recall
 from swarm_consensus.views.live.bag import Bag
 
 

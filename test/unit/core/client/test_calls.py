@@ -15,7 +15,7 @@ from swarm_consensus.core.client.failover import RobotFailover
 from swarm_consensus.core.client.open_calls import OpenCalls
 from swarm_consensus.core.client.service_calls import ServiceCall, ServiceRoutes
 from swarm_consensus.core.loop.values.client_errors import RobotNotFoundError
-from swarm_consensus.features.recall.client import Memories
+from swarm_consensus.features.mapping.recall.client import Memories
 from swarm_consensus.features.stop.client import Fleet
 from swarm_consensus.srv import Read
 

@@ -16,8 +16,8 @@ from swarm_consensus.core.client.failover import RobotFailover
 from swarm_consensus.core.client.follow import StateFollower
 from swarm_consensus.core.client.loops import AsyncioLoop
 from swarm_consensus.core.loop.values.client_errors import RobotNotFoundError
-from swarm_consensus.features.missions.client.values import MissionReport, follows
-from swarm_consensus.features.missions.protocol.events import MissionStatus
+from swarm_consensus.features.fleet.missions.client.values import MissionReport, follows
+from swarm_consensus.features.fleet.missions.protocol.events import MissionStatus
 from swarm_consensus.msg import PeerStatus, SwarmStatus
 
 

@@ -11,7 +11,7 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decide.values import ledger
 from swarm_consensus.core.log.state.commands import ForgetCommand, ForgetStep
 from swarm_consensus.core.log.state.snapshots import encode_state, restore_state
-from swarm_consensus.features.fleet_state.state import FleetState
+from swarm_consensus.features.fleet.fleet_state.state import FleetState
 
 
 def test_instances_are_forgotten_in_one_batch_and_the_subject_stays() -> None:

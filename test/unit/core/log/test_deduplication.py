@@ -16,7 +16,7 @@ from swarm_consensus.core.log.state.commands import keyvalue_command
 from swarm_consensus.core.log.state.replicated import FORMAT_KEY
 from swarm_consensus.core.log.state.seen_ids import SeenIds, position_of
 from swarm_consensus.core.log.state.snapshots import encode_state, restore_state
-from swarm_consensus.features.fleet_state.state import FleetState
+from swarm_consensus.features.fleet.fleet_state.state import FleetState
 from swarm_consensus.features.keyvalue.messages import KeyValueResponse, RangeResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put, ResultStatus
 

@@ -32,7 +32,7 @@ from swarm_consensus.core.radio.wire.frame import FrameCounters
 from swarm_consensus.core.radio.framer import Framer
 from swarm_consensus.core.radio.wire.hashes import recovery_hash, swarm_hash
 from swarm_consensus.core.radio.keys.signing import Signer
-from swarm_consensus.features.fleet_state.state import FleetState
+from swarm_consensus.features.fleet.fleet_state.state import FleetState
 from swarm_consensus.features.keyvalue.messages import KeyValueResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.features.shared_state.messages import (
@@ -42,9 +42,9 @@ from swarm_consensus.features.shared_state.messages import (
 )
 from swarm_consensus.features.shared_state.protocol.operations import Action, SharedOperation
 from swarm_consensus.features.stop.messages import StopRequest, StopResponse
-from swarm_consensus.features.tasks.messages import TaskRequest
-from swarm_consensus.features.tasks.protocol.allocation.values import Task
-from swarm_consensus.features.tasks.protocol.operations import AddTask
+from swarm_consensus.features.fleet.tasks.messages import TaskRequest
+from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Task
+from swarm_consensus.features.fleet.tasks.protocol.operations import AddTask
 from swarm_consensus.operations.recovery.plan import RecoveryError, plan_recovery
 from swarm_consensus.operations.recovery.rewriting import join, recover
 from swarm_consensus.operations.recovery.survivors import HeardSurvivors, stored_survivor

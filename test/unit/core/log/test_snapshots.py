@@ -16,7 +16,7 @@ from swarm_consensus.core.log.state import sessions as sessions_module
 from swarm_consensus.core.log.state.commands import COMMANDS, TimeCommand, keyvalue_command
 from swarm_consensus.core.log.state.replicated import FORMAT_KEY
 from swarm_consensus.core.log.state.snapshots import SnapshotError, encode_state, restore_state
-from swarm_consensus.features.fleet_state.state import FleetState
+from swarm_consensus.features.fleet.fleet_state.state import FleetState
 from swarm_consensus.features.keyvalue.protocol.operations import (
     Delete,
     Grant,

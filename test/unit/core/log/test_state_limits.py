@@ -18,27 +18,27 @@ from swarm_consensus.core.log.state.snapshots import encode_state, encode_state_
 from swarm_consensus.core.decide.beliefs.messages import DecisionMade
 from swarm_consensus.core.radio.wire.schema import Limits
 from swarm_consensus.core.radio.wire.stepwise import advance
-from swarm_consensus.features.backup.messages import BackupRequest, BackupResponse
-from swarm_consensus.features.controls.protocol.table import LOCATIONS_MAX
-from swarm_consensus.features.dispatch.protocol import journal
-from swarm_consensus.features.dispatch.protocol.table import PRUNE_EVERY
-from swarm_consensus.features.fleet_state.layout import StateImage
-from swarm_consensus.features.fleet_state.state import FleetState
+from swarm_consensus.features.admin.backup.messages import BackupRequest, BackupResponse
+from swarm_consensus.features.fleet.controls.protocol.table import LOCATIONS_MAX
+from swarm_consensus.features.fleet.dispatch.protocol import journal
+from swarm_consensus.features.fleet.dispatch.protocol.table import PRUNE_EVERY
+from swarm_consensus.features.fleet.fleet_state.layout import StateImage
+from swarm_consensus.features.fleet.fleet_state.state import FleetState
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest, KeyValueResponse
 from swarm_consensus.features.keyvalue.protocol import leases, store
 from swarm_consensus.features.keyvalue.protocol.operations import Delete, Put
-from swarm_consensus.features.missions.protocol import bounds as missions
-from swarm_consensus.features.missions.protocol.rows import MissionImage, MissionsImage
+from swarm_consensus.features.fleet.missions.protocol import bounds as missions
+from swarm_consensus.features.fleet.missions.protocol.rows import MissionImage, MissionsImage
 from swarm_consensus.features.rollout.protocol import table as rollout
-from swarm_consensus.features.routes.protocol import holding
-from swarm_consensus.features.routes.protocol import operations as routes
-from swarm_consensus.features.schedules.protocol.table import SCHEDULES_MAX
-from swarm_consensus.features.search.protocol import table as search
+from swarm_consensus.features.fleet.routes.protocol import holding
+from swarm_consensus.features.fleet.routes.protocol import operations as routes
+from swarm_consensus.features.fleet.schedules.protocol.table import SCHEDULES_MAX
+from swarm_consensus.features.fleet.search.protocol import table as search
 from swarm_consensus.features.stop.protocol import releases
-from swarm_consensus.features.tasks.messages import TaskRequest, TaskResponse
-from swarm_consensus.features.tasks.protocol import book
-from swarm_consensus.features.tasks.protocol.allocation.values import Task
-from swarm_consensus.features.tasks.protocol.operations import AddTask, CancelTask
+from swarm_consensus.features.fleet.tasks.messages import TaskRequest, TaskResponse
+from swarm_consensus.features.fleet.tasks.protocol import book
+from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Task
+from swarm_consensus.features.fleet.tasks.protocol.operations import AddTask, CancelTask
 from swarm_consensus.features.tuning import protocol as tuning
 
 TASKS = book.TASKS_MAX + book.ENDED_MAX

@@ -24,21 +24,21 @@ from swarm_consensus.core.loop.values.feature_values import FeatureInput
 from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.storage.memory import MemoryDisk
 from swarm_consensus.core.storage.recovery import open_recovering
+from swarm_consensus.features.admin.backup.runtime import BackupFeature
 from swarm_consensus.features.agreed.runtime.feature import AgreedFeature
-from swarm_consensus.features.backup.runtime import BackupFeature
 from swarm_consensus.features.event_log.messages import TrailRequest
+from swarm_consensus.features.fleet.missions.messages import MissionRequest
+from swarm_consensus.features.fleet.missions.protocol.operations import BeginMission
+from swarm_consensus.features.fleet.missions.runtime.feature import MissionFeature
+from swarm_consensus.features.fleet.missions.runtime.steps import StepsNotification
+from swarm_consensus.features.fleet.tasks.messages import TaskRequest, WorkerUpdate
+from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Task, Worker
+from swarm_consensus.features.fleet.tasks.protocol.operations import AddTask
+from swarm_consensus.features.fleet.tasks.runtime.feature import TaskFeature
 from swarm_consensus.features.keyvalue.protocol.operations import Grant, Put
-from swarm_consensus.features.missions.messages import MissionRequest
-from swarm_consensus.features.missions.protocol.operations import BeginMission
-from swarm_consensus.features.missions.runtime.feature import MissionFeature
-from swarm_consensus.features.missions.runtime.steps import StepsNotification
 from swarm_consensus.features.shared_state.messages import SharedRequest, SharedResponse
 from swarm_consensus.features.shared_state.protocol.operations import Action, SharedOperation
 from swarm_consensus.features.shared_state.runtime.feature import SharedFeature
-from swarm_consensus.features.tasks.messages import TaskRequest, WorkerUpdate
-from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
-from swarm_consensus.features.tasks.protocol.operations import AddTask
-from swarm_consensus.features.tasks.runtime.feature import TaskFeature
 from swarm_consensus.simulation.observer import Observer
 from swarm_consensus.simulation.trace import Trace
 
@@ -70,13 +70,13 @@ run('idle')
 from swarm_consensus.features.shared_state.messages import SharedReadRequest
 world.put('r1', SharedReadRequest(1, 'k'))
 run('shared_state')
-from swarm_consensus.features.tasks.messages import TasksRequest
+from swarm_consensus.features.fleet.tasks.messages import TasksRequest
 world.put('r1', TasksRequest(1))
 run('tasks')
-from swarm_consensus.features.missions.messages import MissionsRequest
+from swarm_consensus.features.fleet.missions.messages import MissionsRequest
 world.put('r1', MissionsRequest(1, '', '', 0, 1))
 run('missions')
-from swarm_consensus.features.recall.messages import SketchSyncRequest
+from swarm_consensus.features.mapping.recall.messages import SketchSyncRequest
 world.put('r1', SketchSyncRequest(1, 1))
 run('recall')
 from swarm_consensus.features.event_log.messages import TrailRequest
@@ -92,9 +92,15 @@ run('robust')
 LOADED_BY = {
     'idle': ['features.stop.runtime.feature', 'features.keyvalue.runtime'],
     'shared_state': ['features.shared_state.protocol.replica'],
-    'tasks': ['features.tasks.runtime.feature', 'features.tasks.protocol.allocation.bidder'],
-    'missions': ['features.missions.runtime.feature', 'features.missions.engine.interpreter'],
-    'recall': ['features.recall.runtime', 'features.recall.protocol.team'],
+    'tasks': [
+        'features.fleet.tasks.runtime.feature',
+        'features.fleet.tasks.protocol.allocation.bidder',
+    ],
+    'missions': [
+        'features.fleet.missions.runtime.feature',
+        'features.fleet.missions.engine.interpreter',
+    ],
+    'recall': ['features.mapping.recall.runtime', 'features.mapping.recall.protocol.team'],
     'event_log': ['features.event_log.runtime.trail'],
     'agreed': ['features.agreed.runtime.feature', 'features.agreed.protocol.agreement'],
     'averaging': ['core.decide.protocol.averaging'],
@@ -102,7 +108,9 @@ LOADED_BY = {
 }
 # These have no idle state: the loader creates them only when they are in use.
 ACTIVE_ONCE_LOADED = ('controls', 'rollout', 'work_record')
-NEVER_LOADED = [f'features.{name}.runtime.feature' for name in ('models', 'objects', 'event_log')]
+NEVER_LOADED = [
+    f'features.{name}.runtime.feature' for name in ('models', 'mapping.objects', 'event_log')
+]
 
 
 def loaded(swarm: VirtualSwarm, kind: type[Feature]) -> list[str]:

@@ -13,6 +13,27 @@ from swarm_testing.virtual_swarm import VirtualSwarm
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.loop.values.events import Notice
+from swarm_consensus.features.fleet.missions.messages import (
+    MissionResponse,
+    MissionsRequest,
+    MissionsResponse,
+)
+from swarm_consensus.features.fleet.missions.protocol.events import MissionStatus
+from swarm_consensus.features.fleet.missions.protocol.operations import (
+    BeginMission,
+    CancelMission,
+    ForgetMission,
+    Signal,
+)
+from swarm_consensus.features.fleet.tasks.messages import (
+    TaskGo,
+    TaskRequest,
+    TaskResponse,
+    WorkerUpdate,
+)
+from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Task, Worker
+from swarm_consensus.features.fleet.tasks.protocol.operations import AddTask, CancelTask, Operation
+from swarm_consensus.features.fleet.tasks.settings import TaskSettings
 from swarm_consensus.features.keyvalue.messages import (
     KeyValueRequest,
     KeyValueResponse,
@@ -20,22 +41,6 @@ from swarm_consensus.features.keyvalue.messages import (
     RangeResponse,
 )
 from swarm_consensus.features.keyvalue.protocol.operations import Put
-from swarm_consensus.features.missions.messages import (
-    MissionResponse,
-    MissionsRequest,
-    MissionsResponse,
-)
-from swarm_consensus.features.missions.protocol.events import MissionStatus
-from swarm_consensus.features.missions.protocol.operations import (
-    BeginMission,
-    CancelMission,
-    ForgetMission,
-    Signal,
-)
-from swarm_consensus.features.tasks.messages import TaskGo, TaskRequest, TaskResponse, WorkerUpdate
-from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
-from swarm_consensus.features.tasks.protocol.operations import AddTask, CancelTask, Operation
-from swarm_consensus.features.tasks.settings import TaskSettings
 from swarm_consensus.missions import ANY_ROBOT, Mission, Registry, Retry
 
 GUEST = 'scout'

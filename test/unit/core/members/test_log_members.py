@@ -14,11 +14,11 @@ from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.loop.values.events import Notice
 from swarm_consensus.core.members.messages import VoterChangeResponse
 from swarm_consensus.core.radio.keys.dealing import deal
+from swarm_consensus.features.fleet.tasks.messages import TaskGo, TaskRequest, WorkerUpdate
+from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Task, Worker
+from swarm_consensus.features.fleet.tasks.protocol.operations import AddTask
 from swarm_consensus.features.keyvalue.messages import KeyValueResponse, RangeResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put
-from swarm_consensus.features.tasks.messages import TaskGo, TaskRequest, WorkerUpdate
-from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
-from swarm_consensus.features.tasks.protocol.operations import AddTask
 
 GUESTS = ('g1', 'g2', 'g3')
 

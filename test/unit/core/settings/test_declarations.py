@@ -14,7 +14,7 @@ from swarm_consensus.core.ros.node.consensus_settings import config_from
 from swarm_consensus.core.settings.consensus_parameters import CONSENSUS_PARAMETERS, with_defaults
 from swarm_consensus.core.settings.schema import sections
 from swarm_consensus.core.settings.value_check import check_value
-from swarm_consensus.features.recall.settings import RecallSettings
+from swarm_consensus.features.mapping.recall.settings import RecallSettings
 
 TEAM = {'swarm': 'team', 'robot': 'a', 'robots': ['a']}
 

@@ -19,7 +19,7 @@ from swarm_consensus.core.settings.exposure import Exposure, exposure_findings, 
 from swarm_consensus.core.settings.network_parameters import network_from
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm_file import load_swarm
-from swarm_consensus.features.stations.identity import station_identity
+from swarm_consensus.features.admin.stations.identity import station_identity
 from swarm_consensus.operations.file_findings import start_warnings
 from swarm_consensus.simulation.robot_settings import settings_of
 

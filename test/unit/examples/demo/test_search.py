@@ -22,7 +22,7 @@ from swarm_consensus.examples.demo.search.mission import (
     SearchScore,
 )
 from swarm_consensus.examples.demo.search.movers import Movers
-from swarm_consensus.features.site.graph.grid import read_floor
+from swarm_consensus.features.fleet.site.graph.grid import read_floor
 from swarm_consensus.simulation.embedded import physics as physics_module
 from swarm_consensus.simulation.embedded.arena import Arena, Wall, draw, rooms
 from swarm_consensus.simulation.embedded.physics import LIDAR_RANGE_M, RAYS, Physics

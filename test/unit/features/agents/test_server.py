@@ -19,7 +19,7 @@ from swarm_consensus.features.agents.assistant.approvals import Approvals
 from swarm_consensus.features.agents.assistant.grants import Grants
 from swarm_consensus.features.agents.assistant.pages import ANSWER_BYTES_MAX
 from swarm_consensus.features.agents.assistant.server import make_server
-from swarm_consensus.features.missions.client.values import (
+from swarm_consensus.features.fleet.missions.client.values import (
     MissionList,
     MissionReport,
     MissionStatus,

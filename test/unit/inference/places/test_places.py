@@ -26,7 +26,7 @@ from swarm_testing.seen_things import (
 
 from swarm_consensus.core.base.geometry.rigid import Transform, matrix
 from swarm_consensus.core.base.problems import PerceptionError
-from swarm_consensus.features.objects.perception.own_pose import spread
+from swarm_consensus.features.mapping.objects.perception.own_pose import spread
 from swarm_consensus.inference.places.places import (
     EDGE_SHARE,
     Answer,

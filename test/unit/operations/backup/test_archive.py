@@ -14,7 +14,7 @@ from swarm_testing.commands import swarm
 from swarm_testing.seeds import seeds
 from swarm_testing.virtual_swarm import VirtualSwarm
 
-from swarm_consensus.features.backup.part import tar_padding
+from swarm_consensus.features.admin.backup.part import tar_padding
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.operations.backup.archive import (
     HEAD,

@@ -13,10 +13,10 @@ from swarm_testing.commands import swarm
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.storage.journal import Journal
-from swarm_consensus.features.backup import files
+from swarm_consensus.features.admin.backup import files
 from swarm_consensus.features.event_log.protocol.records import Channel, StreamRecord
 from swarm_consensus.features.event_log.store.mcap_file import McapFile
-from swarm_consensus.features.recall.store.database import MemoryStore
+from swarm_consensus.features.mapping.recall.store.database import MemoryStore
 
 SEGMENT, PARAMETERS = f'streams/orders/{0:020}.mcap', 'models/signs/0a.npz'
 JOURNAL = 'memories.db-pending'

@@ -29,9 +29,10 @@ from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.storage.generation import stored_generation
 from swarm_consensus.core.storage.sqlite import SqliteStorage
-from swarm_consensus.features.access.history.changes import signed
-from swarm_consensus.features.access.history.messages import KeyringChange
-from swarm_consensus.features.access.messages import KeyChangeRequest
+from swarm_consensus.features.admin.access.history.changes import signed
+from swarm_consensus.features.admin.access.history.messages import KeyringChange
+from swarm_consensus.features.admin.access.messages import KeyChangeRequest
+from swarm_consensus.features.fleet.tasks.manifest import LOAD_KEY
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest
 from swarm_consensus.features.keyvalue.protocol.operations import Grant, Put
 from swarm_consensus.features.keyvalue.protocol.watch import WatchEnded
@@ -40,7 +41,6 @@ from swarm_consensus.features.shared_state.protocol.operations import Action, Sh
 from swarm_consensus.features.shared_state.runtime.records import restored
 from swarm_consensus.features.shared_state.runtime.standby import SETTLED_KEY
 from swarm_consensus.features.stop.messages import StopRequest
-from swarm_consensus.features.tasks.manifest import LOAD_KEY
 from swarm_consensus.operations.backup.archive import Archive
 from swarm_consensus.simulation.network import Faults
 

@@ -15,8 +15,8 @@ from swarm_testing.virtual_swarm import VirtualSwarm, names
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.storage.database import DATABASE_FILE
 from swarm_consensus.core.storage.sqlite import SqliteStorage
-from swarm_consensus.features.access.history.changes import CHANGES
-from swarm_consensus.features.access.stored_changes import (
+from swarm_consensus.features.admin.access.history.changes import CHANGES
+from swarm_consensus.features.admin.access.stored_changes import (
     CHANGES_FILE,
     change_records,
     recorded_changes,

@@ -9,8 +9,8 @@ from swarm_testing.archives import backed_up, boot_from, write_swarm_file
 from swarm_testing.carriers import Carriers
 from swarm_testing.commands import swarm as command
 
-from swarm_consensus.features.tasks.protocol.itinerary import LoadResolution, ResolveTransport
-from swarm_consensus.features.tasks.runtime.feature import TaskFeature
+from swarm_consensus.features.fleet.tasks.protocol.itinerary import LoadResolution, ResolveTransport
+from swarm_consensus.features.fleet.tasks.runtime.feature import TaskFeature
 from swarm_consensus.operations.recovery.plan import plan_recovery
 from swarm_consensus.operations.recovery.rewriting import recover
 

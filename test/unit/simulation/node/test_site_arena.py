@@ -11,7 +11,7 @@ from PIL import Image
 import pytest
 
 from swarm_consensus.core.settings.swarm_file import parse_swarm
-from swarm_consensus.features.site.graph.grid import read_floor
+from swarm_consensus.features.fleet.site.graph.grid import read_floor
 from swarm_consensus.simulation.embedded import site_arena
 from swarm_consensus.simulation.embedded.physics import Physics, missing
 from swarm_consensus.simulation.nav2.model import Nav2Model

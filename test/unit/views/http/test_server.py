@@ -15,8 +15,13 @@ from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.log.proposals import TOO_MANY_WAIT
 from swarm_consensus.core.radio.keys.keyring import Keyring
 from swarm_consensus.core.radio.keys.rights import RIGHTS
-from swarm_consensus.features.controls.client import ControlOutcome
-from swarm_consensus.features.dispatch.documents import Coordinates, EventPage, NewTask, WorkEvent
+from swarm_consensus.features.fleet.controls.client import ControlOutcome
+from swarm_consensus.features.fleet.dispatch.documents import (
+    Coordinates,
+    EventPage,
+    NewTask,
+    WorkEvent,
+)
 from swarm_consensus.views.http import limits, operation
 from swarm_consensus.views.http.api import OPERATIONS
 from swarm_consensus.views.http.backend import SwarmBackend

@@ -21,8 +21,8 @@ from swarm_consensus.msg import TaskState
 ON_REQUEST = (
     'features.shared_state.node.services',
     'features.shared_state.protocol.replica',
-    'features.tasks.node.services',
-    'features.missions.node.services',
+    'features.fleet.tasks.node.services',
+    'features.fleet.missions.node.services',
     'features.event_log.node.services',
     'features.event_log.store',
 )
@@ -34,16 +34,16 @@ BEHAVIOUR = (
     *('core.ros.node.simulated_radio', 'core.ros.simulated_time', 'core.ros.sensor_subscription'),
     *[
         f'features.{name}.{role}'
-        for name in ('agreed', 'models', 'recall', 'objects', 'shared_state', 'event_log')
+        for name in 'agreed models mapping.recall mapping.objects shared_state event_log'.split()
         for role in ('protocol', 'runtime', 'store', 'map', 'perception')
     ],
-    *[f'features.metrics.{name}' for name in ('node', 'collector', 'server', 'listener')],
-    *('features.schedules.runtime', 'features.schedules.definition'),
-    *[f'features.search.{name}' for name in ('runtime', 'cells', 'scouting', 'node.sensors')],
-    'features.missions.engine',
-    'features.missions.runtime',
-    'features.tasks.runtime',
-    'features.tasks.protocol.allocation.bidder',
+    *[f'features.admin.metrics.{name}' for name in ('node', 'collector', 'server', 'listener')],
+    *('features.fleet.schedules.runtime', 'features.fleet.schedules.definition'),
+    *[f'features.fleet.search.{name}' for name in ('runtime', 'cells', 'scouting', 'node.sensors')],
+    'features.fleet.missions.engine',
+    'features.fleet.missions.runtime',
+    'features.fleet.tasks.runtime',
+    'features.fleet.tasks.protocol.allocation.bidder',
 )
 # The standby module that holds the shared state's timers, and its settings.
 PLACEHOLDERS = {
@@ -92,12 +92,12 @@ def test_new_swarm_with_its_event_streams_loads_no_runtime_of_the_fleet(processe
         probe.wait_until_ready()
         assert probe.proposed(probe.propose('robot_1', 'mode', 'go')).choice == 'go'
     loaded = loaded_by(swarm, 'robot_1')
-    assert {'features.event_log.node.services', 'features.missions.watches'} <= set(loaded)
+    assert {'features.event_log.node.services', 'features.fleet.missions.watches'} <= set(loaded)
     assert fleet_runtimes(loaded) == set()
     assert not {
-        'features.missions.engine.interpreter',
-        'features.missions.node.services',
-        'features.tasks.runtime.feature',
+        'features.fleet.missions.engine.interpreter',
+        'features.fleet.missions.node.services',
+        'features.fleet.tasks.runtime.feature',
     } & set(loaded)
 
 
@@ -125,5 +125,5 @@ def test_feature_is_loaded_on_first_request_only_where_needed(processes):
     assert set(ON_REQUEST) <= set(loaded_by(swarm, 'robot_1'))
     # No request reached the third robot, but it still publishes the task.
     third = loaded_by(swarm, 'robot_3')
-    assert 'features.tasks.node.services' in third
+    assert 'features.fleet.tasks.node.services' in third
     assert 'features.event_log.store' not in third

@@ -39,7 +39,9 @@ def package(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
     shutil.copytree(PACKAGE, features.parent)
     shutil.copytree(NEW / 'tally', features / 'tally')
     table = features / '__init__.py'
-    table.write_text(table.read_text().replace('FEATURES = (\n', "FEATURES = (\n    'tally',\n"))
+    table.write_text(
+        table.read_text().replace('_DIRECTORIES = (\n', "_DIRECTORIES = (\n    'tally',\n")
+    )
     # Without PYTHONSAFEPATH, the package in the working directory would take precedence.
     return {'PYTHONPATH': f'{root}{os.pathsep}{SUPPORT}', 'PYTHONSAFEPATH': '1'}
 

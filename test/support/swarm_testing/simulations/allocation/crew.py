@@ -14,16 +14,16 @@ from random import Random
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.loop.values.events import Output
-from swarm_consensus.features.tasks.messages import (
+from swarm_consensus.features.fleet.tasks.messages import (
     TaskChanged,
     TaskEnded,
     TaskGo,
     TaskStop,
     WorkerUpdate,
 )
-from swarm_consensus.features.tasks.protocol.allocation.values import Worker
-from swarm_consensus.features.tasks.protocol.operations import ReportKind
-from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
+from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Worker
+from swarm_consensus.features.fleet.tasks.protocol.operations import ReportKind
+from swarm_consensus.features.fleet.tasks.protocol.record import TaskRecord, TaskStatus
 from swarm_consensus.simulation.checks.facts import InvariantBroken
 from swarm_consensus.simulation.world import World
 

@@ -15,12 +15,12 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.core.loop.values.events import Output
-from swarm_consensus.features.tasks.messages import TaskRequest, TaskResponse
-from swarm_consensus.features.tasks.protocol.allocation.config import Method
-from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
-from swarm_consensus.features.tasks.protocol.operations import AddTask, CancelTask
-from swarm_consensus.features.tasks.protocol.record import TaskStatus
-from swarm_consensus.features.tasks.settings import TaskSettings
+from swarm_consensus.features.fleet.tasks.messages import TaskRequest, TaskResponse
+from swarm_consensus.features.fleet.tasks.protocol.allocation.config import Method
+from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Task, Worker
+from swarm_consensus.features.fleet.tasks.protocol.operations import AddTask, CancelTask
+from swarm_consensus.features.fleet.tasks.protocol.record import TaskStatus
+from swarm_consensus.features.fleet.tasks.settings import TaskSettings
 from swarm_consensus.simulation.checks.facts import InvariantBroken
 from swarm_consensus.simulation.network import Faults
 from swarm_testing.simulations.allocation.crew import Crew

@@ -14,7 +14,7 @@ from swarm_consensus.core.decide.values.types import ANY_REVISION, Command, Deci
 from swarm_consensus.core.log.state.commands import AnyCommand, TimeCommand, keyvalue_command
 from swarm_consensus.core.log.state.replicated import Applied
 from swarm_consensus.core.log.state.snapshots import may_descend_from
-from swarm_consensus.features.fleet_state.state import FleetState
+from swarm_consensus.features.fleet.fleet_state.state import FleetState
 from swarm_consensus.features.keyvalue.protocol.operations import (
     EventKind,
     Expected,

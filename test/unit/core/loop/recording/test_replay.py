@@ -54,17 +54,20 @@ from swarm_consensus.core.ros.node.recording import runtime_factory
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.core.storage.memory import DurabilityPoint
 from swarm_consensus.core.storage.recovery import Opened
+from swarm_consensus.features.fleet.missions.node.recording import CODES, code_of, registry_from
+from swarm_consensus.features.fleet.missions.protocol.events import MissionStatus
+from swarm_consensus.features.fleet.tasks.messages import TaskRequest, WorkerUpdate
+from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Task, Worker
+from swarm_consensus.features.fleet.tasks.protocol.operations import AddTask
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest
 from swarm_consensus.features.keyvalue.protocol.operations import Put
-from swarm_consensus.features.missions.node.recording import CODES, code_of, registry_from
-from swarm_consensus.features.missions.protocol.events import MissionStatus
-from swarm_consensus.features.objects.cli.replay import pages_in
-from swarm_consensus.features.objects.messages import ObjectPageNotification, ObjectPagesUpdate
+from swarm_consensus.features.mapping.objects.cli.replay import pages_in
+from swarm_consensus.features.mapping.objects.messages import (
+    ObjectPageNotification,
+    ObjectPagesUpdate,
+)
 from swarm_consensus.features.shared_state.messages import SharedRequest
 from swarm_consensus.features.shared_state.protocol.operations import Action, SharedOperation
-from swarm_consensus.features.tasks.messages import TaskRequest, WorkerUpdate
-from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
-from swarm_consensus.features.tasks.protocol.operations import AddTask
 from swarm_consensus.missions import Mission, Registry
 from swarm_consensus.simulation import world as world_module
 from swarm_consensus.simulation.fleet.fleet import KinematicFleet
@@ -247,7 +250,7 @@ def test_routes_are_replayed_without_searching(
     swarm.run(8.0)
     swarm.world.leave('robot_1')
     assert fleet.robots['robot_1'].body.driven_m > 0.3
-    monkeypatch.delattr('swarm_consensus.features.routes.protocol.planner.RoutePlanner.plan')
+    monkeypatch.delattr('swarm_consensus.features.fleet.routes.protocol.planner.RoutePlanner.plan')
     found = replay(file_of(tmp_path, 'robot_1', 1), maker(robot.config, None, robot.missions))
     assert found.divergence is None and found.whole
 

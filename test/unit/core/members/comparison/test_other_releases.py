@@ -28,9 +28,9 @@ from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
 from swarm_consensus.core.radio.wire.frame import VERSION, FrameHeader
 from swarm_consensus.core.radio.wire.hashes import swarm_hash
 from swarm_consensus.core.ros.node.recording import runtime_factory
+from swarm_consensus.features.admin.stations.messages import RobotLost
+from swarm_consensus.features.admin.stations.status_values import REASON
 from swarm_consensus.features.keyvalue.messages import RangeResponse
-from swarm_consensus.features.stations.messages import RobotLost
-from swarm_consensus.features.stations.status_values import REASON
 from swarm_consensus.features.stop.messages import StopNotification
 from swarm_consensus.operations.doctor.station import examine_station
 from swarm_consensus.views.picture import Picture

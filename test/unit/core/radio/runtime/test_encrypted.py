@@ -16,9 +16,9 @@ from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.loop.values.events import FrameArrived
 from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
 from swarm_consensus.core.radio.wire.frame import carries_only_key, is_encrypted
-from swarm_consensus.features.access.history.messages import KeyNews
+from swarm_consensus.features.admin.access.history.messages import KeyNews
+from swarm_consensus.features.admin.stations.protocol.messages import KeyRejected
 from swarm_consensus.features.keyvalue.protocol.operations import Put
-from swarm_consensus.features.stations.protocol.messages import KeyRejected
 from swarm_consensus.features.stop.messages import StopNotification, StopRequest
 from swarm_consensus.features.stop.protocol.messages import StopNews
 from swarm_consensus.simulation.network import Faults

@@ -7,7 +7,7 @@ from swarm_consensus.core.members.messages import Resync
 from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
 from swarm_consensus.core.radio.wire.codec import Codec
 from swarm_consensus.core.radio.wire.errors import EncodeError, MalformedError
-from swarm_consensus.features.routes.protocol import operations as ops
+from swarm_consensus.features.fleet.routes.protocol import operations as ops
 
 
 def test_field_that_is_too_long_is_named():

@@ -27,11 +27,11 @@ from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
 from swarm_consensus.core.radio.wire.compression import MARK, WINDOW_BYTES_MAX, Decompressor
 from swarm_consensus.core.radio.wire.frame import VERSION, Frame, FrameHeader
 from swarm_consensus.core.radio.wire.hashes import labels_hash, swarm_hash
-from swarm_consensus.features.access.history import changes
-from swarm_consensus.features.access.history.messages import KeyringChange
+from swarm_consensus.features.admin.access.history import changes
+from swarm_consensus.features.admin.access.history.messages import KeyringChange
 from swarm_consensus.features.agreed.protocol.coin import coin_name
-from swarm_consensus.features.missions.protocol.events import COMMANDS, FACTS
-from swarm_consensus.features.missions.protocol.operations import OPERATIONS
+from swarm_consensus.features.fleet.missions.protocol.events import COMMANDS, FACTS
+from swarm_consensus.features.fleet.missions.protocol.operations import OPERATIONS
 
 
 def test_documented_message_kinds_match_code(repository: Path) -> None:

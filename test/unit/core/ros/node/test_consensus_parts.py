@@ -24,8 +24,13 @@ from swarm_consensus.core.loop.values.feature_values import FeatureOutput
 from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.ros.node.consensus_node import CORE_PARTS
 from swarm_consensus.core.ros.node.node_part import NodePart
-from swarm_consensus.features.access.messages import KeyChangeAnnounced
-from swarm_consensus.features.stations.messages import CallEnded, ItemArrived, RobotHeard, RobotLost
+from swarm_consensus.features.admin.access.messages import KeyChangeAnnounced
+from swarm_consensus.features.admin.stations.messages import (
+    CallEnded,
+    ItemArrived,
+    RobotHeard,
+    RobotLost,
+)
 
 OF_THE_NODE = {RestartRequired, NameTaken, Notice, Outdated}
 
@@ -47,7 +52,7 @@ def test_every_runtime_output_has_one_handler():
             if manifest.name not in eager:
                 assert manifest.load('node.services')
     # This part is imported only on robots with the object map.
-    importlib.import_module('swarm_consensus.features.objects.node.part')
+    importlib.import_module('swarm_consensus.features.mapping.objects.node.part')
     taken = Counter(output for part in parts() for output in vars(part).get('outputs', ()))
     assert [output for output, count in taken.items() if count > 1] == []
     assert not OF_THE_NODE & set(taken)

@@ -20,7 +20,7 @@ from swarm_consensus.core.radio.wire.errors import KeysError
 from swarm_consensus.core.ros.node.consensus_settings import config_from, keys_from, policy_from
 from swarm_consensus.core.settings.consensus_parameters import CONSENSUS_PARAMETERS
 from swarm_consensus.features.agreed.settings import AgreedSettings
-from swarm_consensus.features.tasks.settings import TaskSettings
+from swarm_consensus.features.fleet.tasks.settings import TaskSettings
 
 
 def policy(**changes: Value) -> Policy:

@@ -5,8 +5,8 @@ from unittest.mock import Mock
 import pytest
 
 from swarm_consensus.core.ros.node import departure
-from swarm_consensus.features.tasks.node.services import TaskServices
-from swarm_consensus.features.tasks.settings import TaskSettings
+from swarm_consensus.features.fleet.tasks.node.services import TaskServices
+from swarm_consensus.features.fleet.tasks.settings import TaskSettings
 
 
 @pytest.mark.parametrize(('clock_stops_s', 'left_s'), [(0.0, 0.75), (1.0, 1.75), (99.0, 4.25)])

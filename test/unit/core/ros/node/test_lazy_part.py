@@ -6,14 +6,14 @@ from pathlib import Path
 from unittest.mock import Mock, call
 
 from swarm_consensus.core.ros.node.node_part import LazyPart
+from swarm_consensus.features.fleet.tasks.messages import TaskChanged
 from swarm_consensus.features.stop.messages import StopNotification
-from swarm_consensus.features.tasks.messages import TaskChanged
 
 FOLDER = Path('data')
 
 
 class Lazy(LazyPart):
-    __module__ = 'swarm_consensus.features.tasks.node.interface'
+    __module__ = 'swarm_consensus.features.fleet.tasks.node.interface'
 
     def __init__(self) -> None:
         super().__init__(Mock())

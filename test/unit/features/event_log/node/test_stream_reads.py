@@ -12,7 +12,7 @@ from swarm_consensus.core.ros.node.runtime_requests import RuntimeRequests
 from swarm_consensus.core.ros.node.topic_taps import TopicTaps
 from swarm_consensus.features.event_log.channel import ReadRecordsRequest
 from swarm_consensus.features.event_log.node import services, streams
-from swarm_consensus.features.missions.runtime.steps import StepsNotification
+from swarm_consensus.features.fleet.missions.runtime.steps import StepsNotification
 
 
 class Part:

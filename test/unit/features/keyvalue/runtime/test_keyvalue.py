@@ -23,7 +23,7 @@ from swarm_consensus.core.log.state.snapshots import encode_state, restore_state
 from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.core.members.log_members import LogMembers
-from swarm_consensus.features.fleet_state.state import FleetState
+from swarm_consensus.features.fleet.fleet_state.state import FleetState
 from swarm_consensus.features.keyvalue.messages import (
     KeyValueRequest,
     KeyValueResponse,

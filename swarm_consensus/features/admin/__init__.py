@@ -1,0 +1,1 @@
+"""Running a swarm: stations, keys, backups, metrics and findings."""

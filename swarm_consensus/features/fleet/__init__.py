@@ -1,0 +1,1 @@
+"""Robots that work: tasks, missions, routes and charging. A swarm that only decides needs none."""

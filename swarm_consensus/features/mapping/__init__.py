@@ -1,0 +1,1 @@
+"""Shared maps of objects, and memories of what the robots have seen."""
